@@ -9,6 +9,8 @@ export interface RunPaths {
   readonly socket: string;
   /** Where the datapath process listens for the router. */
   readonly datapathSocket: string;
+  /** The folder of the endpoint table. */
+  readonly endpoints: string;
   /** Authenticates the sessions of browsers that look at the map. */
   readonly mapKey: string;
   /** The token of `weave join`, until the router has read it. */
@@ -32,6 +34,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
     directory,
     socket: `${directory}/weave.sock`,
     datapathSocket: `${directory}/datapath.sock`,
+    endpoints: `${directory}/endpoints`,
     mapKey: `${directory}/map.key`,
     token: `${directory}/token`,
     routerPid: `${directory}/router.pid`,

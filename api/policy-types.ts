@@ -30,8 +30,6 @@ export interface LabelChange {
   readonly name: string;
   readonly namespace?: string | undefined;
   readonly labels?: Labels | undefined;
-  /** Labels that do not count, because the container's image has them too. */
-  readonly ignored?: Labels | undefined;
 }
 
 export type Protocol = "TCP" | "UDP" | "SCTP";

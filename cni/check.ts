@@ -5,8 +5,11 @@
 
 import type { CniRequest } from "../api/containers.ts";
 import type { Overlay } from "../features/containers/overlay.ts";
+import { portOf } from "../features/containers/owners.ts";
 import { defaultNetworkName, numberOf } from "../features/networks/network.ts";
 import { inspectInside, sameAddress } from "../host/inside.ts";
+import { getLink } from "../host/netlink/link.ts";
+import { bridgeOf } from "../host/network-devices.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { namespaceOf } from "./namespace.ts";
@@ -35,13 +38,13 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
     ({ dst }) => ours.some((one) => sameAddress(one, dst)) && !inside.routes.some((one) => sameAddress(one, dst)),
   );
   if (missing !== undefined) throw fail(`the route to ${missing.dst} is gone`);
-  const attachment = (await overlay.attachments()).find(
-    (one) => one.containerId === containerId && one.interface === name,
-  );
-  if (attachment === undefined) throw fail(`${name} does not hang on the bridge of this host`);
+  const attachment = overlay.endpoints.get(portOf({ container: containerId, interface: name }));
+  const port = attachment && (await getLink(attachment.hostInterface));
+  if (attachment === undefined || port?.master !== bridgeOf(attachment.network))
+    throw fail(`${name} is not on a bridge of this host`);
   const network = meshNetworkOf(invocation) ?? defaultNetworkName;
   if (attachment.network !== numberOf(network)) throw fail(`${name} is not on the network ${network}`);
-  if (mac !== undefined) await overlay.takeMac({ container: containerId, interface: name }, inside.mac);
+  if (mac !== undefined) await overlay.containers.takeMac({ container: containerId, interface: name }, inside.mac);
   const held = overlay.held().find(({ owner }) => owner.container === containerId && owner.interface === name);
   const lost = attachment.addresses.find(({ address }) => !held?.addresses.some((one) => one.address === address));
   if (lost !== undefined) throw fail(`an address of ${name} is not its own any more; weave status says why`);

@@ -28,7 +28,7 @@ export async function collectInterfaces(
     carriedFailure(call) ??
     (await failureIn(async () => {
       if (program !== undefined && delegated !== undefined) return assertSucceeded(delegated, program);
-      const stale = valid === undefined ? [] : await staleOwners(network, valid, overlay);
+      const stale = valid === undefined ? [] : staleOwners(network, valid, overlay);
       if (program !== undefined) for (const owner of stale) overlay.delegations.note(network, owner);
       await leaveAll(stale, overlay);
     }));
@@ -38,20 +38,21 @@ export async function collectInterfaces(
   return runDelegate(call, program, owner === undefined ? "GC" : "DEL", { failure, owner });
 }
 
-async function staleOwners(
+function staleOwners(
   network: string,
   valid: { has(owner: AddressOwner): boolean },
   overlay: CniOverlay,
-): Promise<readonly AddressOwner[]> {
+): readonly AddressOwner[] {
   const tag = recordTag(network);
-  return (await overlay.attachments())
+  return overlay.endpoints
+    .all()
     .filter((one) => one.tag === tag)
     .map((one) => ({ container: one.containerId, interface: one.interface }))
     .filter((owner) => !valid.has(owner));
 }
 
 async function leaveAll(owners: readonly AddressOwner[], overlay: CniOverlay): Promise<void> {
-  const tried = await Promise.allSettled(owners.map((owner) => overlay.leave(owner)));
+  const tried = await Promise.allSettled(owners.map((owner) => overlay.containers.leave(owner)));
   for (const outcome of tried) if (outcome.status === "rejected") throw outcome.reason;
 }
 

@@ -48,7 +48,7 @@ const done = { status: 0, output: undefined };
 async function attach(pod: ScratchNamespace, name: string, last: number): Promise<void> {
   const addresses: readonly Cidr[] = [{ address: 0x0a20_0000 + last, prefixLength: 12 }];
   const request = { netns: pod.path, containerId: "pod", interface: name, addresses, ipv6: [], mtu: 1400 };
-  await attachContainer({ ...request, network: 0 }, host.path);
+  await attachContainer({ ...request, network: 0 }, [], host.path);
 }
 
 test("DEL takes away the container's interface, and no other", async () => {

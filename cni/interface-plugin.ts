@@ -42,7 +42,7 @@ export async function answerInterface(
     case "ADD":
       return add(invocation, call, overlay, signal);
     case "DEL": {
-      const answer = await alsoDelegated(invocation, call, { isThorough: true }, () => overlay.leave(owner));
+      const answer = await alsoDelegated(invocation, call, { isThorough: true }, () => overlay.containers.leave(owner));
       if (answer.kind === "done") overlay.delegations.remove(invocation.network, owner);
       return answer;
     }
@@ -102,7 +102,7 @@ async function add(
   if (program === undefined) return done(ownSource(network, overlay));
   if (call.delegated === undefined) {
     if (program === asksThroughInterface)
-      await overlay.join(joiningOf(invocation, network, netns, nothing, []), signal);
+      await overlay.containers.join(joiningOf(invocation, network, netns, nothing, []), signal);
     overlay.delegations.note(invocation.network, owner);
     return runDelegate(call, program, "ADD");
   }
@@ -110,7 +110,7 @@ async function add(
     return await done(delegatedSource(delegatedResult(call.delegated, program)));
   } catch (error) {
     // If the plugin was killed, the interface may already belong to the next call.
-    if (program === asksThroughInterface && !signal.aborted) await overlay.leave(owner);
+    if (program === asksThroughInterface && !signal.aborted) await overlay.containers.leave(owner);
     // Return the addresses to the delegated plugin.
     if (error instanceof WeaveError) return runDelegate(call, program, "DEL", { failure: failureOf(error) });
     throw error;
@@ -157,7 +157,7 @@ async function attach(
   // The gateway translates the addresses of Services and mapped ports, and must see the replies that the bridge carries.
   if (gateways.ipv4 !== undefined || gateways.ipv6 !== undefined) await filterBridgedFrames();
   const routes = routesBy(gateways, network, source);
-  const attachment = await overlay.join(joiningOf(invocation, network, netns, source, routes), signal);
+  const attachment = await overlay.containers.join(joiningOf(invocation, network, netns, source, routes), signal);
   void takeMacOfChain(invocation, overlay).catch(() => ignoreError("mac-of-cni-chain-is-optional"));
   return describe(
     invocation,
@@ -177,14 +177,6 @@ function joiningOf(
   const extras = {
     mac: network.wanted.mac,
     allowed: network.allowed,
-    tag: recordTag(networkName),
-    pod: podTag(given.get("K8S_POD_UID")),
-    labelled: network.wanted.labels && {
-      namespace: given.get("K8S_POD_NAMESPACE") ?? "default",
-      name: given.get("K8S_POD_NAME") ?? containerId.slice(0, 12),
-      labels: network.wanted.labels,
-    },
-    masquerade: network.ipMasq,
     hairpin: network.hairpinMode,
     chain: network.wanted.isShaped ? ("shaped" as const) : ("chained" as const),
     withoutIpv4: network.ipFamily === "IPv6",
@@ -199,6 +191,12 @@ function joiningOf(
     ipv6: network.ipFamily === "IPv4" ? [] : ipv6,
     mtu: network.mtu,
     extras,
+    row: { tag: recordTag(networkName), pod: podTag(given.get("K8S_POD_UID")), masquerade: network.ipMasq },
+    labelled: network.wanted.labels && {
+      namespace: given.get("K8S_POD_NAMESPACE") ?? "default",
+      name: given.get("K8S_POD_NAME") ?? containerId.slice(0, 12),
+      labels: network.wanted.labels,
+    },
   };
 }
 
@@ -213,7 +211,7 @@ function podTag(uid = ""): string | undefined {
 /** If the MAC is refused, the container is later reported for sending from a MAC that it was not given. */
 async function takeMacOfChain(invocation: Invocation, overlay: CniOverlay): Promise<void> {
   const mac = await macLeftByChain(invocation);
-  if (mac !== undefined) await overlay.takeMac(ownerOf(invocation), mac);
+  if (mac !== undefined) await overlay.containers.takeMac(ownerOf(invocation), mac);
 }
 
 /** By family, without prefix length. */

@@ -1,6 +1,5 @@
 /** The interface between the router and its features. README.md shows how to add a feature. */
 
-import type { LabelChange } from "../api/policy-types.ts";
 import type { Handlers } from "../api/routes.ts";
 import type { Cidr } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
@@ -13,7 +12,6 @@ import type { Identity } from "../crypto/identity.ts";
 import type { DatapathStatus } from "../datapath/datapath-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import type { Attachment } from "../host/attachment.ts";
-import type { Container } from "../host/container.ts";
 import type { Kernel } from "../host/kernel/state.ts";
 import type { Task } from "../host/periodic.ts";
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
@@ -29,8 +27,8 @@ export interface Feature extends Partial<AttachHooks> {
   readonly name: string;
   /** Called before the router connects to other hosts, and before any feature begins. */
   beforeConnect?(): void;
-  /** `attached`: the containers' interfaces from before this launch. An exception ends the launch. */
-  begin?(attached: readonly Attachment[]): void | Promise<void>;
+  /** An exception ends the launch. */
+  begin?(): void | Promise<void>;
   /** Stops timers and closes sockets. The kernel's state stays, so that a restart loses no packet. */
   close?(): void;
   /** Repeated after all features have begun. */
@@ -61,28 +59,28 @@ export interface Feature extends Partial<AttachHooks> {
   avoidedSubnets?(): readonly (readonly Cidr[])[];
 }
 
+/** Called when a container's interface is about to be made or changed. An exception refuses that. */
 export interface AttachHooks {
-  /** Called before a container gets its interface. An exception refuses the container. */
-  beforeAttach(
-    container: Omit<Attachment, "hostInterface"> & {
-      readonly labelled?: LabelChange | undefined;
-      /** DNS names that `afterAttach` will get. */
-      readonly names?: readonly string[] | undefined;
-    },
-    signal: AbortSignal | undefined,
-  ): Promise<void>;
-  /**
-   * Called after `weave attach`, with the DNS names that the user asked for. Returns warnings for the user.
-   * @param aliases if present, the names are aliases from the container's labels, and replace its `formerAliases`
-   */
-  afterAttach(
-    container: Container,
-    attachment: Attachment,
-    names: readonly string[] | undefined,
-    aliases?: { readonly formerAliases: readonly string[] },
-  ): Promise<readonly string[]>;
-  /** Called after an interface is gone, or could not be created. */
-  afterDetach(container: Pick<Attachment, "containerId" | "interface">): void;
+  /** Called before the endpoint table has the row. It may wait, and reserve what the container needs. */
+  admit(container: Attachment, signal: AbortSignal | undefined): Promise<void>;
+  /** Called when the table has the row. Returns when the feature's rules for it are in force. */
+  prepare(container: Attachment): Promise<void>;
+}
+
+/** The endpoint table (`containers/endpoint-table.ts`): this host's containers, with a row for each interface. Keep no copy of it. */
+export interface EndpointsView<Row extends Attachment = Attachment> {
+  /** The same array until the table changes. */
+  all(): readonly Row[];
+  /** By `Attachment.hostInterface`. */
+  get(port: string): Row | undefined;
+  /** `changed` is called after each change, and must not throw. */
+  watch(changed: (change: EndpointChange<Row>) => void): void;
+}
+
+export interface EndpointChange<Row> {
+  /** New and changed rows. */
+  readonly put: readonly Row[];
+  readonly removed: readonly Row[];
 }
 
 /**
@@ -99,8 +97,7 @@ export interface FeatureContext extends MeshContext {
   readonly port: number;
   /** Keeps tables and other state in the kernel. Use the name of the feature as the owner. */
   readonly kernel: Kernel;
-  /** Reads the containers' interfaces from the kernel. */
-  readonly attached: () => Promise<readonly Attachment[]>;
+  readonly endpoints: EndpointsView;
   readonly clock: Clock;
   readonly random: Random;
   readonly crypto: Crypto;

@@ -1,21 +1,15 @@
 /** Attaching, detaching and anti-spoofing with real namespaces and packets; needs root. */
 import { describe, expect, test } from "vitest";
-import { type Cidr, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
+import { type Cidr, parseAddressWithPrefix } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
-import { type AttachRequest, attachContainer, detachContainers, reconcileAttachments } from "./attach.ts";
-import {
-  assertRoomForAddresses,
-  decodeAlias,
-  encodeAlias,
-  findAttachments,
-  hostInterfaceName,
-  listAttached,
-} from "./attachment.ts";
+import { type AttachRequest, detachContainers, reconcileAttachments } from "./attach.ts";
+import { hostInterfaceName, isWaiting, listPorts } from "./attachment.ts";
 import { ensureBridge, overlayBridge } from "./bridge.ts";
 import { getLink } from "./netlink/link.ts";
 import { run } from "./run.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 import { readPortDrops, restorePorts } from "./spoof.ts";
+import { attachOn } from "./testing/attached-on.ts";
 
 const bridgeMac = "02:00:00:00:00:01";
 
@@ -51,8 +45,8 @@ test("two attached containers reach each other by IPv4, IPv6 and link-local addr
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   await using b = await scratchNamespace("b");
-  await attachContainer(requestFor(a, 1), host.path);
-  const attached = await attachContainer(requestFor(b, 2), host.path);
+  await attachOn(host, requestFor(a, 1));
+  const attached = await attachOn(host, requestFor(b, 2));
   // On a busy machine an answer takes its time.
   expect((await ping(a, "-W5", "10.32.0.2")).status).toBe(0);
   expect((await ping(a, "-W5", "-6", "fd00:77::a20:2")).status).toBe(0);
@@ -65,29 +59,28 @@ test("two attached containers reach each other by IPv4, IPv6 and link-local addr
 test("attaching again changes nothing; with other addresses it adds and removes just these", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
-  const first = await attachContainer(requestFor(a, 1), host.path);
+  const first = await attachOn(host, requestFor(a, 1));
   const before = await getLink("ethwe", a.path);
-  const again = await attachContainer(requestFor(a, 1), host.path);
+  const again = await attachOn(host, requestFor(a, 1));
   expect(again).toEqual(first);
   expect((await getLink("ethwe", a.path))?.index).toBe(before?.index);
   const two = [parseAddressWithPrefix("10.32.0.1/12") as Cidr, parseAddressWithPrefix("10.33.0.9/24") as Cidr];
-  await attachContainer(requestFor(a, 1, { addresses: two }), host.path);
+  await attachOn(host, requestFor(a, 1, { addresses: two }));
   expect((await a.run("ip", "-4", "-br", "addr", "show", "ethwe")).stdout).toMatch(
     /10\.32\.0\.1\/12.*10\.33\.0\.9\/24/,
   );
-  await attachContainer(requestFor(a, 1, { addresses: two.slice(1), ipv6: [] }), host.path);
+  await attachOn(host, requestFor(a, 1, { addresses: two.slice(1), ipv6: [] }));
   const addresses = (await a.run("ip", "-br", "addr", "show", "ethwe")).stdout;
   expect(addresses).toContain("10.33.0.9/24");
   expect(addresses).not.toContain("10.32.0.1");
   expect(addresses).not.toContain("fd00:77");
-  expect(await listAttached(host.path)).toEqual([{ ...first, addresses: two.slice(1), ipv6: [] }]);
 });
 
 test("who asks again and is gone, his path to the namespace with him, takes nothing away", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
-  await attachContainer(requestFor(a, 1), host.path);
-  const gone = attachContainer(requestFor(a, 1, { netns: "/proc/0/fd/3" }), host.path);
+  await attachOn(host, requestFor(a, 1));
+  const gone = attachOn(host, requestFor(a, 1, { netns: "/proc/0/fd/3" }));
   await expect(gone).rejects.toMatchObject({ code: "HOST_NAMESPACE_INVALID" });
   expect(await getLink("ethwe", a.path)).toBeDefined();
 });
@@ -95,10 +88,10 @@ test("who asks again and is gone, his path to the namespace with him, takes noth
 test("the MTU follows the request, also below what IPv6 needs and back", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
-  const attached = await attachContainer(requestFor(a, 1), host.path);
-  expect((await attachContainer(requestFor(a, 1, { mtu: 1000 }), host.path)).ipv6).toEqual([]);
+  const attached = await attachOn(host, requestFor(a, 1));
+  expect((await attachOn(host, requestFor(a, 1, { mtu: 1000 }))).ipv6).toEqual([]);
   expect((await getLink("ethwe", a.path))?.mtu).toBe(1000);
-  expect(await attachContainer(requestFor(a, 1), host.path)).toEqual(attached);
+  expect(await attachOn(host, requestFor(a, 1))).toEqual(attached);
   expect((await getLink(attached.hostInterface, host.path))?.mtu).toBe(1400);
   expect((await a.run("ip", "-6", "addr", "show", "ethwe")).stdout).toContain("fd00:77::a20:1/96");
 });
@@ -107,18 +100,18 @@ test("a router that comes back finds what is attached, and removes what an inter
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   await using b = await scratchNamespace("b");
-  const attached = await attachContainer(requestFor(a, 1), host.path);
+  const attached = await attachOn(host, requestFor(a, 1));
   const half = hostInterfaceName(b.name, "ethwe");
   await host.run("ip", "link", "add", half, "type", "veth", "peer", "name", "ethwe", "netns", b.path);
   await host.run("nft", "flush", "ruleset");
-  expect((await findAttachments(host.path)).halfMade).toEqual([half]);
+  const gone = { ...attached, hostInterface: hostInterfaceName("gone", "ethwe") };
   // Another path to the namespace has another reconciler, as a new router would.
-  expect(await reconcileAttachments(`/.${host.path}`)).toEqual([attached]);
+  expect(await reconcileAttachments([attached, gone], `/.${host.path}`)).toEqual([gone]);
   expect(await getLink(half, host.path)).toBeUndefined();
   expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).toContain(attached.mac);
   // And an attach of the half-made one works, without a router in between too.
   await host.run("ip", "link", "add", half, "type", "veth", "peer", "name", "ethwe", "netns", b.path);
-  await attachContainer(requestFor(b, 2), host.path);
+  await attachOn(host, requestFor(b, 2));
   expect((await ping(a, "10.32.0.2")).status).toBe(0);
 });
 
@@ -126,15 +119,10 @@ test("containers come back when their bridge was deleted and is made anew", asyn
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   await using b = await scratchNamespace("b");
-  const attached = [
-    await attachContainer(requestFor(a, 1), host.path),
-    await attachContainer(requestFor(b, 2), host.path),
-  ];
+  const attached = [await attachOn(host, requestFor(a, 1)), await attachOn(host, requestFor(b, 2))];
   await host.run("ip", "link", "del", overlayBridge);
-  // They are not gone: their addresses are not assigned again.
-  expect(await listAttached(host.path)).toEqual(attached);
   await ensureBridge({ name: overlayBridge, mac: bridgeMac, mtu: 1400, gsoMaxSize: 62_400 }, host.path);
-  expect(await reconcileAttachments(host.path)).toEqual(attached);
+  expect(await reconcileAttachments(attached, host.path)).toEqual([]);
   expect((await ping(a, "10.32.0.2")).status).toBe(0);
 });
 
@@ -142,10 +130,10 @@ test("an inner end that a runtime takes itself waits in the host's namespace, an
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   await using b = await scratchNamespace("b");
-  await attachContainer(requestFor(b, 2), host.path);
-  const attached = await attachContainer(requestFor(a, 1, { netns: host.path, waitsAs: "wt-waits" }), host.path);
-  const waiting = async () => (await listAttached(host.path)).filter((one) => one.waits === true);
-  expect(await waiting()).toEqual([{ ...attached, waits: true }]);
+  await attachOn(host, requestFor(b, 2));
+  const attached = await attachOn(host, requestFor(a, 1, { netns: host.path, waitsAs: "wt-waits" }));
+  const waiting = async () => (await listPorts(host.path)).filter(isWaiting).map(({ name }) => name);
+  expect(await waiting()).toEqual([attached.hostInterface]);
   expect((await host.run("ip", "addr", "show", "wt-waits")).stdout).not.toContain("inet");
   await host.run("ip", "link", "set", "wt-waits", "netns", a.name, "name", "eth0");
   expect(await waiting()).toEqual([]);
@@ -160,7 +148,7 @@ test("detaching removes the pair, and may be repeated, also after the container'
   const who = { containerId: a.name, interface: "ethwe" };
   // Twice, because the second time the table's contents come from the cache.
   for (let time = 0; time < 2; time++) {
-    const attached = await attachContainer(requestFor(a, 1), host.path);
+    const attached = await attachOn(host, requestFor(a, 1));
     expect(await detachContainers([who], host.path)).toBe(1);
     expect(await getLink("ethwe", a.path)).toBeUndefined();
     // The count of its broadcasts ages by itself.
@@ -168,28 +156,28 @@ test("detaching removes the pair, and may be repeated, also after the container'
     expect(stdout.replace(/set storms \{.*?\n\t\}/s, "")).not.toContain(attached.hostInterface);
   }
   expect(await detachContainers([who], host.path)).toBe(0);
-  await attachContainer(requestFor(a, 1), host.path);
+  await attachOn(host, requestFor(a, 1));
   await a[Symbol.asyncDispose]();
   await detachContainers([who], host.path);
-  expect(await listAttached(host.path)).toEqual([]);
+  expect(await listPorts(host.path)).toEqual([]);
 });
 
 test("a second container of a network namespace is refused with the name of the first, which stays attached", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
-  const attached = await attachContainer({ ...requestFor(a, 1), containerId: "first" }, host.path);
-  await expect(attachContainer({ ...requestFor(a, 2), containerId: "second" }, host.path)).rejects.toMatchObject({
+  const attached = await attachOn(host, { ...requestFor(a, 1), containerId: "first" });
+  await expect(attachOn(host, { ...requestFor(a, 2), containerId: "second" })).rejects.toMatchObject({
     code: "HOST_INTERFACE_TAKEN",
     message: expect.stringContaining("second shares the network of first"),
   });
-  expect(await listAttached(host.path)).toEqual([attached]);
+  expect(await listPorts(host.path)).toMatchObject([{ name: attached.hostInterface }]);
 });
 
 test("an interface that weave did not make is left alone", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   await a.run("ip", "link", "add", "ethwe", "type", "bridge");
-  await expect(attachContainer(requestFor(a, 1), host.path)).rejects.toMatchObject({ code: "HOST_INTERFACE_TAKEN" });
+  await expect(attachOn(host, requestFor(a, 1))).rejects.toMatchObject({ code: "HOST_INTERFACE_TAKEN" });
   expect((await getLink("ethwe", a.path))?.kind).toBe("bridge");
   expect((await host.run("nft", "list", "table", "bridge", "weave")).stdout).not.toMatch(/"vethwepl[^*]/);
 });
@@ -199,8 +187,8 @@ describe("a container that lies about itself", () => {
     await using host = await hostWithBridge();
     await using a = await scratchNamespace("a");
     await using b = await scratchNamespace("b");
-    const attached = await attachContainer(requestFor(a, 1), host.path);
-    await attachContainer(requestFor(b, 2), host.path);
+    const attached = await attachOn(host, requestFor(a, 1));
+    await attachOn(host, requestFor(b, 2));
     expect((await ping(a, "10.32.0.2")).status).toBe(0);
     await a.run("ip", "addr", "add", "10.32.0.7/12", "dev", "ethwe");
     await a.run("ip", "-6", "addr", "add", "fd00:77::7/96", "dev", "ethwe", "nodad");
@@ -225,8 +213,8 @@ test("a container that broadcasts without end is limited to its share, and other
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   await using b = await scratchNamespace("b");
-  const { mac } = await attachContainer(requestFor(a, 1), host.path);
-  await attachContainer(requestFor(b, 2), host.path);
+  const { mac } = await attachOn(host, requestFor(a, 1));
+  await attachOn(host, requestFor(b, 2));
   // An unsolicited answer from the container's own address, which anti-spoofing lets pass.
   const arp = `ffffffffffff${mac}08060001080006040002${mac}0a200001ffffffffffff0a200001`.replaceAll(":", "");
   const storm = `import socket
@@ -237,13 +225,13 @@ for _ in range(60000): s.send(bytes.fromhex("${arp}"))`;
   expect(spoofed).toBe(0);
   expect(stormed).toBeGreaterThan(100);
   expect((await ping(b, "10.32.0.1")).status).toBe(0);
-  await attachContainer(requestFor(b, 2), host.path);
+  await attachOn(host, requestFor(b, 2));
 });
 
 test("a container's own broadcasts do not come back to it, nor frames for unknown hosts; what goes to itself does", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
-  const { mac } = await attachContainer(requestFor(a, 1), host.path);
+  const { mac } = await attachOn(host, requestFor(a, 1));
   const unknown = "020000000099";
   const comingBack = async (destination: string) => {
     const { stdout } = await a.run("python3", "-c", ownFramesProgram, destination);
@@ -274,49 +262,13 @@ except TimeoutError:
     print(back)
 `;
 
-test("the record in the alias reads back as it was written, and refuses what does not fit", () => {
-  const record = {
-    network: 0,
-    containerId: "0123456789abcdef".repeat(4),
-    interface: "ethwe",
-    mac: "02:00:00:00:00:02",
-    addresses: [parseAddressWithPrefix("10.32.0.1/12") as Cidr],
-    ipv6: ["fd00:1234:5678:9abc:def0:1234:a20:1/96"],
-  };
-  expect(decodeAlias(encodeAlias(record))).toEqual(record);
-  const ofPod = { ...record, tag: "01234567", pod: "89abcdef", masquerade: true };
-  expect(decodeAlias(encodeAlias(ofPod))).toEqual(ofPod);
-  expect(decodeAlias('{"c":1}')).toBeUndefined();
-  expect(decodeAlias("{nonsense")).toBeUndefined();
-  const many = Array.from({ length: 20 }, (_, i) => parseAddressWithPrefix(`10.32.0.${i}/12`) as Cidr);
-  expect(() => encodeAlias({ ...record, addresses: many })).toThrow(/more addresses/);
-  expect(() => encodeAlias({ ...record, containerId: "a'; b" })).toThrow(/cannot be/);
-});
-
-test("five addresses fit a record at least, with an IPv6 address each, and a sixth that may not is refused before", () => {
-  const last = [251, 252, 253, 254, 255];
-  const record = {
-    network: 0,
-    containerId: "0123456789abcdef".repeat(4),
-    interface: "ethwe",
-    mac: "02:00:00:00:00:02",
-    addresses: last.map((byte) => parseAddressWithPrefix(`172.255.255.${byte}/12`) as Cidr),
-    ipv6: last.map((byte) => `fd12:3456:789a:bcde:f012:3456:acff:ff${byte.toString(16)}/108`),
-  };
-  expect(decodeAlias(encodeAlias(record))).toEqual(record);
-  const texts = record.addresses.map(formatCidr);
-  expect(() => assertRoomForAddresses(record.containerId, "ethwe", texts)).not.toThrow();
-  const more = [...texts, "172.255.255.250/12", "172.255.255.249/12"];
-  expect(() => assertRoomForAddresses(record.containerId, "ethwe", more)).toThrow(/--interface/);
-});
-
 test("an attach announces its addresses, so that neighbours forget an old MAC", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   await using b = await scratchNamespace("b");
-  await attachContainer(requestFor(b, 2), host.path);
+  await attachOn(host, requestFor(b, 2));
   await b.run("ip", "neigh", "replace", "10.32.0.1", "lladdr", "02:00:00:00:00:55", "dev", "ethwe", "nud", "stale");
-  const attached = await attachContainer(requestFor(a, 1), host.path);
+  const attached = await attachOn(host, requestFor(a, 1));
   const deadline = Date.now() + 1_000;
   let neighbour = "";
   while (!neighbour.includes(attached.mac) && Date.now() < deadline) {

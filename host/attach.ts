@@ -1,7 +1,7 @@
 /**
  * Attaching a container: a veth pair from the bridge into its network namespace, with the addresses that address
  * management gave. Idempotent: repeating it with the same arguments changes nothing, with more addresses adds them, with
- * fewer removes them. Crash-safe: the host end's record (`attachment.ts`) is written last, and a pair without one is
+ * fewer removes them. A pair that the caller does not list as attached is half-made, and is
  * removed before it is made again. A pair vanishes with the container's namespace.
  *
  * This file decides what to create, and `native/attach.cc` creates it in both namespaces (decision 0067). The
@@ -14,13 +14,13 @@ import { type Cidr, formatCidr } from "../base/address.ts";
 import { familyOf, ipOf, parsePrefix } from "../base/ip.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
 import { carryOutAttach } from "./attach-program.ts";
-import { type Attachment, decodeAlias, encodeAlias, findAttachments, hostInterfaceName } from "./attachment.ts";
+import { type Attachment, containerIdPattern, hostInterfaceName, listPorts } from "./attachment.ts";
 import { addBridgePort, linkLocalAddress, pinForwardingEntries } from "./bridge.ts";
 import { type ContainerRoute, routeLine } from "./container-route.ts";
 import { hostError } from "./error.ts";
 import { routesThrough, sameAddress } from "./inside.ts";
 import { listAddresses } from "./netlink/address.ts";
-import { deleteLink, getLink, interfaceNamePattern, type Link, listLinks, setLink } from "./netlink/link.ts";
+import { deleteLink, getLink, interfaceNamePattern, type Link, setLink } from "./netlink/link.ts";
 import { deleteMacEntries } from "./netlink/neighbour.ts";
 import { ownProtocol } from "./netlink/route.ts";
 import { deleteListed } from "./netlink/rtnetlink.ts";
@@ -32,12 +32,6 @@ import { carriesIpv6, slowNeighbourSettings, switchOffIpv6 } from "./sysctl.ts";
 
 /** Additional options of a CNI plugin. */
 export interface AttachExtras {
-  /** The tag of its CNI network or Docker endpoint. */
-  readonly tag?: string | undefined;
-  /** The tag of the Kubernetes pod's id. */
-  readonly pod?: string | undefined;
-  /** Only recorded here: `gateway.ts` has the rules. */
-  readonly masquerade?: boolean | undefined;
   /** A container reaches itself through an address that something on the host maps to it; yes when absent. */
   readonly hairpin?: boolean | undefined;
   /** Its IPv4 addresses are reserved and recorded, because its IPv6 addresses follow from them, but not configured. */
@@ -46,8 +40,6 @@ export interface AttachExtras {
   readonly allowed?: readonly string[] | undefined;
   /** Routes in the container through this interface. They replace those of an earlier attach; if absent, those stay. */
   readonly routes?: readonly ContainerRoute[] | undefined;
-  /** Only recorded here: `gateway-routes.ts` has the rules. */
-  readonly usesRoutes?: boolean | undefined;
   /**
    * CNI plugins may follow and configure traffic control on the port, where its checksum guard is too (decision 0063).
    * `shaped`: one of them will limit the rate at which the container sends.
@@ -55,8 +47,6 @@ export interface AttachExtras {
   readonly chain?: "chained" | "shaped" | undefined;
   /** The runtime itself takes the inner end into the container and configures it, as Docker does: under this name it waits. */
   readonly waitsAs?: string | undefined;
-  /** Only recorded here, as `Attachment.isPending`. */
-  readonly isPending?: boolean | undefined;
 }
 
 export interface AttachRequest extends AttachExtras {
@@ -83,19 +73,23 @@ export const containerInterface = "ethwe";
 
 /**
  * Attaches, or makes an attachment right. The bridge and the anti-spoofing table exist already.
- * @throws HOST_BRIDGE_MISSING, HOST_INTERFACE_TAKEN, HOST_INVALID_ARGUMENT, HOST_TOO_MANY_ADDRESSES, HOST_COMMAND_FAILED
+ * @param attached the attachments of this host before the call
+ * @throws HOST_BRIDGE_MISSING, HOST_INTERFACE_TAKEN, HOST_INVALID_ARGUMENT, HOST_COMMAND_FAILED
  */
-export async function attachContainer(request: AttachRequest, hostNetns?: string): Promise<Attachment> {
+export async function attachContainer(
+  request: AttachRequest,
+  attached: readonly Attachment[],
+  hostNetns?: string,
+): Promise<Attachment> {
   check(request);
   const hostInterface = hostInterfaceName(request.containerId, request.interface);
-  const attachment: Attachment = { ...recordOf(request, request.mac ?? randomMac()), hostInterface };
-  encodeAlias(attachment);
-  if (isPortAllowed(hostInterface, hostNetns)) return attachAgain(request, hostInterface, hostNetns);
+  if (isPortAllowed(hostInterface, hostNetns)) return attachAgain(request, attached, hostNetns);
+  const attachment = attachmentFor(request, request.mac ?? randomMac());
   try {
     await allowPort(hostInterface, portIdentityOf(attachment), hostNetns);
     return await carryOut(request, attachment, ["make"], hostNetns);
   } catch (error) {
-    if (isTaken(error)) return attachAgain(request, hostInterface, hostNetns);
+    if (isTaken(error)) return attachAgain(request, attached, hostNetns);
     await removePairs([hostInterface], hostNetns);
     throw error;
   }
@@ -104,32 +98,35 @@ export async function attachContainer(request: AttachRequest, hostNetns?: string
 /** An interface of this name exists: from an earlier attach, complete or not, or from another program. */
 async function attachAgain(
   request: AttachRequest,
-  hostInterface: string,
+  attached: readonly Attachment[],
   hostNetns: string | undefined,
 ): Promise<Attachment> {
+  const hostInterface = hostInterfaceName(request.containerId, request.interface);
   const [outside, inside] = await Promise.all([
     getLink(hostInterface, hostNetns),
     getLink(request.interface, request.netns),
   ]);
-  // The addresses that were allowed for a new port are wrong now, whatever follows.
-  await allowAsRecorded(hostInterface, outside, hostNetns);
+  const before = outside && attached.find((one) => one.hostInterface === hostInterface);
+  // Another container may soon get the addresses of an attach that failed.
+  const allowAsBefore = () =>
+    before ? allowPort(hostInterface, portIdentityOf(before), hostNetns) : forgetPorts([hostInterface], hostNetns);
+  await allowAsBefore();
   // The path may be gone, as a killed CNI plugin's is, while the interface still exists.
   if (inside === undefined) await netnsIdentity(request.netns);
-  const existing = await existingPair(outside, inside, request, hostNetns);
+  if (inside !== undefined && (outside === undefined || !arePair(outside, inside)))
+    throw await interfaceTaken(request, inside, attached, hostNetns);
+  const existing = before && outside.master === bridgeOf(request.network) ? inside : undefined;
   // Never the one that the interface has now: the container may have taken a neighbour's.
-  const mac = request.mac ?? (existing && decodeAlias(outside?.alias)?.mac) ?? randomMac();
-  const attachment: Attachment = { ...recordOf(request, mac), hostInterface };
-  encodeAlias(attachment);
+  const attachment = attachmentFor(request, request.mac ?? (existing && before?.mac) ?? randomMac());
   // The other end may be gone, half-made or in a namespace that the id meant before.
   if (outside !== undefined && existing === undefined) await deleteLink(hostInterface, hostNetns);
   await allowPort(hostInterface, portIdentityOf(attachment), hostNetns);
   try {
     if (existing === undefined) return await carryOut(request, attachment, ["make"], hostNetns);
-    await prepareExisting(request, attachment, existing.inside.mtu, hostNetns);
+    await prepareExisting(request, attachment, existing.mtu, hostNetns);
     return await carryOut(request, attachment, [], hostNetns);
   } catch (error) {
-    if (existing === undefined) await removePairs([hostInterface], hostNetns);
-    else await allowAsRecorded(hostInterface, outside, hostNetns);
+    await (existing === undefined ? removePairs([hostInterface], hostNetns) : allowAsBefore());
     throw error;
   }
 }
@@ -150,31 +147,30 @@ export async function detachContainers(
 }
 
 /**
- * For a router that starts: reconciles the anti-spoofing rules with the existing attachments, removes leftovers of
- * interrupted attaches, and puts ports back on a bridge that was deleted. Returns the attachments, to be claimed.
+ * For a router that starts: reconciles the anti-spoofing rules with the attachments that still exist, removes leftovers of
+ * interrupted attaches, and puts ports back on a bridge that was deleted. Returns those of `recorded` that are gone.
  */
-export async function reconcileAttachments(hostNetns?: string): Promise<readonly Attachment[]> {
-  const { complete, loose, halfMade } = await findAttachments(hostNetns);
+export async function reconcileAttachments(
+  recorded: readonly Attachment[],
+  hostNetns?: string,
+): Promise<readonly Attachment[]> {
+  const ports = new Map((await listPorts(hostNetns)).map((port) => [port.name, port]));
+  const present = recorded.filter(({ hostInterface }) => ports.has(hostInterface));
+  const identities = new Map(present.map((attachment) => [attachment.hostInterface, portIdentityOf(attachment)]));
   // Before any port is put on the bridge.
-  await restorePorts(
-    new Map(complete.map((attachment) => [attachment.hostInterface, portIdentityOf(attachment)])),
-    hostNetns,
-  );
-  for (const name of halfMade) await deleteLink(name, hostNetns);
-  for (const one of complete.filter(({ hostInterface }) => loose.includes(hostInterface)))
+  await restorePorts(identities, hostNetns);
+  for (const name of ports.keys()) if (!identities.has(name)) await deleteLink(name, hostNetns);
+  for (const one of present.filter(({ hostInterface }) => ports.get(hostInterface)?.master === undefined))
     if ((await getLink(bridgeOf(one.network), hostNetns)) !== undefined) await rejoin(one, hostNetns);
-  await switchOffIpv6(
-    complete.map(({ hostInterface }) => hostInterface),
-    hostNetns,
-  );
-  await pinForwardingEntries(complete.map(pinnedOf), hostNetns);
-  return complete;
+  await switchOffIpv6([...identities.keys()], hostNetns);
+  await pinForwardingEntries(present.map(pinnedOf), hostNetns);
+  return recorded.filter(({ hostInterface }) => !ports.has(hostInterface));
 }
 
-/** Puts a network's containers on its bridge, which was deleted and is new. */
-export async function rejoinNetwork(network: number): Promise<void> {
-  const { complete, loose } = await findAttachments();
-  for (const one of complete) if (one.network === network && loose.includes(one.hostInterface)) await rejoin(one);
+/** Puts the containers of a network on its bridge, which was deleted and is new. */
+export async function rejoinNetwork(attached: readonly Attachment[]): Promise<void> {
+  const loose = new Set((await listPorts()).flatMap(({ name, master }) => (master === undefined ? name : [])));
+  for (const one of attached) if (loose.has(one.hostInterface)) await rejoin(one);
 }
 
 async function rejoin(attachment: Attachment, hostNetns?: string): Promise<void> {
@@ -184,26 +180,16 @@ async function rejoin(attachment: Attachment, hostNetns?: string): Promise<void>
 }
 
 /** The interface inside has another MAC already: from now on the host knows it by that. */
-export async function changeMac(attachment: Attachment, mac: string, hostNetns?: string): Promise<Attachment> {
-  const changed = { ...attachment, mac };
+export async function changeMac(attachment: Attachment, mac: string, hostNetns?: string): Promise<void> {
   const port = attachment.hostInterface;
-  await allowPort(port, portIdentityOf(changed), hostNetns);
+  await allowPort(port, portIdentityOf({ ...attachment, mac }), hostNetns);
   await pinForwardingEntries([{ mac, port }], hostNetns);
   await deleteMacEntries([{ kind: "pinned", mac: attachment.mac, device: port }], hostNetns);
-  await writeRecord(changed, hostNetns);
-  return changed;
-}
-
-/** Replaces the record, and changes nothing else. */
-export async function writeRecord(attachment: Attachment, hostNetns?: string): Promise<void> {
-  await setLink(attachment.hostInterface, { alias: encodeAlias(attachment) }, hostNetns);
 }
 
 /** Removes every attachment: `weave reset`. */
 export async function removeAttachments(hostNetns?: string): Promise<void> {
-  const { complete, halfMade } = await findAttachments(hostNetns);
-  const names = [...complete.map((attachment) => attachment.hostInterface), ...halfMade];
-  for (const name of names) await deleteLink(name, hostNetns);
+  for (const { name } of await listPorts(hostNetns)) await deleteLink(name, hostNetns);
 }
 
 /** Sends the request to the attach program, whose source describes the lines. */
@@ -228,7 +214,6 @@ async function carryOut(
     `mac ${attachment.mac}`,
     `mtu ${mtu}`,
     `hairpin ${request.hairpin === false ? 0 : 1}`,
-    `alias ${encodeAlias(attachment)}`,
     ...Object.entries(insideSettings(name, mtu)).map(([path, value]) => `setting ${path}=${value}`),
     ...(request.withoutIpv4 ? [] : attachment.addresses).map((cidr) => `address ${formatCidr(cidr)}`),
     ...attachment.ipv6.map((address) => `address ${address}`),
@@ -300,18 +285,6 @@ function insideSettings(name: string, mtu: number): Readonly<Record<string, stri
   };
 }
 
-/** The pair that an earlier attach made, if both ends are there and belong together. */
-async function existingPair(
-  outside: Link | undefined,
-  inside: Link | undefined,
-  request: AttachRequest,
-  hostNetns: string | undefined,
-): Promise<{ readonly inside: Link } | undefined> {
-  if (inside === undefined) return undefined;
-  if (outside === undefined || !arePair(outside, inside)) throw await interfaceTaken(request, inside, hostNetns);
-  return outside.alias !== undefined && outside.master === bridgeOf(request.network) ? { inside } : undefined;
-}
-
 export function arePair(outside: Link, inside: Link): boolean {
   return outside.parent?.index === inside.index && inside.parent?.index === outside.index;
 }
@@ -320,10 +293,11 @@ export function arePair(outside: Link, inside: Link): boolean {
 async function interfaceTaken(
   { containerId, interface: name }: AttachRequest,
   inside: Link,
+  attached: readonly Attachment[],
   hostNetns: string | undefined,
 ): Promise<Error> {
-  const outside = (await listLinks("veth", hostNetns)).find((link) => arePair(link, inside));
-  const other = decodeAlias(outside?.alias)?.containerId;
+  const outside = (await listPorts(hostNetns)).find((link) => arePair(link, inside));
+  const other = attached.find(({ hostInterface }) => hostInterface === outside?.name)?.containerId;
   const text =
     other === undefined
       ? `${containerId} has an interface ${name} that weave did not make; remove it, or use --interface with another name`
@@ -341,33 +315,10 @@ async function removePairs(hostInterfaces: readonly string[], hostNetns: string 
   return removed;
 }
 
-/** After an attach that failed half-way, allows only the recorded addresses: another container may soon get the others. */
-async function allowAsRecorded(
-  hostInterface: string,
-  outside: Link | undefined,
-  hostNetns: string | undefined,
-): Promise<void> {
-  const record = decodeAlias(outside?.alias);
-  if (record === undefined) await forgetPorts([hostInterface], hostNetns);
-  else await allowPort(hostInterface, portIdentityOf({ ...record, hostInterface }), hostNetns);
-}
-
-function recordOf(request: AttachRequest, mac: string): Omit<Attachment, "hostInterface"> {
-  const { containerId, interface: name, network, addresses, ipv6, allowed, tag, pod, masquerade, usesRoutes } = request;
-  return {
-    containerId,
-    interface: name,
-    network,
-    mac,
-    addresses,
-    ipv6: carriesIpv6(request.mtu) ? ipv6 : [],
-    allowed,
-    tag,
-    pod,
-    masquerade,
-    usesRoutes,
-    ...(request.isPending === true && { isPending: true }),
-  };
+function attachmentFor(request: AttachRequest, mac: string): Attachment {
+  const { containerId, interface: name, network, addresses, allowed } = request;
+  const [hostInterface, ipv6] = [hostInterfaceName(containerId, name), carriesIpv6(request.mtu) ? request.ipv6 : []];
+  return { containerId, interface: name, hostInterface, network, mac, addresses, ipv6, allowed };
 }
 
 /** Locally administered. */
@@ -381,6 +332,7 @@ export function randomMac(): string {
 function check(request: AttachRequest): void {
   const invalid = (text: string) =>
     hostError("HOST_INVALID_ARGUMENT", `${JSON.stringify(text)} is not valid here`, { text });
+  if (!containerIdPattern.test(request.containerId)) throw invalid(request.containerId);
   for (const name of [request.interface, request.waitsAs ?? request.interface])
     if (!interfaceNamePattern.test(name)) throw invalid(name);
   if (!/^\/[^\s'"\\#]+$/.test(request.netns)) throw invalid(request.netns);

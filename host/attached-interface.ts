@@ -1,40 +1,43 @@
 /** Finds and changes an interface that exists, whichever runtime put it into its container. */
 
 import { formatCidr } from "../base/address.ts";
-import { type AttachRequest, arePair, writeRecord } from "./attach.ts";
-import { type Attachment, encodeAlias, listAttached } from "./attachment.ts";
+import { type AttachRequest, arePair } from "./attach.ts";
+import type { Attachment } from "./attachment.ts";
 import { linkLocalAddress } from "./bridge.ts";
 import { halvesOfDefault } from "./container-route.ts";
 import { routesThrough } from "./inside.ts";
-import { listLinks, setLink } from "./netlink/link.ts";
+import { getLink, listLinks, namesOf, setLink } from "./netlink/link.ts";
 import { mainTable, type Route, replaceRoutes } from "./netlink/route.ts";
 import { deleteListed } from "./netlink/rtnetlink.ts";
 import { pinDefaultRoute, unpinDefaultRoute } from "./pinned-default-route.ts";
 import { learnsMacs, portIdentityOf } from "./port.ts";
 import { allowPort } from "./spoof.ts";
 
-export interface InterfaceIn {
-  readonly attachment: Attachment;
-  /** Its name in the container. Docker chooses it after the record is written. */
+export interface InterfaceIn<Found> {
+  readonly attachment: Found;
+  /** Its name in the container. Docker chooses it after the attach. */
   readonly name: string;
 }
 
-/** The mesh's interfaces in a network namespace. They are found by their pairs, because a container can change its MAC. */
-export async function interfacesIn(netns: string): Promise<readonly InterfaceIn[]> {
-  const [inner, outer, attached] = await Promise.all([listLinks("veth", netns), listLinks("veth"), listAttached()]);
-  return inner.flatMap((inside) => {
-    const port = inside.parent?.isInOtherNamespace ? outer.find((link) => arePair(link, inside)) : undefined;
-    const attachment = attached.find(({ hostInterface }) => hostInterface === port?.name);
-    return attachment === undefined ? [] : [{ attachment, name: inside.name }];
-  });
+/** Those of `attached` that are in a network namespace. They are found by their pairs, because a container can change its MAC. */
+export async function interfacesIn<Found extends Attachment>(
+  netns: string,
+  attached: readonly Found[],
+): Promise<readonly InterfaceIn<Found>[]> {
+  const found: InterfaceIn<Found>[] = [];
+  for (const inside of await listLinks("veth", netns)) {
+    const [name] = (await namesOf(inside.parent?.isInOtherNamespace ? [inside.parent.index] : [])).values();
+    const attachment = attached.find(({ hostInterface }) => hostInterface === name);
+    const port = attachment && (await getLink(attachment.hostInterface));
+    if (port && arePair(port, inside)) found.push({ attachment, name: inside.name });
+  }
+  return found;
 }
 
-/** Writes the record, and the rules that follow from it. @throws HOST_TOO_MANY_ADDRESSES, HOST_NETLINK_REFUSED */
-export async function changeRecord(changed: Attachment): Promise<void> {
-  encodeAlias(changed);
+/** Brings a change of `allowed` into force. @throws HOST_NETLINK_REFUSED */
+export async function reconcileAllowed(changed: Attachment): Promise<void> {
   await allowPort(changed.hostInterface, portIdentityOf(changed));
   await setLink(changed.hostInterface, { port: { IFLA_BRPORT_LEARNING: Number(learnsMacs(changed)) } });
-  await writeRecord(changed);
 }
 
 /**

@@ -1,19 +1,15 @@
 /**
- * Reads attachments from the host's own interfaces. The alias of a container's host-side veth holds a record
- * (container, MAC and addresses) that is written last, so a veth of ours without one is half-made: the router or the
- * machine ended in between. A restarted router claims the addresses that it finds here; nothing else is remembered.
+ * An attachment is a container's interface on the mesh: a veth pair whose host end, the *port*, is on a bridge. Its row in the endpoint
+ * table (endpoint-files.ts) is written last, so a port without a row is half-made: the router or the machine ended in between.
  *
- * Names of host-side veths: `vethwepl` and 7 characters of a hash of (container, interface): stable, 15 characters.
+ * Names of ports: `vethwepl` and 7 characters of a hash of (container, interface): stable, 15 characters.
  */
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { type Cidr, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
-import { familyOf, ipBytes, ipOf, parseIp } from "../base/ip.ts";
-import { ipv6Of } from "../base/ipv6.ts";
-import { hostError } from "./error.ts";
-import { getLink, type Link, listLinks } from "./netlink/link.ts";
-import { bridgeOf, defaultNetwork, networkOfBridge } from "./network-devices.ts";
+import type { Cidr } from "../base/address.ts";
+import { type Link, listLinks } from "./netlink/link.ts";
+import { networkOfBridge } from "./network-devices.ts";
 
 export interface Attachment {
   readonly containerId: string;
@@ -52,21 +48,9 @@ export interface Attachment {
   readonly waits?: boolean | undefined;
 }
 
-export interface AttachmentsFound {
-  readonly complete: readonly Attachment[];
-  /** Host-side veths of complete ones that are in no bridge, because another program removed them from it. */
-  readonly loose: readonly string[];
-  /** Names of host-side veths that an interrupted attach left behind. */
-  readonly halfMade: readonly string[];
-}
-
-type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "x" | "y" | "o" | "u" | "z";
-
 /** The prefix of the names of host-side veths. */
 export const namePrefix = "vethwepl";
-/** IFALIASZ less the closing zero. */
-const aliasBytesMax = 255;
-const containerIdPattern = /^[A-Za-z0-9_.:@/+-]{1,128}$/;
+export const containerIdPattern = /^[A-Za-z0-9_.:@/+-]{1,128}$/;
 
 /** The host-side veth's name for a container's interface. */
 export function hostInterfaceName(containerId: string, containerInterface: string): string {
@@ -103,173 +87,19 @@ export function hasAttachments(): boolean {
   return readFileSync("/proc/self/net/dev", "utf8").includes(namePrefix);
 }
 
-/** A longer name as records hold it, which have little room. */
+/** A short hash of a name or an id. */
 export function recordTag(name: string): string {
   return createHash("sha256").update(name).digest("hex").slice(0, 8);
 }
 
-/** Encodes the record for the alias. @throws HOST_INVALID_ARGUMENT, HOST_TOO_MANY_ADDRESSES */
-export function encodeAlias(attachment: Omit<Attachment, "hostInterface">): string {
-  if (!containerIdPattern.test(attachment.containerId)) {
-    throw hostError("HOST_INVALID_ARGUMENT", `${JSON.stringify(attachment.containerId)} cannot be a container's id`, {
-      text: attachment.containerId,
-    });
-  }
-  const prefix = commonPrefix(attachment);
-  const texts = attachment.addresses.map(formatCidr);
-  const shown = prefix === undefined ? [...texts, ...attachment.ipv6] : texts;
-  const alias = recordText({ ...attachment, addresses: shown, prefix });
-  if (alias.length <= aliasBytesMax) return alias;
-  throw tooManyAddresses(attachment.containerId, attachment.interface, alias.length);
+/** The ports of all networks, also those that another program took off their bridge. O(veths). */
+export async function listPorts(netns?: string): Promise<readonly Link[]> {
+  const isOurs = ({ name, master }: Link) =>
+    name.startsWith(namePrefix) && (master === undefined || networkOfBridge(master) !== undefined);
+  return (await listLinks("veth", netns)).filter(isOurs);
 }
 
-/**
- * Before addresses are asked for: whether a record can hold all of these, as long as they may turn out. With an id of 64
- * characters five to seven fit, with a short name about ten.
- * @throws HOST_TOO_MANY_ADDRESSES
- */
-export function assertRoomForAddresses(
-  containerId: string,
-  containerInterface: string,
-  addresses: readonly string[],
-  allowed: readonly string[] = [],
-  network = defaultNetwork,
-): void {
-  const mac = "00:00:00:00:00:00";
-  const prefix = "0".repeat(24);
-  const record = { containerId, interface: containerInterface, network, mac, addresses, prefix, allowed };
-  const bytes = recordText(record).length;
-  if (bytes > aliasBytesMax) throw tooManyAddresses(containerId, containerInterface, bytes);
-}
-
-function recordText(record: {
-  readonly containerId: string;
-  readonly interface: string;
-  readonly mac: string;
-  readonly addresses: readonly string[];
-  /** 12 bytes in hex: the IPv6 addresses are these and the IPv4 addresses. */
-  readonly prefix: string | undefined;
-  readonly allowed?: readonly string[] | undefined;
-  readonly network?: number;
-  readonly tag?: string | undefined;
-  readonly pod?: string | undefined;
-  readonly sandbox?: string | undefined;
-  readonly rank?: number | undefined;
-  readonly runtimeId?: string | undefined;
-  readonly isPending?: boolean | undefined;
-  readonly masquerade?: boolean | undefined;
-  readonly usesRoutes?: boolean | undefined;
-  readonly isInternal?: boolean | undefined;
-}): string {
-  const { containerId: c, interface: i, mac: m, addresses: a, prefix: p, tag: n, pod: k, masquerade } = record;
-  const s = record.allowed?.length ? record.allowed : undefined;
-  const w = record.network === defaultNetwork ? undefined : record.network;
-  const r = record.usesRoutes === true ? 1 : undefined;
-  const z = record.isInternal === true ? 1 : undefined;
-  const u = record.isPending === true ? 1 : undefined;
-  const { sandbox: x, rank: y, runtimeId: o } = record;
-  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, x, y, o, u, z, q: masquerade === true ? 1 : undefined });
-}
-
-/** The common 12 bytes of the IPv6 addresses, if the rest follows from the IPv4 addresses. That saves room in the record. */
-function commonPrefix({ addresses, ipv6 }: Pick<Attachment, "addresses" | "ipv6">): string | undefined {
-  const first = parseIp(ipOf(ipv6[0] ?? ""));
-  if (first === undefined) return undefined;
-  const prefix = Buffer.from(ipBytes(first)).toString("hex", 0, 12);
-  const derived = derivedIpv6(prefix, addresses);
-  return derived.length === ipv6.length && derived.every((text, at) => text === ipv6[at]) ? prefix : undefined;
-}
-
-function derivedIpv6(prefix: string, addresses: readonly Cidr[]): readonly string[] {
-  return addresses.map((address) => ipv6Of(Buffer.from(prefix, "hex"), address));
-}
-
-function tooManyAddresses(containerId: string, interfaceName: string, bytes: number): Error {
-  return hostError(
-    "HOST_TOO_MANY_ADDRESSES",
-    `${containerId} would have more addresses on ${interfaceName} than one interface can record; attach it a second time with --interface NAME`,
-    { container: containerId, interface: interfaceName, bytes, bytesMax: aliasBytesMax },
-  );
-}
-
-/** Undefined if the text is not a record of ours. */
-export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostInterface"> | undefined {
-  if (alias === undefined || !alias.startsWith("{")) return undefined;
-  try {
-    const record = JSON.parse(alias) as Readonly<Record<RecordKey, unknown>>;
-    if (typeof record.c !== "string" || typeof record.i !== "string" || typeof record.m !== "string") return undefined;
-    if (!Array.isArray(record.a)) return undefined;
-    const network = record.w ?? defaultNetwork;
-    if (typeof network !== "number" || networkOfBridge(bridgeOf(network)) !== network) return undefined;
-    const textsIn = (list: readonly unknown[]) => list.filter((text) => typeof text === "string");
-    const texts = textsIn(record.a);
-    const addresses = texts.map(parseAddressWithPrefix).filter((cidr) => cidr !== undefined);
-    const hasPrefix = typeof record.p === "string" && /^[0-9a-f]{24}$/.test(record.p);
-    return {
-      containerId: record.c,
-      interface: record.i,
-      network,
-      mac: record.m,
-      addresses,
-      ipv6: hasPrefix ? derivedIpv6(record.p as string, addresses) : texts.filter((text) => familyOf(text) === "IPv6"),
-      ...(Array.isArray(record.s) && { allowed: textsIn(record.s) }),
-      ...(typeof record.n === "string" && { tag: record.n }),
-      ...(typeof record.k === "string" && { pod: record.k }),
-      ...(record.r === 1 && { usesRoutes: true }),
-      ...(typeof record.x === "string" && typeof record.y === "number" && { sandbox: record.x, rank: record.y }),
-      ...(typeof record.o === "string" && { runtimeId: record.o }),
-      ...(record.z === 1 && { isInternal: true }),
-      ...(record.u === 1 && { isPending: true }),
-      ...(record.q === 1 && { masquerade: true }),
-    };
-  } catch {
-    return undefined;
-  }
-}
-
-/** The attachments of all networks, and the leftovers of interrupted ones. Reads the kernel's list once: O(veths). */
-export async function findAttachments(netns?: string): Promise<AttachmentsFound> {
-  const complete: Attachment[] = [];
-  const loose: string[] = [];
-  const halfMade: string[] = [];
-  for (const link of await listLinks("veth", netns)) {
-    if (!isOurs(link)) continue;
-    const record = decodeAlias(link.alias);
-    if (record === undefined) halfMade.push(link.name);
-    else complete.push(attachmentOf(link, record));
-    if (record !== undefined && link.master === undefined) loose.push(link.name);
-  }
-  return { complete, loose, halfMade };
-}
-
-function attachmentOf(link: Link, record: Omit<Attachment, "hostInterface">): Attachment {
-  const isInHost = link.parent?.isInOtherNamespace === false;
-  return { ...record, hostInterface: link.name, hostMac: link.mac, ...(isInHost && { waits: true }) };
-}
-
-/** The complete attachments of all networks, in the kernel's order. */
-export async function listAttached(netns?: string): Promise<readonly Attachment[]> {
-  return (await findAttachments(netns)).complete;
-}
-
-/** One attachment, by container and interface; undefined if there is none, or a half-made one. */
-export async function findAttachment(
-  container: { readonly containerId: string; readonly interface: string },
-  netns?: string,
-): Promise<Attachment | undefined> {
-  const link = await getLink(hostInterfaceName(container.containerId, container.interface), netns);
-  const record = decodeAlias(link?.alias);
-  if (link === undefined || record === undefined || link.master !== bridgeOf(record.network)) return undefined;
-  return attachmentOf(link, record);
-}
-
-/** Whether the container has the interface, even if another program took the host's end off the bridge. */
-export async function isInContainer(containerId: string, containerInterface: string): Promise<boolean> {
-  const link = await getLink(hostInterfaceName(containerId, containerInterface));
-  const record = decodeAlias(link?.alias);
-  return link !== undefined && record?.containerId === containerId && !attachmentOf(link, record).waits;
-}
-
-function isOurs({ name, master }: Link): boolean {
-  return name.startsWith(namePrefix) && (master === undefined || networkOfBridge(master) !== undefined);
+/** As `Attachment.waits`. */
+export function isWaiting(port: Link): boolean {
+  return port.parent?.isInOtherNamespace === false;
 }

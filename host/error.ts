@@ -23,7 +23,7 @@ export type HostErrorCode =
   | "HOST_LOG_GROUP_TAKEN"
   /** The bridge does not exist: the router was not launched here. Facts: bridge. */
   | "HOST_BRIDGE_MISSING"
-  /** An attachment's record does not fit into the interface's alias (255 bytes). Facts: container, bytes. */
+  /** An interface or a name would have more addresses than the host's record may list. */
   | "HOST_TOO_MANY_ADDRESSES"
   /** An invalid name, address or MAC. Facts: text. */
   | "HOST_INVALID_ARGUMENT"

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
 import { gatewayState } from "../features/containers/gateway.ts";
-import { type AttachRequest, attachContainer, reconcileAttachments } from "./attach.ts";
+import { type AttachRequest, reconcileAttachments } from "./attach.ts";
 import type { Attachment } from "./attachment.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "./bridge.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
@@ -16,6 +16,7 @@ import { everythingChanged } from "./kernel/watch.ts";
 import { getLink } from "./netlink/link.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 import { readPortDrops, restorePorts } from "./spoof.ts";
+import { attachedOn, attachOn } from "./testing/attached-on.ts";
 import { frameMaker } from "./testing/frame-maker.ts";
 
 async function hostWithBridge(): Promise<ScratchNamespace> {
@@ -41,7 +42,7 @@ function attach(
     mtu: 1400,
     network: 0,
   };
-  return attachContainer({ ...request, ...more }, host.path);
+  return attachOn(host, { ...request, ...more });
 }
 
 /** Sends frames of `ethwe`, which a line of Python makes with the words below. */
@@ -84,7 +85,7 @@ test("what a router advertisement left on a port before is taken away at launch"
   await send(a, `[ipv6(lldp, "${linkLocalOfMac(mac)}", "ff02::1", 58, router("${linkLocalOfMac(mac)}"))]`);
   await sleep(200);
   expect((await host.run("ip", "-6", "route", "show", "default")).stdout).toContain(hostInterface);
-  await reconcileAttachments(host.path);
+  await reconcileAttachments(attachedOn(host), host.path);
   expect((await host.run("ip", "-6", "route", "show", "default")).stdout).toBe("");
   expect((await host.run("ip", "addr", "show", "dev", hostInterface)).stdout).not.toContain("inet6");
 });
@@ -286,7 +287,7 @@ test("a floating address and MAC pass where they are allowed, and what is refuse
     expect((await a.run("ip", "addr", "show", "dev", "ethwe")).stdout).toContain(floating[0]);
     await takeThem();
     expect(await reach(), allowed.join()).toEqual([0, 0]);
-    await reconcileAttachments(host.path);
+    await reconcileAttachments(attachedOn(host), host.path);
   }
   // A container that may use any address can be a DHCP server and a router.
   await attach(b, host, 2, { allowed: ["2001:db8::/64"] });
@@ -305,7 +306,7 @@ test("allowed addresses made with the port are as good as those of a second atta
   await using a = await scratchNamespace("a");
   // Also where one network lies in another.
   const allowed = ["10.40.1.1", "10.40.0.0/16", "10.40.0.0/24", "fd00:77::/64", "fd00:77::/64", "02:00:5e:00:01:33"];
-  await reconcileAttachments(host.path);
+  await reconcileAttachments(attachedOn(host), host.path);
   await attach(a, host, 1, { allowed });
 });
 

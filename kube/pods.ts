@@ -2,8 +2,11 @@
  * Detaches containers whose pods are gone and which the runtime forgot. Only attachments for which the runtime named a
  * pod are considered, because other programs may attach containers too.
  */
+
+import { runPaths } from "../api/paths.ts";
 import { formatCidr } from "../base/address.ts";
-import { listAttached, recordTag } from "../host/attachment.ts";
+import { recordTag } from "../host/attachment.ts";
+import { listAttached } from "../host/endpoint-files.ts";
 import { type Collection, listAll } from "./collection.ts";
 import type { Pod } from "./objects.ts";
 import { Orphans } from "./orphans.ts";
@@ -28,7 +31,7 @@ export class Pods {
       return "waiting";
     }
     // List containers first, so that a pod that starts in between is in the later list.
-    const attached = await listAttached();
+    const attached = listAttached(runPaths(process.env).endpoints);
     const containers = attached.flatMap((one) => (one.pod === undefined ? [] : [{ ...one, pod: one.pod }]));
     const pods = new Set((await listAll(server, this.collection)).items);
     for (const { containerId, interface: name, addresses } of this.#orphans.update(now(), containers, pods)) {

@@ -22,7 +22,7 @@ export function requestOf(
   avoided: () => readonly (readonly Cidr[])[],
 ): Request {
   return async (body, timeoutMs, signal) => {
-    disk.admit(body);
+    disk.assertRoom(body);
     if (body.kind !== "allocate") return drive.request(body, timeoutMs, signal);
     const refused = new AbortController();
     const timer = setInterval(() => {

@@ -23,13 +23,13 @@ function recorded(log: string[], name: string, error?: Error): Feature {
 
 test("each feature waits for the one before", async () => {
   const log: string[] = [];
-  await listOf(log, recorded(log, "a"), { name: "b" }, recorded(log, "c")).begin([]);
+  await listOf(log, recorded(log, "a"), { name: "b" }, recorded(log, "c")).begin();
   expect(log).toEqual(["a begins", "a has begun", "a", "b", "c begins", "c has begun", "c"]);
 });
 
 test("a failure ends the launch", async () => {
   const log: string[] = [];
-  const launch = listOf(log, recorded(log, "a", new Error("port taken")), recorded(log, "b")).begin([]);
+  const launch = listOf(log, recorded(log, "a", new Error("port taken")), recorded(log, "b")).begin();
   await expect(launch).rejects.toThrow("port taken");
   expect(log).toEqual(["a begins"]);
 });

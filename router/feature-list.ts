@@ -3,7 +3,6 @@ import type { Handlers } from "../api/routes.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Metric } from "../base/metric.ts";
 import type { AttachHooks, Feature } from "../features/feature.ts";
-import type { Attachment } from "../host/attachment.ts";
 
 export class FeatureList implements AttachHooks {
   readonly all: Feature[] = [];
@@ -14,9 +13,9 @@ export class FeatureList implements AttachHooks {
   }
 
   /** One feature after the other. An exception ends the launch, and no later feature begins. */
-  async begin(attached: readonly Attachment[]): Promise<void> {
+  async begin(): Promise<void> {
     for (const feature of this.all) {
-      await feature.begin?.(attached);
+      await feature.begin?.();
       this.#report(event("debug", "module-begun", { module: feature.name }));
     }
   }
@@ -31,18 +30,12 @@ export class FeatureList implements AttachHooks {
       }
   }
 
-  async beforeAttach(...given: Parameters<AttachHooks["beforeAttach"]>): Promise<void> {
-    for (const feature of this.all) await feature.beforeAttach?.(...given);
+  async admit(...given: Parameters<AttachHooks["admit"]>): Promise<void> {
+    for (const feature of this.all) await feature.admit?.(...given);
   }
 
-  async afterAttach(...given: Parameters<AttachHooks["afterAttach"]>): Promise<readonly string[]> {
-    const warnings: string[] = [];
-    for (const feature of this.all) warnings.push(...((await feature.afterAttach?.(...given)) ?? []));
-    return warnings;
-  }
-
-  afterDetach(container: Pick<Attachment, "containerId" | "interface">): void {
-    for (const feature of this.all) feature.afterDetach?.(container);
+  async prepare(...given: Parameters<AttachHooks["prepare"]>): Promise<void> {
+    for (const feature of this.all) await feature.prepare?.(...given);
   }
 
   handlers(): Partial<Handlers> {

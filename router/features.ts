@@ -3,14 +3,18 @@
 import type { RunPaths } from "../api/paths.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { podmanFeature } from "../cni/netavark/feature.ts";
-import { containersOf } from "../features/containers/attach.ts";
+import { Containers } from "../features/containers/containers.ts";
+import { Directory } from "../features/containers/directory.ts";
+import type { EndpointTable } from "../features/containers/endpoint-table.ts";
 import { Entrances } from "../features/containers/entrances.ts";
 import { exposureOf } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers } from "../features/containers/handlers.ts";
 import { HostAddress } from "../features/containers/host-address.ts";
+import { HostRecord } from "../features/containers/host-record.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
+import { StoredNames } from "../features/containers/stored-names.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { dockerFeature } from "../features/docker/feature.ts";
@@ -34,12 +38,21 @@ import type { RouterStatus } from "./status/router-status.ts";
 export type Features = ReturnType<typeof featuresOf>;
 
 /** Returns the list, and the features that the router's own handlers read. */
-export function featuresOf(context: FeatureContext, config: RouterConfig, paths: RunPaths, status: () => RouterStatus) {
+export function featuresOf(
+  context: Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointTable },
+  config: RouterConfig,
+  paths: RunPaths,
+  status: () => RouterStatus,
+) {
   // Features that others use. Each gets only those above it.
   const networks = networksFeature(context, config);
-  const policy = policyFeature(context, config, restAfterWork);
-  const containers = containersOf({ ...context, networks }, context);
-  const names = namesFeature(context, config.dns, { networks, containers });
+  const table = context.endpoints;
+  const storedNames = new StoredNames(context.store);
+  const record = new HostRecord(context, table, storedNames);
+  const directory = new Directory(context, record);
+  const policy = policyFeature({ ...context, directory }, config, restAfterWork);
+  const containers = new Containers({ ...context, networks, table, record, storedNames }, config.dns.domain);
+  const names = namesFeature(context, config.dns, { networks, directory, own: containers.names });
   const entrances = new Entrances(
     { ...context, networks, policy },
     config.exposeFrom,
@@ -54,18 +67,18 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
       protection: missingProtections().join("; ") || undefined,
       policy: policy.state().trouble ?? undefined,
     });
-  const overlay = overlayOfRouter({ ...context, containers, exposure, networks, names, entrances, ready });
+  const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
   const flows = flowsFeature(context, config.countFlows, async () => ({
     endOf: endsKnown(status(), names.status().names, await containers.list()),
     judge: policy.judge(),
   }));
-  const refusedSenders = new RefusedSenders(context);
+  const refusedSenders = new RefusedSenders({ ...context, table });
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.
   const list: readonly Feature[] = [
     networks,
-    // Refuses a container's floating addresses before other features learn them.
+    directory,
     new FloatingAddresses(context),
     // In force before a container is attached.
     policy,
@@ -80,15 +93,19 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     hostAddress,
     hostResolverFeature(context, () => (hostAddress.isInUse ? names.servedDomain() : undefined)),
     exposure,
+    record,
     reversePathFeature(context, networks),
-    hostNameFeature(context, names, config),
+    hostNameFeature(context, config),
     routes,
     docker,
     multicastFeature(context, networks),
     refusedSenders,
-    { name: "containers' API", handlers: containersHandlers({ ...context, containers, exposure, names, overlay }) },
+    {
+      name: "containers' API",
+      handlers: containersHandlers({ ...context, containers, exposure, record, dns: names, overlay }),
+    },
     cniFeature(overlay),
-    podmanFeature(context, { overlay, names }),
+    podmanFeature(context, { overlay, domain: names.servedDomain() }),
   ];
-  return { list, networks, policy, containers, names, docker, flows, refusedSenders, ready };
+  return { list, networks, policy, containers, directory, names, docker, flows, refusedSenders, ready };
 }

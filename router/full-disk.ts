@@ -39,7 +39,7 @@ export class FullDisk implements Feature {
   }
 
   /** @throws STORE_FULL if the request adds an address or a value for which there is no room */
-  admit(body: RouterRequest): void {
+  assertRoom(body: RouterRequest): void {
     if (body.kind === "allocate") this.#assertRoomFor(oneContainer);
     if (body.kind === "share" && (body.value?.length ?? 0) > (this.#values.get(body.name)?.length ?? 0))
       this.#assertRoomFor([{ key: body.name, value: body.value }]);

@@ -1,8 +1,6 @@
-/** This host's signed name: its name in the DNS follows it, and a `--name` that came too late is reported. */
+/** Reports a `--name` that came too late: an admin has signed this host's name already. */
 import { hostArgument } from "../api/host-label.ts";
 import { utf8Encode } from "../base/bytes.ts";
-import { reconcileName } from "../features/containers/handlers.ts";
-import type { HostNames } from "../features/dns/host-names.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import type { RouterConfig } from "./config/config.ts";
 
@@ -11,14 +9,11 @@ const wishKey = "host/wished-name";
 
 export function hostNameFeature(
   context: FeatureContext,
-  names: HostNames,
   { name: wish, isNameGiven }: Pick<RouterConfig, "name" | "isNameGiven">,
 ): Feature {
   const { self, store, identity } = context;
   const admitted = () => context.members().hosts.find(({ peer }) => peer === self);
   const current = () => (context.host(self) ?? admitted())?.name ?? wish;
-  const reconcile = () => reconcileName(context, names, current());
-  let reconciling: Promise<void> | undefined;
   let isWishLate = false;
   return {
     name: "host's name",
@@ -28,11 +23,6 @@ export function hostNameFeature(
         isWishLate = stored !== undefined && (admitted()?.name ?? wish) !== wish;
         if (!isWishLate) store.write([{ key: wishKey, value: utf8Encode(wish) }]);
       }
-      reconciling = reconcile();
-      return reconciling;
-    },
-    membersChanged() {
-      reconciling = reconciling?.then(reconcile);
     },
     warnings() {
       if (!isNameGiven || !isWishLate || current() === wish) return [];

@@ -20,9 +20,9 @@ import { identityOf } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { routedSettingsOf } from "../datapath/kernel/kernel-path.ts";
 import { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
+import { EndpointTable, rowFilesIn } from "../features/containers/endpoint-table.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import { HostAddresses } from "../features/host-addresses/feature.ts";
-import { listAttached } from "../host/attachment.ts";
 import { systemClock } from "../host/clock.ts";
 import { lackText } from "../host/kernel/options.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
@@ -114,7 +114,9 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const kernel = kernelOf();
   kernel.start(report);
   const routed = routedSettingsOf(config, fastPath, id);
+  const endpoints = new EndpointTable(rowFilesIn(paths.endpoints));
   const network = await bringUpNetwork({
+    endpoints,
     mac: id,
     mtu,
     fastPath: fastPath.settings,
@@ -157,6 +159,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     fastPath,
     routed,
     network,
+    endpoints,
     devices,
   });
   const meshContext = meshContextOf(core, { request, feed: (input) => driver.feed(input) }, config);
@@ -169,7 +172,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     mtu,
     port: config.port,
     kernel,
-    attached: listAttached,
+    endpoints,
     clock,
     random: systemRandom,
     crypto: realCrypto,
@@ -179,7 +182,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     hooks: list,
     allowForwarding: () => path.hostNetwork.allowForwarding(),
   };
-  const features = featuresOf(context, config, paths, () => driver.status());
+  const features = featuresOf({ ...context, endpoints }, config, paths, () => driver.status());
   const mapper = config.mapsPort ? await import("../features/port-mapping/feature.ts") : undefined;
   const portMapping = mapper && new mapper.PortMapping(context, () => driver.status().mesh.connections);
   const addresses = new HostAddresses(context, {
@@ -281,7 +284,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     longestStallMs: () => stalls.longestMs(),
   });
 
-  await list.begin(network.attached);
+  await list.begin();
   // Other programs may have changed the kernel before a feature began to watch it.
   announceUnknownChanges();
   startTasks(

@@ -7,6 +7,7 @@ import { EventEmitter, once } from "node:events";
 import { WeaveError } from "../base/error.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
+import type { EndpointsView } from "../features/feature.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { listLinks } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, networksPerHostMax, separateNetworks, tapOf } from "../host/network-devices.ts";
@@ -16,6 +17,7 @@ import { type BridgeSettings, ensureSeparateDevices, removeSeparateDevices } fro
 
 interface NetworkPortsParts {
   readonly bridge: BridgeSettings;
+  readonly endpoints: EndpointsView;
   readonly kernelPath: {
     readonly isRouted: boolean;
     addNetwork(network: number): Promise<void>;
@@ -132,7 +134,7 @@ export class NetworkPorts {
 
   /** VXLAN before the first frame leaves: a peer that learns a MAC of this host may answer by VXLAN at once. */
   async #ensureDevices(network: number): Promise<void> {
-    await ensureSeparateDevices(network, this.#parts.bridge);
+    await ensureSeparateDevices(network, this.#parts.bridge, this.#parts.endpoints.all());
     await this.#parts.kernelPath.addNetwork(network);
   }
 

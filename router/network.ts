@@ -5,6 +5,8 @@
  * removes it.
  */
 
+import { rmSync } from "node:fs";
+import type { RunPaths } from "../api/paths.ts";
 import type { Endpoint } from "../base/address.ts";
 import type { HostId } from "../base/host-id.ts";
 import { parseIp } from "../base/ip.ts";
@@ -19,6 +21,7 @@ import {
 } from "../datapath/kernel/fast-path.ts";
 import { otherControlPortsMax } from "../datapath/kernel/fast-path-rules.ts";
 import { ensureRouted, guardRouted, isRoutedTap, type RoutedSettings } from "../datapath/kernel/routed.ts";
+import type { EndpointTable } from "../features/containers/endpoint-table.ts";
 import { forwardFrom } from "../features/containers/forwarding-interfaces.ts";
 import { releaseLanPorts, tapMtu } from "../features/lan/lan-interface.ts";
 import { reconcileAttachments, rejoinNetwork, removeAttachments } from "../host/attach.ts";
@@ -57,8 +60,6 @@ export type BridgeSettings = Omit<BridgeOptions, "name">;
 
 export interface HostDevices {
   readonly bridge: BridgeSettings;
-  /** Containers that are attached already. */
-  readonly attached: readonly Attachment[];
   /** The fast path's devices, or the reason why this kernel cannot have them; undefined: it is off. */
   readonly fastPath: FastPathDevices | FastPathUnusable | undefined;
   /** The mesh is known to route. */
@@ -67,6 +68,8 @@ export interface HostDevices {
 
 /** @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED */
 export async function bringUpNetwork(options: {
+  /** It loses the rows of containers that have ended. */
+  readonly endpoints: EndpointTable;
   readonly mac: HostId;
   readonly mtu: number;
   readonly fastPath: FastPathSettings;
@@ -81,22 +84,18 @@ export async function bringUpNetwork(options: {
   const bridge = { mac: options.mac, mtu: options.mtu, gsoMaxSize };
   await ensureBridge({ name: overlayBridge, ...bridge });
   if (!routed) await closeWithoutAddress(overlayBridge);
-  const attached = await reconcileAttachments();
+  const gone = await reconcileAttachments(options.endpoints.all());
+  options.endpoints.remove(gone.map(({ hostInterface }) => hostInterface));
   await ensureTap(overlayTap, await tapMtu(overlayTap, options.mtu));
   if (routed) {
     await ensureRouted(routed);
     await allowForwarding(overlayBridge, undefined, true);
-    return {
-      bridge,
-      attached,
-      fastPath: undefined,
-      isRouted: true,
-    };
+    return { bridge, fastPath: undefined, isRouted: true };
   }
   await joinBridge(defaultNetwork);
   const fastPath = unguarded ?? (await ensureFastPathDevices(options.fastPath));
   await allowForwarding(overlayBridge);
-  return { bridge, attached, fastPath, isRouted: false };
+  return { bridge, fastPath, isRouted: false };
 }
 
 /** Isolated from the VXLAN port, which learns nothing: so every remote MAC is behind this one (decision 0006). */
@@ -105,14 +104,18 @@ function joinBridge(network: number): Promise<void> {
 }
 
 /** Bridge and TAP device of a separate network (network-ports.ts). */
-export async function ensureSeparateDevices(network: number, bridge: BridgeSettings): Promise<void> {
+export async function ensureSeparateDevices(
+  network: number,
+  bridge: BridgeSettings,
+  attached: readonly Attachment[],
+): Promise<void> {
   const isNew = (await getLink(bridgeOf(network))) === undefined;
   await ensureBridge({ name: bridgeOf(network), ...bridge });
   await filterNewBridge(bridgeOf(network));
   await closeWithoutAddress(bridgeOf(network));
   await ensureTap(tapOf(network), await tapMtu(tapOf(network), bridge.mtu));
   await joinBridge(network);
-  if (isNew) await rejoinNetwork(network);
+  if (isNew) await rejoinNetwork(attached.filter((one) => one.network === network));
 }
 
 /** An interface of another type that has one of the names is not ours, and stays. */
@@ -205,9 +208,10 @@ export class HostNetwork {
 }
 
 /** Removes containers' interfaces, bridge, TAP device and all rules. The datapath process has ended before. */
-export async function takeDownNetwork(): Promise<void> {
+export async function takeDownNetwork({ endpoints }: RunPaths): Promise<void> {
   await releaseLanPorts();
   await removeAttachments();
+  rmSync(endpoints, { recursive: true, force: true });
   for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeAllRouting();
   await removeAllLinks();

@@ -51,13 +51,13 @@ async function main(what: string | undefined): Promise<void> {
   await removeFloodFilter();
   if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
   if (what === "reset") {
-    await takeDownNetwork();
+    await takeDownNetwork(paths);
     clearRunDirectory(paths);
     if (existsSync(stateDirectory())) removeState(stateDirectory());
   }
   if (what === "discard-identity") {
     const { stateDirectory } = readConfig({ arguments: process.argv.slice(3), environment: process.env });
-    await takeDownNetwork();
+    await takeDownNetwork(paths);
     if (existsSync(stateDirectory)) removeState(stateDirectory);
   }
   clearLeftOver(paths);

@@ -9,7 +9,7 @@ import type { RoutedSettings } from "../datapath/kernel/routed.ts";
 import type { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
 import { handOverTap } from "../datapath/process-client.ts";
 import { addressOwner } from "../features/containers/owners.ts";
-import type { DatapathContext, RequestIpam } from "../features/feature.ts";
+import type { DatapathContext, EndpointsView, RequestIpam } from "../features/feature.ts";
 import { addressesOf, possibleUnderlayAddresses, type UnderlayDevice } from "../host/underlay-devices.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
@@ -37,6 +37,7 @@ interface PacketPathParts {
   readonly fastPath: ReturnType<typeof fastPathOf>;
   readonly routed: RoutedSettings;
   readonly network: HostDevices;
+  readonly endpoints: EndpointsView;
   /** The underlay's interfaces at launch. */
   readonly devices: readonly UnderlayDevice[];
 }
@@ -68,6 +69,7 @@ export function packetPathOf(parts: PacketPathParts) {
   });
   const ports = new NetworkPorts({
     bridge: network.bridge,
+    endpoints: parts.endpoints,
     kernelPath,
     send: (message) => process.send(message),
     handOver: (tap, number) => handOverTap(paths.datapathSocket, tap, number),

@@ -6,9 +6,7 @@ import { utf8Encode } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
-import { namePages } from "../features/dns/registration-pages.ts";
 import { numberOf } from "../features/networks/network.ts";
-import { objectsIn } from "../features/policy/objects/shared-values.ts";
 import { contentOf, valuesDomain } from "../gossip/shared-values.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { encodeCredentials } from "../mesh/members/credentials.ts";
@@ -91,11 +89,4 @@ test("a value of an unknown kind is stored, whatever it holds", () => {
       expect(() => validateValue(name, value)).not.toThrow();
     }),
   );
-});
-
-test("an unknown field costs a container neither its labels nor its name", () => {
-  const added = { addresses: ["10.32.0.1"], network: 7, unknown: true };
-  const container = { id: "c", namespace: "shop", name: "db", labels: { app: "db" }, ...added };
-  expect(objectsIn(`${host}/containers`, encoded([container])).objects.pods).toMatchObject([{ labels: { app: "db" } }]);
-  expect(namePages.read(encoded([{ owner: "c", name: "db.weave.internal", services: {}, ...added }]))).toHaveLength(1);
 });

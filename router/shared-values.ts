@@ -1,6 +1,7 @@
 /** The kinds of shared values that this router knows, and the checks before it stores a value. It stores other kinds unread. */
+
+import { recordPages } from "../features/containers/record-entry.ts";
 import { nameApprovals } from "../features/dns/approval.ts";
-import { namePages } from "../features/dns/registration-pages.ts";
 import { hostAddresses } from "../features/host-addresses/statements.ts";
 import { lanPorts } from "../features/lan/settings.ts";
 import { tunnelEnds } from "../features/lan/tunnel-ends.ts";
@@ -15,7 +16,7 @@ import type { GrantedNetwork } from "../mesh/members/terms.ts";
 type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read">;
 
 const kinds: readonly Kind[] = [
-  namePages,
+  recordPages,
   nameApprovals,
   hostAddresses,
   lanPorts,

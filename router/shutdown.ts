@@ -98,7 +98,7 @@ export function endsOf(running: Running, exit: () => void): Ends {
         await running.closeFastPath().catch(() => ignoreError("reset-removes-fast-path"));
         // The addresses are handed over, so the rest must happen. Without its devices the process reaches no container.
         await close((socket) => stopProcess(socket).catch(() => ignoreError("reset-removes-datapath-devices")));
-        await takeDownNetwork();
+        await takeDownNetwork(running.paths);
         removeState(running.stateDirectory);
         clearRunDirectory(running.paths);
       });

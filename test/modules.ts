@@ -96,8 +96,8 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "crypto", "gossip", "mesh/members", "mesh", "ipam-crdt", "datapath", "host", "api", "features"],
   },
   "features/containers": {
-    job: "attach, detach, adopt, expose: what the API, CNI and Docker have in common",
-    imports: ["features/dns", "features/networks"],
+    job: "the endpoint table, the host's record and the directory; attach, detach, expose",
+    imports: ["features/networks"],
   },
   cni: {
     job: "the CNI plugins: their executable, and the router's answers to it",
@@ -109,16 +109,16 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "cni/netavark": {
     job: "the router as podman's network plugin (netavark)",
-    imports: ["base", "host", "api", "features", "features/networks", "features/containers", "cni", "features/dns"],
+    imports: ["base", "host", "api", "features", "features/networks", "features/containers", "cni"],
   },
   "features/dns": {
-    job: "names of containers: publishes this host's, and answers DNS questions",
-    imports: ["features/networks"],
+    job: "names of containers: answers DNS questions from the directory",
+    imports: ["features/containers", "features/networks"],
     shells: {
       "dns-address.ts": [],
       "feature.ts": [],
       "datagram-socket.ts": ["node:dgram"],
-      "host-names.ts": ["node:os"],
+      "mesh-names.ts": [],
       "host-resolver.ts": [],
       "handlers.ts": [],
       "sandbox.ts": ["node:fs"],
@@ -142,7 +142,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/policy": {
     job: "NetworkPolicy on this host: applies the compiled rules and admits containers",
-    imports: ["features/policy/objects", "features/policy/compiler"],
+    imports: ["features/containers", "features/policy/objects", "features/policy/compiler"],
   },
   "features/lan": {
     job: "LAN ports: elects the port that forwards for a LAN, and takes over",

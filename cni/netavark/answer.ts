@@ -8,11 +8,10 @@ import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../.
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, textAt, wrong } from "../../base/fields.ts";
 import { ipOf } from "../../base/ip.ts";
+import { checkedAddress } from "../../features/containers/dns-name.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
-import { type AddressOwner, isDockers, isKept } from "../../features/containers/owners.ts";
-import type { HostNames } from "../../features/dns/host-names.ts";
-import { checkedAddress } from "../../features/dns/user-input.ts";
-import { type Attachment, findAttachment } from "../../host/attachment.ts";
+import { isDockers, isKept } from "../../features/containers/owners.ts";
+import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { mayBeKnownToPodman } from "../../host/podman.ts";
 import { namespaceOf } from "../namespace.ts";
@@ -21,7 +20,8 @@ import { type PodmanContainers, podmanTag, speedUpArp } from "./containers.ts";
 
 interface Parts {
   readonly overlay: Overlay;
-  readonly names: HostNames;
+  /** Undefined: this host has no DNS server. */
+  readonly domain: string | undefined;
   readonly containers: PodmanContainers;
 }
 
@@ -45,7 +45,7 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
     case "setup":
       return setUp(parts, setupOf(inputOf(call.input)), await namespaceOf(call), signal);
     case "teardown":
-      await tearDown(parts, ownerOf(inputOf(call.input)));
+      await parts.overlay.containers.leave(ownerOf(inputOf(call.input)));
       return undefined;
   }
 }
@@ -64,7 +64,7 @@ async function create({ overlay }: Parts, input: Fields, signal: AbortSignal): P
 
 /** Returns netavark's status block. */
 async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSignal): Promise<Fields> {
-  const { overlay, names } = parts;
+  const { overlay } = parts;
   const { owner, network, mac } = setup;
   if (!(await mayBeKnownToPodman(owner.container)))
     throw unsupported(
@@ -80,7 +80,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     { destination: "0.0.0.0/0", gateway: gateways.ipv4 },
     { destination: "::/0", gateway: hasIpv6 ? gateways.ipv6 : undefined },
   ].filter(({ gateway }) => gateway !== undefined);
-  const extras = { mac, routes, masquerade: !network.isInternal, tag: podmanTag, isPending: true };
+  const names = network.hasDns ? overlay.containers.names.ofRuntime(setup.names) : [];
   const joining = {
     id: owner.container,
     interface: owner.interface,
@@ -88,17 +88,17 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     network: network.name,
     addressRequests,
     ipv6: hasIpv6 ? undefined : [],
-    extras,
+    extras: { mac, routes },
+    // Unhealthy until its port is open.
+    row: { masquerade: !network.isInternal, tag: podmanTag, isPending: true, isUnhealthy: true, names },
   };
-  const attachment = await overlay.join(joining, signal);
+  const attachment = await overlay.containers.join(joining, signal);
   try {
     assertHasIpv6(attachment, setup);
     await speedUpArp(netns, owner.interface);
-    // Unhealthy until its port is open.
-    if (network.hasDns) await names.publish(attachment, setup.names, undefined, false);
   } catch (error) {
     // netavark does not tear down the network that failed.
-    await tearDown(parts, owner);
+    await overlay.containers.leave(owner);
     throw error;
   }
   parts.containers.reconcile(owner.container);
@@ -106,7 +106,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     ...attachment.addresses.map((cidr) => ({ ipnet: formatCidr(cidr), gateway: gateways.ipv4 })),
     ...attachment.ipv6.map((ipnet) => ({ ipnet, gateway: gateways.ipv6 })),
   ];
-  const domain = network.hasDns ? names.servedDomain() : undefined;
+  const domain = network.hasDns ? parts.domain : undefined;
   return {
     interfaces: { [owner.interface]: { mac_address: attachment.mac, subnets } },
     ...(domain !== undefined && { dns_server_ips: [linkLocalAddress], dns_search_domains: [domain] }),
@@ -139,7 +139,7 @@ async function addressRequestsFor(
   // The holder's runtime does not matter, unless it holds addresses without an interface.
   for (const { owner, addresses } of overlay.held())
     if (!isKept(owner) && !isDockers(owner) && addresses.some(({ address }) => wanted.includes(address)))
-      await overlay.releaseIfGone(owner);
+      await overlay.containers.releaseIfGone(owner);
   return wanted.map((address) => ({ kind: "exact", address: { address, prefixLength: subnet.prefixLength } }));
 }
 
@@ -150,13 +150,4 @@ function assertHasIpv6({ ipv6 }: Attachment, { network, ipv6: wanted }: Setup): 
   const other = wanted.find((address) => !ipv6.map(checkedAddress).includes(address));
   if (other !== undefined)
     throw unsupported(`cannot assign ${other}: the IPv6 address follows from the IPv4 address. Omit --ip6`);
-}
-
-async function tearDown({ overlay, names }: Parts, owner: AddressOwner): Promise<void> {
-  const attachment = await findAttachment({ containerId: owner.container, interface: owner.interface });
-  await overlay.leave(owner);
-  if (attachment === undefined) return;
-  // Do not wait for the next reconciliation: after `podman restart` the name must not have the old address.
-  const addresses = [...attachment.addresses.map(formatCidr), ...attachment.ipv6].map(checkedAddress);
-  await names.remove((one) => one.owner === owner.container, addresses);
 }

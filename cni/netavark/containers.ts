@@ -8,14 +8,13 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
-import type { HostNames } from "../../features/dns/host-names.ts";
-import { type Attachment, recordTag } from "../../host/attachment.ts";
+import { recordTag } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { inspectPod, type PodmanEvent, watchPodman } from "../../host/podman.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
 import { atMost, queuesByName } from "../../host/turns.ts";
 
-/** In the records of podman's interfaces. No CNI network can have this name. */
+/** In the rows of podman's interfaces. No CNI network can have this name. */
 export const podmanTag: string = recordTag("netavark:");
 
 const firstRetryMs: Millis = 100;
@@ -47,8 +46,7 @@ function setArpRetries(netns: string, name: string, everyMs: Millis, count: numb
 }
 
 interface Deps {
-  readonly overlay: Pick<Overlay, "attachments" | "describe">;
-  readonly names: Pick<HostNames, "setHealth">;
+  readonly overlay: Pick<Overlay, "endpoints" | "containers">;
   event(event: EventOutput): void;
 }
 
@@ -76,14 +74,17 @@ export class PodmanContainers {
     this.#deps = deps;
   }
 
-  begin(attached: readonly Attachment[]): void {
-    const ids = attached.filter(({ tag }) => tag === podmanTag).map(({ containerId }) => containerId);
+  begin(): void {
+    const { endpoints } = this.#deps.overlay;
+    const ids = endpoints
+      .all()
+      .filter(({ tag }) => tag === podmanTag)
+      .map(({ containerId }) => containerId);
     // Later, because labels need all features, and the launch must not wait for podman.
     for (const id of new Set(ids)) this.#retry(id, firstRetryMs, undefined);
-  }
-
-  afterDetach({ containerId: id }: Pick<Attachment, "containerId">): void {
-    if (this.#watched.has(id) || this.#retries.has(id)) this.reconcile(id);
+    endpoints.watch(({ removed }) => {
+      for (const { containerId: id } of removed) if (this.#watched.has(id) || this.#retries.has(id)) this.reconcile(id);
+    });
   }
 
   warnings(): readonly string[] {
@@ -124,8 +125,8 @@ export class PodmanContainers {
 
   /** False: its labels could not be applied, which `describe` has reported. */
   async #apply(id: string): Promise<boolean> {
-    const { overlay, names } = this.#deps;
-    const attachments = (await overlay.attachments()).filter((one) => one.containerId === id && one.tag === podmanTag);
+    const { overlay } = this.#deps;
+    const attachments = overlay.endpoints.all().filter((one) => one.containerId === id && one.tag === podmanTag);
     if (attachments.length === 0) {
       this.#unwatch(id);
       return true;
@@ -139,10 +140,11 @@ export class PodmanContainers {
       pod === undefined ? { name: container.name, isHealthy: isPassing } : await inspectPod(pod);
     for (const attachment of attachments) {
       const owner = { container: id, interface: attachment.interface };
-      if (!(await overlay.describe(owner, { ...container, name }).catch(() => false))) return false;
+      if (!(await overlay.containers.describe(owner, { ...container, name }).catch(() => false))) return false;
       if (attachment.isPending) restoreArpLater(netns, attachment.interface);
     }
-    await names.setHealth(id, isHealthy);
+    for (const { hostInterface } of attachments)
+      overlay.containers.note(hostInterface, { isUnhealthy: !isHealthy || undefined });
     return true;
   }
 

@@ -1,11 +1,8 @@
-/**
- * Address requests: parses them, executes them, and computes the room that their answers need in an interface's record,
- * which must be known before any address is taken.
- */
+/** Parses address requests, and carries them out. */
 
 import { type AddressRequest, parseAddressRequest } from "../../api/address-notation.ts";
 import { apiError } from "../../api/error.ts";
-import { type Cidr, cidrContains, cidrSize, formatCidr, formatIpv4 } from "../../base/address.ts";
+import { type Cidr, formatIpv4 } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { RequestIpam } from "../feature.ts";
@@ -37,24 +34,6 @@ export async function granted(
   }
   const subnet = requested.kind === "subnet" ? requested.subnet : undefined;
   return (await request({ kind: "allocate", owner, subnet }, undefined, signal)).addresses;
-}
-
-/** The longest possible texts of the addresses that the requests add to the existing ones. */
-export function longestOf(
-  addressRequests: readonly AddressRequest[],
-  present: readonly Cidr[],
-  defaultSubnet: Cidr,
-): readonly string[] {
-  return addressRequests.flatMap((requested) => {
-    if (requested.kind === "exact")
-      return present.some(({ address }) => address === requested.address.address)
-        ? []
-        : [formatCidr(requested.address)];
-    const subnet = requested.kind === "subnet" ? requested.subnet : defaultSubnet;
-    if (present.some(({ address }) => cidrContains(subnet, address))) return [];
-    const last = subnet.address + cidrSize(subnet.prefixLength) - 1;
-    return [formatCidr({ address: last, prefixLength: subnet.prefixLength })];
-  });
 }
 
 /** Makes each request. If one fails, releases the earlier addresses, except those that were held `before`. */

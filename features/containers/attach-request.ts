@@ -7,10 +7,10 @@ import { type Attachment, identityOf } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import { hostError } from "../../host/error.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
-import { containerName, descriptionOf } from "./descriptions.ts";
+import type { EndpointRow } from "./endpoint-row.ts";
+import type { EndpointTable } from "./endpoint-table.ts";
 import { isDockers } from "./owners.ts";
 import { interfaceFor } from "./placement.ts";
 import type { Settings } from "./settings.ts";
@@ -24,11 +24,16 @@ export function changesOf({ namespace, labels, names, routes, allowedAddresses }
  * labelling a container of a separate network must not put it on the default network.
  * @throws NETWORK_UNKNOWN
  */
-export async function networkMeant(networks: Networks, { netns }: Container, request: AttachRequest): Promise<Network> {
+export async function networkMeant(
+  networks: Networks,
+  table: EndpointTable,
+  { netns }: Container,
+  request: AttachRequest,
+): Promise<Network> {
   const isChange = Object.values(changesOf(request)).some((value) => value !== undefined);
   const isOpen =
     isChange && request.network === undefined && request.interface === undefined && !request.addresses?.length;
-  const numbers = (isOpen ? await interfacesIn(netns) : []).map(({ attachment }) => attachment.network);
+  const numbers = (isOpen ? await interfacesIn(netns, table.all()) : []).map(({ attachment }) => attachment.network);
   const present = numbers.includes(defaultNetwork)
     ? undefined
     : numbers.flatMap((number) => networks.find(number) ?? [])[0];
@@ -41,12 +46,12 @@ export async function networkMeant(networks: Networks, { netns }: Container, req
  * @throws NETWORK_REFUSED, HOST_INTERFACE_TAKEN
  */
 export async function interfaceToChange(
-  store: FeatureContext["store"],
+  table: EndpointTable,
   container: Container,
   network: Network,
   request: AttachRequest,
-): Promise<{ readonly attachment: Attachment; readonly container: Container } | undefined> {
-  const all = await interfacesIn(container.netns);
+): Promise<{ readonly row: EndpointRow; readonly container: Container } | undefined> {
+  const all = await interfacesIn(container.netns, table.all());
   const present = all.filter((one) => one.attachment.network === network.number);
   const isOfDocker = (one: Attachment) => isDockers({ container: one.containerId });
   const refusal = (text: string) => apiError("NETWORK_REFUSED", text, { network: network.name });
@@ -58,10 +63,10 @@ export async function interfaceToChange(
 
   // The policies of a container would not cover an interface that is recorded for another one.
   const isOther = (one: Attachment) => identityOf(one) !== identityOf({ containerId: container.id });
-  const isOfRuntime = (one: Attachment) => descriptionOf(store, one)?.fromLabels.labels !== undefined;
+  const isOfRuntime = (one: EndpointRow) => one.description?.fromLabels.labels !== undefined;
   const other = all.find(({ attachment }) => isOther(attachment) && isOfRuntime(attachment))?.attachment;
   if (other !== undefined) {
-    const name = containerName(store, other);
+    const { name } = other;
     const text = `${container.name} shares the network of ${name}, which is attached already. Attach ${name} instead`;
     throw hostError("HOST_INTERFACE_TAKEN", text, { container: container.id, attachedAs: name });
   }
@@ -77,7 +82,7 @@ export async function interfaceToChange(
     throw refusal(
       `${isOnIt}, and its runtime decides about the interface and its names. Omit --interface and --without-dns`,
     );
-  if (isOfRuntime(attachment)) return { attachment, container };
+  if (isOfRuntime(attachment)) return { row: attachment, container };
   // The labels of a container of CNI come from its configuration.
-  return { attachment, container: { ...container, id: attachment.containerId, labels: undefined } };
+  return { row: attachment, container: { ...container, id: attachment.containerId, labels: undefined } };
 }

@@ -5,7 +5,7 @@ import { resolveContainer } from "../../host/container.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 
 /** Resolves a user's text to an id: the recorded id, a unique prefix of it, or a name that a runtime knows. */
-export async function idOf(text: string, attached: readonly Attachment[], ipam: IpamStatus): Promise<string> {
+export async function idMeant(text: string, attached: readonly Attachment[], ipam: IpamStatus): Promise<string> {
   const ids = [
     ...new Set([...attached.map((one) => one.containerId), ...ipam.allocations.map(({ owner }) => owner.container)]),
   ];

@@ -4,8 +4,10 @@ import { type Cidr, cidrContains, formatIpv4 } from "../../base/address.ts";
 import { addressOfMac, derivedMac } from "../../base/derived-mac.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { changeMac, randomMac } from "../../host/attach.ts";
-import { type Attachment, listAttached } from "../../host/attachment.ts";
-import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import { type AddressOwner, portOf } from "./owners.ts";
+import type { RowWriter } from "./row-writer.ts";
 
 type Mesh = Pick<IpamStatus, "range" | "ipv6Prefix">;
 
@@ -34,20 +36,15 @@ export function assertOwnMacs(
 }
 
 interface OtherMacDeps {
-  /** Policies know it by the link-local address that follows from the MAC. */
-  prepare(container: Attachment, signal: undefined): Promise<void>;
+  readonly writer: RowWriter;
   ipam(): Mesh;
   event(event: EventOutput): void;
 }
 
 /** The runtime gave the interface another MAC than weave did. Call it in the container's turn. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
-export async function takeMac(
-  deps: OtherMacDeps,
-  { container, interface: name }: AddressOwner,
-  mac: string,
-): Promise<void> {
-  const attached = await listAttached();
-  const own = attached.find((one) => one.containerId === container && one.interface === name);
+export async function takeMac(deps: OtherMacDeps, owner: AddressOwner, mac: string): Promise<void> {
+  const { container, interface: name } = owner;
+  const [attached, own] = [deps.writer.table.all(), deps.writer.table.get(portOf(owner))];
   if (own === undefined) throw apiError("CONTAINER_UNKNOWN", `${container} has no interface ${name}`, { container });
   if (own.mac === mac) return;
   const other = attached.find((one) => one.mac === mac && one.network === own.network)?.containerId;
@@ -56,8 +53,11 @@ export async function takeMac(
     throw apiError("MAC_TAKEN", text, { container, mac });
   }
   assertOwnMacs(deps.ipam(), { ...own, mac });
-  // Before it may send with that MAC, as when it is attached.
-  await deps.prepare({ ...own, mac }, undefined);
-  await changeMac(own, mac);
+  // Before it may send with that MAC, because policies know it by the link-local address that follows from the MAC.
+  const undo = await deps.writer.enforce(own, { mac });
+  await changeMac(own, mac).catch((error) => {
+    undo();
+    throw error;
+  });
   deps.event(event("info", "mac-changed", { container, interface: name, mac }));
 }

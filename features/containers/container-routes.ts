@@ -11,7 +11,7 @@ import { defaultNetworkName } from "../networks/network.ts";
 /** A request without routes changes nothing. @throws ROUTE_INVALID, ROUTE_REFUSED */
 export function routesOf(
   request: Pick<AttachRequest, "network" | "routes">,
-): Pick<AttachExtras, "routes" | "usesRoutes"> {
+): Pick<AttachExtras, "routes"> & { readonly usesRoutes?: boolean } {
   const { network = defaultNetworkName } = request;
   if (request.routes === undefined) return {};
   if (network !== defaultNetworkName) {

@@ -2,22 +2,23 @@
 
 import type { ContainerView } from "../../api/containers.ts";
 import { formatCidr } from "../../base/address.ts";
-import type { Attachment } from "../../host/attachment.ts";
 import { bridgeOf, defaultNetwork, networkOfBridge } from "../../host/network-devices.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
+import { type EndpointRow, idOf } from "./endpoint-row.ts";
 import { exposedOwner, hostOwner, hostsPrefix } from "./owners.ts";
 
-export function viewOf(attachment: Attachment, networks: Pick<Networks, "find">): ContainerView {
+export function viewOf(row: EndpointRow, networks: Pick<Networks, "find">): ContainerView {
   return {
-    id: attachment.containerId,
-    interface: attachment.interface,
-    ...networkView(attachment.network, networks),
-    hostInterface: attachment.hostInterface,
-    ...(attachment.isPending && { closed: true }),
-    mac: attachment.mac,
-    addresses: attachment.addresses.map(formatCidr),
-    ipv6: attachment.ipv6,
+    id: idOf(row),
+    ...(row.description && { name: row.description.name }),
+    interface: row.nameInside ?? row.interface,
+    ...networkView(row.network, networks),
+    hostInterface: row.hostInterface,
+    ...(row.isPending && { closed: true }),
+    mac: row.mac,
+    addresses: row.addresses.map(formatCidr),
+    ipv6: row.ipv6,
   };
 }
 

@@ -38,15 +38,20 @@ export function descriptionOf(
   return read(store, keyPrefix + identityOf(container));
 }
 
-/** For messages. */
-export function containerName(store: Store, container: Pick<Attachment, "containerId" | "runtimeId">): string {
-  return descriptionOf(store, container)?.name ?? identityOf(container);
-}
-
-/** The stored description with these changes, or a new one. Does not store it. @throws as `ownLabelsOf` and `settingsOf` */
-export async function describe(store: Store, container: Reported, changes: Settings = {}): Promise<Description> {
+/**
+ * The container's description with these changes, or a new one. Does not store it. That of a running container is in its rows.
+ * @throws as `ownLabelsOf` and `settingsOf`
+ */
+export async function describe(
+  store: Store,
+  table: {
+    ofContainer(container: { containerId: string }): readonly { readonly description?: Description | undefined }[];
+  },
+  container: Reported,
+  changes: Settings = {},
+): Promise<Description> {
   const { id, name } = container;
-  const before = read(store, keyOf(id));
+  const before = table.ofContainer({ containerId: id })[0]?.description ?? read(store, keyOf(id));
   const fromLabels =
     before?.fromLabels ?? (container.labels ? settingsOf(await ownLabelsOf(container), container.labels) : {});
   const serial = before?.serial ?? Math.max(0, ...allDescriptions(store).map((one) => one.serial)) + 1;
@@ -63,7 +68,7 @@ export function labelledIn(description: Description): LabelChange | undefined {
   const { name, fromLabels, fromAttach } = description;
   if (fromLabels.labels === undefined) return changeOfLabels(name, fromAttach);
   const { namespace = "default", labels } = settingsIn(description);
-  return { name, namespace, labels, ignored: fromLabels.ignored };
+  return { name, namespace, labels };
 }
 
 /** Undefined: the settings change no label. */

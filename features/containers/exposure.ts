@@ -16,7 +16,6 @@ import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix, subnetOf }
 import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Attachment } from "../../host/attachment.ts";
 import { closeWithoutAddress, overlayBridge } from "../../host/bridge.ts";
 import { allowForwarding, separateBridges } from "../../host/firewall.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
@@ -64,7 +63,7 @@ export interface Exposure {
   /** The open addresses of the host on the default network, with prefix length. */
   addresses(): Promise<readonly string[]>;
   /** Restores the host's addresses and translations. A failure is reported, and retried after the next change in the kernel. */
-  begin(attached: readonly Attachment[]): Promise<void>;
+  begin(): Promise<void>;
   /** Shared values changed, so a network may be gone. */
   update(): void;
 }
@@ -223,9 +222,9 @@ export function exposureOf(deps: ExposureDeps, options: ExposureOptions): Exposu
 
   const notBegun = ({ message }: Error) => deps.event(event("warn", "exposure-not-begun", { reason: message }));
 
-  async function restore(attached: readonly Attachment[]): Promise<void> {
+  async function restore(): Promise<void> {
     if (isRouted()) return;
-    for (const { addresses, masquerade } of attached) {
+    for (const { addresses, masquerade } of deps.endpoints.all()) {
       if (masquerade !== true) continue;
       for (const subnet of distinctSubnets(addresses)) masqueraded.set(formatCidr(subnet), subnet);
     }
@@ -351,8 +350,8 @@ export function exposureOf(deps: ExposureDeps, options: ExposureOptions): Exposu
       return [...own.map(formatCidr), ...(await ipv6For(deps.networks.hasIpv6() ? own : []))];
     },
 
-    async begin(attached) {
-      await restore(attached).catch(notBegun);
+    async begin() {
+      await restore().catch(notBegun);
       deps.kernel.watch(settingsChanged);
     },
   };

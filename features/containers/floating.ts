@@ -20,8 +20,7 @@ import type { FeatureContext } from "../feature.ts";
 import { heldBy } from "./address-requests.ts";
 import { isKept } from "./owners.ts";
 
-type Interface = Pick<Attachment, "containerId" | "interface">;
-type Container = Interface & Pick<Attachment, "allowed" | "addresses">;
+type Container = Pick<Attachment, "allowed" | "addresses">;
 
 const claimsAtOnce = 16;
 const reconcileEveryMs = 5_000;
@@ -30,8 +29,6 @@ export class FloatingAddresses {
   readonly name = "floating addresses";
   readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
   readonly #deps: FeatureContext;
-  /** The containers that may use further addresses, by interface. */
-  readonly #containers = new Map<string, Container>();
   readonly #inTurn = oneAtATime();
   readonly #claims = atMost(claimsAtOnce);
   /** The borrowed addresses that this host last wrote to the ring; undefined: none since the launch. */
@@ -42,13 +39,9 @@ export class FloatingAddresses {
     this.#deps = deps;
   }
 
-  begin(attached: readonly Attachment[]): void {
-    for (const container of attached) this.#note(container);
-  }
-
-  /** Call it before the container may use the addresses. @throws IPAM_ADDRESS_IN_USE and the other errors of a claim */
-  async beforeAttach(container: Container, signal?: AbortSignal): Promise<void> {
-    if (!container.allowed?.length) return this.afterDetach(container);
+  /** Before the table has the row, so that a refused address is never borrowed. @throws IPAM_ADDRESS_IN_USE and the other errors of a claim */
+  async admit(container: Container, signal?: AbortSignal): Promise<void> {
+    if (!container.allowed?.length) return;
     await this.#inTurn(async () => {
       const own = floatingIn(container, this.#deps.ipam());
       if (new Set([...this.#wanted(), ...own]).size > floatingMax) {
@@ -56,16 +49,16 @@ export class FloatingAddresses {
         throw apiError("API_REQUEST_INVALID", text, { field: "allowedAddresses" });
       }
       await this.#reserve(own, signal);
-      this.#note(container);
-      await this.#borrow().catch((error) => {
-        this.afterDetach(container);
-        throw error;
-      });
     });
   }
 
-  afterDetach(container: Interface): void {
-    this.#containers.delete(keyOf(container));
+  /** Reserves again, because the task may have released an address since `admit`. */
+  async prepare(container: Container): Promise<void> {
+    if (!container.allowed?.length) return;
+    await this.#inTurn(async () => {
+      await this.#reserve(floatingIn(container, this.#deps.ipam()));
+      await this.#borrow();
+    });
   }
 
   warnings(): readonly string[] {
@@ -74,20 +67,16 @@ export class FloatingAddresses {
       : [`cannot reserve a floating address of --allow-address: ${this.#failure}`];
   }
 
-  #note(container: Container): void {
-    if (container.allowed?.length) this.#containers.set(keyOf(container), container);
-  }
-
   #wanted(): readonly Ipv4[] {
     const ipam = this.#deps.ipam();
-    const all = [...this.#containers.values()].flatMap((container) => floatingIn(container, ipam));
+    const all = this.#deps.endpoints.all().flatMap((container) => floatingIn(container, ipam));
     return [...new Set(all)].toSorted((a, b) => a - b);
   }
 
   /** Also takes over a reservation that ended with its host. */
   async #reconcile(): Promise<void> {
     const users = this.#deps.addressUsers();
-    if (users === undefined || (users.floating.size + this.#containers.size === 0 && this.#borrowed === "")) return;
+    if (users === undefined || (users.floating.size + this.#wanted().length === 0 && this.#borrowed === "")) return;
     await this.#inTurn(async () => {
       await this.#borrow();
       await this.#releaseUnused();
@@ -162,8 +151,4 @@ export function routingWarnings(container: Pick<Container, "allowed">, ipam: Ipa
       ({ start, end }) =>
         `other hosts accept this container's packets from ${formatIpv4(start)} to ${formatIpv4(end - 1)} only after an admin has run weave route approve SUBNET HOST`,
     );
-}
-
-function keyOf(container: Interface): string {
-  return `${container.containerId}\0${container.interface}`;
 }

@@ -15,21 +15,26 @@ import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
-import { utf8Encode } from "../../base/bytes.ts";
-import { event } from "../../base/machine.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
-import { hostItself } from "../dns/handlers.ts";
-import type { HostNames } from "../dns/host-names.ts";
 import type { FeatureContext } from "../feature.ts";
-import type { Containers } from "./attach.ts";
+import type { Containers } from "./containers.ts";
+import { checkedName, nameFor } from "./dns-name.ts";
 import type { Exposure } from "./exposure.ts";
+import type { HostRecord } from "./host-record.ts";
 import type { Overlay } from "./overlay.ts";
-import { addressOwner } from "./owners.ts";
+import { addressOwner, exposedOwner } from "./owners.ts";
 
 interface ContainersOperations extends FeatureContext {
-  readonly containers: Pick<Containers, "attach" | "detach" | "list">;
+  readonly containers: Pick<Containers, "attach" | "detach" | "list" | "names">;
   readonly exposure: Pick<Exposure, "expose" | "hide" | "addresses">;
-  readonly names: HostNames;
+  readonly record: Pick<HostRecord, "publish">;
+  /** The DNS server's verdicts. */
+  readonly dns: {
+    /** Sentences about the names of a container or of this host that do not count. */
+    warningsOf(owner: string): readonly string[];
+    /** Gives addresses a name. @throws NAME_REFUSED */
+    addName(owner: string, name: string, addresses: readonly string[]): Promise<unknown>;
+  };
   readonly overlay: Pick<Overlay, "isRouted" | "subnet" | "gateway">;
 }
 
@@ -57,63 +62,45 @@ export function containersHandlers(operations: ContainersOperations): Pick<Handl
   };
 }
 
-function attach(
-  { names, containers }: ContainersOperations,
+async function attach(
+  { dns, containers }: ContainersOperations,
   request: Parsed<typeof AttachRequest>,
   signal: AbortSignal,
 ): Promise<AttachedView> {
-  // Check everything before the first change, so that an error needs no undo.
-  for (const name of request.names ?? []) names.whole(name);
   const wrong = request.allowedAddresses?.find((text) => parseAllowedAddress(text) === undefined);
-  if (wrong === undefined) return containers.attach(request, signal);
-  throw apiError(
-    "API_REQUEST_INVALID",
-    `allowedAddresses must be addresses, networks without host bits, or MAC addresses, not ${JSON.stringify(wrong)}`,
-    { field: "allowedAddresses" },
-  );
-}
-
-/** The name after which `weave expose` named the host. */
-const nameKey = "expose/name";
-const firstLabel = (name = "") => name.split(".")[0] ?? "";
-
-/** Renames an exposed host whose name has changed. After a failure the next launch tries again. */
-export async function reconcileName(context: FeatureContext, names: HostNames, current: string): Promise<void> {
-  const [former, name] = [new TextDecoder().decode(context.store.get(nameKey)), firstLabel(current)];
-  if (former === "" || former === name) return;
-  try {
-    await names.renameHost(hostItself, former, name);
-    context.store.write([{ key: nameKey, value: utf8Encode(name) }]);
-  } catch (error) {
-    context.event(event("warn", "host-not-renamed", { reason: (error as Error).message }));
-  }
+  if (wrong !== undefined)
+    throw apiError(
+      "API_REQUEST_INVALID",
+      `allowedAddresses must be addresses, networks without host bits, or MAC addresses, not ${JSON.stringify(wrong)}`,
+      { field: "allowedAddresses" },
+    );
+  const attached = await containers.attach(request, signal);
+  return { ...attached, warnings: [...dns.warningsOf(attached.id), ...attached.warnings] };
 }
 
 async function expose(
-  { exposure, names, host, self, store }: ContainersOperations,
+  { exposure, containers: { names }, record, dns, host, self, ipam }: ContainersOperations,
   request: Parsed<typeof ExposeRequest>,
   signal: AbortSignal,
 ): Promise<ExposureView> {
-  const given = request.name === undefined ? undefined : names.whole(request.name);
+  const given = request.name === undefined ? undefined : checkedName(request.name, names.domain);
   const { addresses, from } = await exposure.expose(request, signal);
-  const hostName = firstLabel(host(self)?.name);
-  if (given === undefined) store.write([{ key: nameKey, value: utf8Encode(hostName) }]);
-  const name = await names.publishHost(
-    hostItself,
-    addresses.map(({ address }) => formatIpv4(address)),
-    given,
-    hostName,
-  );
-  return { addresses: addresses.map(formatCidr), from, name: name ?? null };
+  const texts = addresses.map(({ address }) => formatIpv4(address));
+  await (given === undefined ? record.publish(exposedOwner) : dns.addName(exposedOwner, given, texts));
+  const earlier = names.of(exposedOwner).find((one) => one.given?.addresses.includes(texts[0] ?? ""))?.name;
+  // Most containers cannot reach an address outside the mesh, so it does not get the host's name.
+  const isInMesh = texts.every((text) => ipam().addressOwners?.isOwner(self, text));
+  const signed = isInMesh ? nameFor(host(self)?.name ?? "", names.domain) : null;
+  return { addresses: addresses.map(formatCidr), from, name: given ?? earlier ?? signed };
 }
 
 async function hide(
-  { exposure, names }: ContainersOperations,
+  { exposure, containers }: ContainersOperations,
   { addresses, network }: Parsed<typeof HideRequest>,
 ): Promise<ExposedView> {
   const hidden = await exposure.hide(addresses, network);
   const texts = hidden.map(({ address }) => formatIpv4(address));
-  if (texts.length > 0) await names.remove(({ owner }) => owner === hostItself, texts);
+  if (texts.length > 0) await containers.names.remove(exposedOwner, undefined, texts);
   return { addresses: hidden.map(formatCidr) };
 }
 

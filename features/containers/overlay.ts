@@ -4,15 +4,15 @@ import type { AddressRequest } from "../../api/address-notation.ts";
 import type { ReadyView } from "../../api/readiness.ts";
 import type { Cidr } from "../../base/address.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { type Attachment, listAttached } from "../../host/attachment.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
-import type { HostNames } from "../dns/host-names.ts";
-import type { FeatureContext } from "../feature.ts";
+import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { granted } from "./address-requests.ts";
-import type { Containers, Joining } from "./attach.ts";
+import type { Containers } from "./containers.ts";
+import type { EndpointRow } from "./endpoint-row.ts";
+import type { EndpointTable } from "./endpoint-table.ts";
 import type { Entrances } from "./entrances.ts";
 import type { Exposure } from "./exposure.ts";
 
@@ -22,7 +22,9 @@ export interface DualAddress {
   readonly ipv6: string | undefined;
 }
 
-export interface Overlay extends Pick<Containers, "describe" | "holdRoutes"> {
+export interface Overlay {
+  readonly containers: Omit<Containers, keyof Feature | "attach" | "detach" | "list">;
+  readonly endpoints: EndpointsView<EndpointRow>;
   readonly networks: Networks;
   /** The default MTU of containers' interfaces. */
   readonly mtu: number;
@@ -40,19 +42,6 @@ export interface Overlay extends Pick<Containers, "describe" | "holdRoutes"> {
   ensureNetwork(name: string | undefined, subnet: Cidr | undefined, signal: AbortSignal): Promise<Cidr>;
   /** Containers on different hosts share no segment. */
   isRouted(): boolean;
-  join(joining: Joining, signal: AbortSignal): Promise<Attachment>;
-  /** Returns when the DNS server knows which networks each container is on. `join` includes it. */
-  recordsChanged(): Promise<void>;
-  /** The runtime gave the interface another MAC. One that another container of this host has is refused. */
-  takeMac(owner: AddressOwner, mac: string): Promise<void>;
-  /** Removes one interface and its addresses. A missing interface is not an error. */
-  leave(owner: AddressOwner): Promise<void>;
-  /** The interface only. */
-  unplug(owner: AddressOwner): Promise<void>;
-  /** Releases the addresses of a container that has no interface any more. */
-  releaseIfGone(owner: AddressOwner): Promise<void>;
-  /** All interfaces that are attached to a bridge. */
-  attachments(): Promise<readonly Attachment[]>;
   /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
   gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<DualAddress>;
   /** Addresses without an interface. Repeats give the same. */
@@ -68,7 +57,7 @@ interface OverlayParts extends FeatureContext {
   readonly containers: Containers;
   readonly exposure: Exposure;
   readonly networks: Networks;
-  readonly names: HostNames;
+  readonly table: EndpointTable;
   readonly entrances: Entrances;
   ready(): Promise<ReadyView>;
 }
@@ -76,6 +65,8 @@ interface OverlayParts extends FeatureContext {
 export function overlayOfRouter(parts: OverlayParts): Overlay {
   const { containers, exposure, request, mtu } = parts;
   return {
+    containers,
+    endpoints: parts.table,
     mtu,
     mac: parts.mac,
     networks: parts.networks,
@@ -86,19 +77,6 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
       return (await parts.networks.create(name, subnet, signal)).subnet;
     },
     isRouted: () => parts.ipam().mode === "routed",
-    async join(joining, signal) {
-      const attachment = await containers.join(joining, signal);
-      await parts.names.readClients();
-      return attachment;
-    },
-    describe: (...given) => containers.describe(...given),
-    holdRoutes: (attachment) => containers.holdRoutes(attachment),
-    recordsChanged: () => parts.names.readClients(),
-    takeMac: (owner, mac) => containers.takeMac(owner, mac),
-    leave: (owner) => containers.leave(owner),
-    unplug: (owner) => containers.unplug(owner),
-    releaseIfGone: (owner) => containers.releaseIfGone(owner),
-    attachments: () => listAttached(),
     gateway: (requested, masquerade, network) => exposure.gateway(requested, masquerade, network),
     async allocate(owner, requested, signal) {
       const [first] = await granted(request, owner, requested, signal);

@@ -1,7 +1,7 @@
 /** Owners of addresses that are not a container's interface. A prefix of the container's id identifies each kind. */
 import type { Cidr } from "../../base/address.ts";
 import type { DurableState } from "../../base/machine.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import { type Attachment, hostInterfaceName } from "../../host/attachment.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 
@@ -15,8 +15,10 @@ export const hostsPrefix = "weave:";
 export const hostOwner: AddressOwner = { container: `${hostsPrefix}host`, interface: overlayBridge };
 /** The store has this key while `weave expose` has opened that address. */
 export const exposedKey = "expose/host";
-/** Further addresses from `weave expose`. */
+/** Further addresses from `weave expose`, and the names of all addresses of the host. */
 export const exposedOwner = `${hostsPrefix}expose`;
+/** The owner of DNS names that belong neither to a container nor to the host. */
+export const externOwner = `${hostsPrefix}extern`;
 /** The host as the gateway of the containers of CNI and podman. */
 export const gatewayOwner = `${hostsPrefix}gateway`;
 /** Networks of other CNI plugins that take addresses from `weave-ipam`. */
@@ -26,6 +28,11 @@ export const dockersPrefix = "+docker:";
 
 export function ownerBy({ containerId, interface: name }: Attachment): AddressOwner {
   return { container: containerId, interface: name };
+}
+
+/** The name of the port, which is the key of the owner's row. */
+export function portOf(owner: AddressOwner): string {
+  return hostInterfaceName(owner.container, owner.interface);
 }
 
 /** The owner of an address that a caller of the API keeps. */

@@ -1,11 +1,13 @@
 /** Warnings about containers that send from addresses that they were not given. */
 import { expect, test } from "vitest";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import type { EndpointRow } from "./endpoint-row.ts";
 import { refusalsAmong } from "./refused-senders.ts";
 
 const mac = "02:00:00:00:00:01";
-const web: Attachment = {
+const web: EndpointRow = {
+  name: "web",
+  names: [],
   containerId: "web",
   interface: "ethwe",
   hostInterface: "v1",

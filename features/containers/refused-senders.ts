@@ -10,13 +10,13 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { isAllowed } from "../../host/allowed-address.ts";
 import { containerInterface } from "../../host/attach.ts";
-import { type Attachment, listAttached } from "../../host/attachment.ts";
+import type { Attachment } from "../../host/attachment.ts";
 import { sameAddress } from "../../host/inside.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { type RefusedSender, readPortDrops } from "../../host/spoof.ts";
 import type { FeatureContext } from "../feature.ts";
-import { containerName, type Description, descriptionOf } from "./descriptions.ts";
+import { type EndpointRow, idOf } from "./endpoint-row.ts";
 
 /** Shorter than the kernel remembers them. */
 const logEveryMs: Millis = 60_000;
@@ -33,18 +33,13 @@ export interface Refusal {
   readonly text: string;
 }
 
-/** `known` gives a container's id and name, as `weave ps` shows them. */
-export function refusalsAmong(
-  attached: readonly Attachment[],
-  refused: readonly RefusedSender[],
-  known: (attachment: Attachment) => Pick<Description, "id" | "name"> | undefined = () => undefined,
-): readonly Refusal[] {
+export function refusalsAmong(rows: readonly EndpointRow[], refused: readonly RefusedSender[]): readonly Refusal[] {
   return refused.flatMap(({ port, mac, address }) => {
-    const attachment = attached.find(({ hostInterface }) => hostInterface === port);
+    const attachment = rows.find(({ hostInterface }) => hostInterface === port);
     // Gone meanwhile, or an interface that has no address yet.
     if (attachment === undefined || address === "0.0.0.0" || address === "::") return [];
-    const { containerId, interface: name, allowed = [] } = attachment;
-    const { id: container = containerId, name: shown = containerId } = known(attachment) ?? {};
+    const { name: shown, interface: name, allowed = [] } = attachment;
+    const container = idOf(attachment);
     const isCutOff = mac !== attachment.mac && !isAllowed(allowed, mac);
     // Allowed since.
     if (!isCutOff && (mac !== attachment.mac || isAllowed(allowed, address))) return [];
@@ -77,38 +72,32 @@ function remedy({ containerId, runtimeId, interface: name, tag, network }: Attac
   return `. To allow them: weave attach --allow-address ${allowed}${flag} ${containerId}`;
 }
 
+type Deps = Pick<FeatureContext, "event"> & { readonly table: { all(): readonly EndpointRow[] } };
+
 /** Logs each container and address once. */
 export class RefusedSenders {
   readonly name = "refused senders";
   readonly tasks: readonly Task[] = [{ everyMs: logEveryMs, run: () => this.#logRefusals() }];
-  readonly #deps: Pick<FeatureContext, "event" | "store">;
+  readonly #deps: Deps;
   #told: ReadonlySet<string> = new Set();
 
-  constructor(deps: Pick<FeatureContext, "event" | "store">) {
+  constructor(deps: Deps) {
     this.#deps = deps;
   }
 
   /** Only logs the refusals. */
   async #logRefusals(): Promise<void> {
-    await this.refusals((await readPortDrops()).refused);
+    this.refusals((await readPortDrops()).refused);
   }
 
-  /** Reads the host's interfaces only if there are refusals. */
-  async refusals(refused: readonly RefusedSender[]): Promise<readonly Refusal[]> {
-    const refusals =
-      refused.length === 0
-        ? []
-        : refusalsAmong(await listAttached(), refused, (one) => descriptionOf(this.#deps.store, one));
-    for (const { container, interface: name, mac, address, text } of refusals)
+  refusals(refused: readonly RefusedSender[]): readonly Refusal[] {
+    const rows = this.#deps.table.all();
+    const refusals = refusalsAmong(rows, refused);
+    for (const { container: id, interface: name, mac, address, text } of refusals) {
+      const container = rows.find((row) => idOf(row) === id)?.name ?? id;
       if (!this.#told.has(text))
-        this.#deps.event(
-          event("warn", "sender-refused", {
-            container: containerName(this.#deps.store, { containerId: container }),
-            interface: name,
-            mac,
-            address,
-          }),
-        );
+        this.#deps.event(event("warn", "sender-refused", { container, interface: name, mac, address }));
+    }
     this.#told = new Set(refusals.map(({ text }) => text));
     return refusals;
   }

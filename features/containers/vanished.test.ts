@@ -1,38 +1,37 @@
 /** Each change of the rules takes time for every container, so containers that vanish together must share one. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { detachContainers } from "../../host/attach.ts";
-import { sharedTurns } from "../../host/turns.ts";
-import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
-import { type AttachDeps, containersOf, goneAfterMs } from "./attach.ts";
+import { queuesByName } from "../../host/turns.ts";
+import { type AddressOwner, ownerBy, portOf } from "./owners.ts";
+import { a, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
+import { goneAfterMs, VanishedContainers } from "./vanished.ts";
 
-vi.mock("../../host/attach.ts", () => ({ detachContainers: vi.fn(() => nextTurn()) }));
-vi.mock("../../host/attachment.ts", async (original) => ({
-  ...(await original<object>()),
-  isInContainer: (id: string) => nextTurn(id === "c7"),
+const rows = Array.from({ length: 301 }, (_, at) => rowOf(`c${at}`, "10.32.0.1"));
+const returned = rows[7]?.hostInterface;
+
+vi.mock("../../host/netlink/link.ts", () => ({
+  listLinks: () => nextTurn([]),
+  getLink: async (name: string) => (name === returned ? { name } : undefined),
 }));
 
-test("300 vanished containers cost two changes of the rules, and one that came back keeps its address", async () => {
-  const held = new Set(Array.from({ length: 301 }, (_, at) => `c${at}`));
-  const computeRules = vi.fn(async () => {});
+test("300 vanished containers cost one change of the rules, and one that came back keeps its row and its address", async () => {
+  const { table } = new MemoryMesh().launch(a);
+  for (const row of rows) table.put(row);
+  const held = new Map(rows.map((row) => [row.containerId, ownerBy(row)]));
+  const unplugAll = vi.fn(async (owners: readonly AddressOwner[]) => table.remove(owners.map(portOf)));
   let now = 0;
-  const deps = {
-    ipam: () => ({
-      allocations: Array.from(held, (container) => ({ owner: { container, interface: "eth0" }, addresses: [] })),
-    }),
+  const vanished = new VanishedContainers({
+    table,
+    attacher: { inTurn: queuesByName(), unplugAll },
+    ipam: () => ({ allocations: Array.from(held.values(), (owner) => ({ owner })) }),
     request: ({ owner }: { owner: AddressOwner }) => nextTurn(held.delete(owner.container)),
-    hooks: { afterDetach: sharedTurns(computeRules) },
-    machines: { interfaces: () => [] },
     clock: { now: () => now },
-    store: new Map(),
     event: () => {},
-  } as unknown as AttachDeps;
-  const containers = containersOf(deps, { mtu: 1_400, mac: "" });
-  await containers.sweep({ interfaces: false });
-  expect(held.size).toBe(301);
+  } as unknown as ConstructorParameters<typeof VanishedContainers>[0]);
+  await vanished.reconcileRows();
+  await vanished.reconcileAddresses();
+  expect([table.all().length, unplugAll.mock.calls.length, held.size]).toEqual([1, 1, 301]);
   now += goneAfterMs;
-  await containers.sweep({ interfaces: false });
-  expect([...held]).toEqual(["c7"]);
-  expect(detachContainers).toHaveBeenCalledTimes(2);
-  expect(computeRules).toHaveBeenCalledTimes(2);
+  await vanished.reconcileAddresses();
+  expect([...held.keys()]).toEqual(["c7"]);
 });

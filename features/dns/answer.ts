@@ -7,7 +7,7 @@
 import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
 import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import { type Random, shuffled } from "../../base/random.ts";
-import { type Holding, type Names, recordsMax } from "./directory.ts";
+import { type Holding, type Names, recordsMax } from "./name-index.ts";
 
 export interface Zone {
   /** In lower case, without a dot at the end. */
@@ -29,15 +29,15 @@ export interface OwnAnswer {
 /** Undefined: forward the query. Records are shuffled, to spread clients that take the first one. */
 export function answerTo(
   { name: asked, type }: Question,
-  directory: Names,
+  index: Names,
   zone: Zone,
   random: Random,
 ): OwnAnswer | undefined {
   const name = asked.toLowerCase();
   const address = reversedAddress(name);
   // systemd-resolved would send the question back, as one of the host, which sees other names than this client.
-  if (address !== undefined && directory.isOwn(address)) {
-    const names = directory.at(address);
+  if (address !== undefined && index.isOwn(address)) {
+    const names = index.at(address);
     const answers = names.map((data): Answer => ({ type: "PTR", name: asked, ttl: zone.ttl, data }));
     return { isName: names.length > 0, answers: type === "PTR" ? answers : [], additionals: [] };
   }
@@ -48,11 +48,11 @@ export function answerTo(
   const found = (holdings: readonly Holding[]) =>
     shuffled(random, addressRecords(asked, holdings, zone)).filter((answer) => answer.type === type);
   if (whole !== zone.domain && !whole.endsWith(`.${zone.domain}`)) {
-    const holdings = isForAddress ? directory.outside(name, zone.domain) : [];
+    const holdings = isForAddress ? index.outside(name, zone.domain) : [];
     return holdings.length === 0 ? undefined : { isName: true, answers: found(holdings), additionals: [] };
   }
-  if (type === "SRV") return serviceAnswer(asked, whole, directory, zone, random);
-  const holdings = whole === zone.domain ? (directory.named(whole) ?? []) : directory.named(whole);
+  if (type === "SRV") return serviceAnswer(asked, whole, index, zone, random);
+  const holdings = whole === zone.domain ? (index.named(whole) ?? []) : index.named(whole);
   if (holdings === undefined) return { isName: false, answers: [], additionals: [], mayBeElsewhere: isShort };
   const isStart = whole === zone.domain && type === "SOA";
   return { isName: true, answers: isStart ? [authorityOf(zone)] : found(holdings), additionals: [] };
@@ -73,12 +73,12 @@ export function authorityOf({ domain, ttl }: Zone): Answer {
 }
 
 /** `_http._tcp.web.weave.internal`: the port, and the addresses of `web.weave.internal` with it. */
-function serviceAnswer(asked: string, whole: string, directory: Names, zone: Zone, random: Random): OwnAnswer {
+function serviceAnswer(asked: string, whole: string, index: Names, zone: Zone, random: Random): OwnAnswer {
   const [first = "", second = "", ...rest] = whole.split(".");
   const [service, target] = [`${first}.${second}`, rest.join(".")];
-  const holdings = directory.named(target)?.filter(({ services }) => services[service] !== undefined) ?? [];
-  if (holdings.length === 0) return { isName: directory.named(whole) !== undefined, answers: [], additionals: [] };
-  const ports = new Set(holdings.map(({ services }) => services[service] as number));
+  const holdings = index.named(target)?.filter(({ services }) => services?.[service] !== undefined) ?? [];
+  if (holdings.length === 0) return { isName: index.named(whole) !== undefined, answers: [], additionals: [] };
+  const ports = new Set(holdings.map(({ services }) => services?.[service] as number));
   const answers = [...ports].map((port): SrvAnswer => {
     return { type: "SRV", name: asked, ttl: zone.ttl, data: { priority: 0, weight: 0, port, target } };
   });

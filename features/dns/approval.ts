@@ -6,15 +6,17 @@ import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
+import type { DirectoryEntry } from "../containers/directory.ts";
+import { nameFor, nameOf, outsideName } from "../containers/dns-name.ts";
+import { exposedOwner, hostsPrefix } from "../containers/owners.ts";
 import { SharedValue } from "../shared-value.ts";
-import { nameOf, outsideName, type Registration } from "./registration.ts";
+import type { Holding, Level } from "./name-index.ts";
 
 /** Facts about the host that publishes a name. */
 export interface Publisher {
-  /** Undefined: the address is outside the mesh. */
-  owns(address: string): boolean | undefined;
-  /** The host is an admin, or an admin has approved the name for it. */
-  isApproved(name: string): boolean;
+  readonly isAdmin: boolean;
+  /** An admin has approved the name for it. */
+  hasApproval(name: string): boolean;
 }
 
 /** Only its existence counts. */
@@ -26,36 +28,47 @@ export const approvalKey = (host: PeerKey, name: string) => ({ host, id: name.re
 export const approvedName = (id: string): string | undefined => nameOf(id.replace(":", "*"));
 
 /**
- * The registrations that a DNS server uses, each with the addresses that count; the same array if all do. A wildcard for the whole domain
- * never counts: it would answer for each name that programs look up in the mesh first, such as `www.example.com.weave.internal`.
+ * The names of an entry that a DNS server uses, each with the addresses that count. A wildcard for the whole domain never counts: it
+ * would answer for each name that programs look up in the mesh first, such as `www.example.com.weave.internal`.
  */
 export function countedNames(
-  shared: readonly Registration[],
+  entry: DirectoryEntry,
   domain: string,
-  publisher: Publisher,
-): readonly Registration[] {
-  const counted = shared.flatMap((one) => {
-    const isInside = one.name.endsWith(`.${domain}`);
-    if (isInside ? one.name === `*.${domain}` : !countsOutside(one, domain, publisher)) return [];
-    if (isWildcard(one.name) && !publisher.isApproved(one.name)) return [];
-    const addresses = one.addresses.filter(
-      (address) => publisher.owns(address) ?? (isInside && publisher.isApproved(one.name)),
-    );
+  { isAdmin, hasApproval }: Publisher,
+): readonly Omit<Holding, "isAway">[] {
+  const { host, id: owner, network, isUnhealthy } = entry;
+  const common = { host, owner, network, isUnhealthy };
+  // A host has only its signed name, because it could choose any other.
+  if (entry.kind === "host") {
+    const isNamed = entry.isExposed && entry.hostName !== "" && entry.addresses.length > 0;
+    const name = nameFor(entry.hostName, domain);
+    return isNamed ? [{ ...common, owner: exposedOwner, name, addresses: entry.addresses, level: "host" }] : [];
+  }
+  return entry.names.flatMap((one) => {
+    const { name } = one;
+    const isInside = name.endsWith(`.${domain}`);
+    if (isInside ? name === `*.${domain}` : outsideName(name, domain) === undefined) return [];
+    // Otherwise any member could take a public name from all containers of the mesh.
+    const needsApproval = isWildcard(name) || (!isInside && network === defaultNetwork);
+    const isApproved = isAdmin || hasApproval(name);
+    if (needsApproval && !isApproved) return [];
+    const addresses = isInside && isApproved ? [...entry.addresses, ...entry.outside] : entry.addresses;
     if (addresses.length === 0) return [];
-    return addresses.length === one.addresses.length ? one : { ...one, addresses };
+    const isOfContainer = !owner.startsWith(hostsPrefix);
+    // The containers of an admin are replicas of other hosts' containers.
+    const isChosen = hasApproval(name) || (isAdmin && (needsApproval || !isOfContainer));
+    const level: Level = isChosen ? "approved" : isOfContainer ? "container" : "other";
+    return { ...common, ...one, addresses, level };
   });
-  return counted.length === shared.length && counted.every((one, at) => one === shared[at]) ? shared : counted;
 }
 
-/** Otherwise any member could take a public name from all containers of the mesh. */
-export function countsOutside({ name, network }: Registration, domain: string, publisher: Publisher): boolean {
-  return outsideName(name, domain) !== undefined && (network !== defaultNetwork || publisher.isApproved(name));
-}
-
-/** Why DNS servers would ignore this name or one of its addresses; undefined: they would not. `host`: the publisher's name. */
+/**
+ * Why DNS servers would ignore this name or one of its addresses; undefined: they would not. `host`: the publisher's id.
+ * `owns`: undefined for an address outside the mesh.
+ */
 export function refusalOf(
-  { name, addresses }: Pick<Registration, "name" | "addresses">,
-  publisher: Publisher,
+  { name, addresses }: Pick<Holding, "name" | "addresses">,
+  publisher: Publisher & { owns(address: string): boolean | undefined },
   host: string,
 ): Error | undefined {
   const foreign = addresses.find((address) => publisher.owns(address) === false);
@@ -64,7 +77,8 @@ export function refusalOf(
     return apiError("NAME_REFUSED", text, { name, address: foreign });
   }
   const outside = addresses.find((address) => publisher.owns(address) === undefined);
-  if ((outside === undefined && !isWildcard(name)) || publisher.isApproved(name)) return undefined;
+  if ((outside === undefined && !isWildcard(name)) || publisher.isAdmin || publisher.hasApproval(name))
+    return undefined;
   const reason = isWildcard(name) ? "it is a wildcard" : `${outside} is outside the mesh`;
   const text = `the name ${name} needs an admin's approval, because ${reason}. First run this on an admin: weave dns approve '${name}' ${host}`;
   return apiError("NAME_REFUSED", text, { name });

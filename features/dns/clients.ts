@@ -3,11 +3,10 @@
  * anti-spoofing rules bind to its container, and features/networks/network-isolation.ts to its network.
  */
 
-import { formatIpv4 } from "../../base/address.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { checkedAddress } from "./user-input.ts";
+import { addressesOn } from "../containers/endpoint-row.ts";
 
 /** A separate network's subnet in one family: `10.44.0.0/24`. */
 export interface Subnet {
@@ -75,9 +74,4 @@ export function networksOf({ containers, subnets }: Clients, address: string): r
 /** Empty if the container has left all networks. */
 export function networksOfSandbox({ containers, subnets }: Clients, sandbox: string): readonly number[] {
   return subnets.length === 0 ? defaultNetworkOnly : (containers.get(sandbox) ?? []);
-}
-
-/** As `Registration.addresses` has them. */
-export function addressesOn({ addresses, ipv6 }: Attachment): readonly string[] {
-  return [...addresses.map(({ address }) => formatIpv4(address)), ...ipv6.map(checkedAddress)];
 }

@@ -2,29 +2,34 @@
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { withReading } from "../../base/metric.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
+import type { ContainerNames } from "../containers/container-names.ts";
+import type { DirectoryView } from "../containers/directory.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { dnsAddressState, dnsPortTable } from "./dns-address.ts";
-import { type NamesParts, namesHandlers } from "./handlers.ts";
-import { HostNames, type NamesOptions } from "./host-names.ts";
+import { addName, namesHandlers } from "./handlers.ts";
+import { MeshNames, type NamesOptions } from "./mesh-names.ts";
 import { namesMetrics } from "./metrics.ts";
 
-export function namesFeature(
-  context: FeatureContext,
-  options: NamesOptions,
-  { networks, containers }: { readonly networks: Networks; readonly containers: NamesParts["containers"] },
-): HostNames & Feature {
-  const names = new HostNames(options, { ...context, networks });
-  networks.watch(() => names.readClients());
+interface Parts {
+  readonly networks: Networks;
+  readonly directory: DirectoryView;
+  readonly own: ContainerNames;
+}
+
+export function namesFeature(context: FeatureContext, options: NamesOptions, { networks, directory, own }: Parts) {
+  const names = new MeshNames(options, { ...context, networks, directory });
+  networks.watch(async () => names.networksChanged());
   return Object.assign(names, {
-    handlers: namesHandlers({ ...context, names, containers }),
+    handlers: namesHandlers({ ...context, names, own }),
     metrics: async () => withReading(namesMetrics, { names: names.status() }),
-    presentChanged: () => names.ownersChanged(),
-    beforeAttach({ names: wanted = [] }: { readonly names?: readonly string[] | undefined }) {
-      for (const name of wanted) names.whole(name);
-      return names.started();
-    },
-  });
+    presentChanged: () => names.hostsChanged(),
+    membersChanged: () => names.hostsChanged(),
+    prepare: () => names.started(),
+    /** For `weave expose --name`. */
+    addName: (owner: string, name: string, addresses: readonly string[]) =>
+      addName({ names, own }, owner, { name }, addresses),
+  }) satisfies Feature;
 }
 
 /** Routes and redirects the link-local address at which containers reach the DNS server. */
@@ -50,7 +55,7 @@ export function dnsAddressFeature(
       hasBegun = true;
       return declare();
     },
-    beforeAttach: declare,
+    prepare: declare,
     ownersChanged: () => void declare().catch(() => ignoreError("dns-address-is-retried")),
   };
 }

@@ -1,102 +1,89 @@
 /** The API's handlers for DNS names. */
 
-import type { ContainerView } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import type { NameRequest, RegisteredName, RemoveNamesRequest } from "../../api/names.ts";
 import type { Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
-import { listAttached } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import type { ContainerNames } from "../containers/container-names.ts";
+import { checkedAddress, checkedName, checkedService, outsideName } from "../containers/dns-name.ts";
+import { addressesOn, type RowName } from "../containers/endpoint-row.ts";
+import { exposedOwner, externOwner, hostsPrefix } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
-import type { HostNames } from "./host-names.ts";
-import { lookUp } from "./lookup.ts";
-import type { Registration } from "./registration.ts";
-import { checkedAddress, checkedService } from "./user-input.ts";
+import type { MeshNames } from "./mesh-names.ts";
 
 export interface NamesParts extends Pick<FeatureContext, "peerKeyOf"> {
-  readonly names: HostNames;
-  readonly containers: { list(): Promise<readonly ContainerView[]> };
+  readonly names: MeshNames;
+  readonly own: ContainerNames;
 }
-
-/** The owner of names that belong to no container. */
-const extern = "weave:extern";
-/** The owner of names for this host's own addresses on the mesh. */
-export const hostItself = "weave:expose";
 
 type NamesRoute = Extract<keyof Handlers, `${string} /v1/names${string}`>;
 
 export function namesHandlers(parts: NamesParts): Pick<Handlers, NamesRoute> {
+  const { names, own, peerKeyOf } = parts;
+  const approvable = (text: string) => outsideName(text, own.domain) ?? checkedName(text, own.domain);
   return {
-    "GET /v1/names": () => parts.names.started().then(() => parts.names.status()),
+    "GET /v1/names": () => names.started().then(() => names.status()),
     "POST /v1/names": (request) => add(parts, request),
-    "POST /v1/names/lookup": ({ name, networks }) => ({ addresses: lookUp(parts.names.status(), name, networks) }),
+    "POST /v1/names/lookup": ({ name, networks }) => ({ addresses: names.lookUp(name, networks) }),
     "DELETE /v1/names": (request) => remove(parts, request),
     "PUT /v1/names/approvals": ({ name, host }) =>
-      parts.names.approve(parts.peerKeyOf(host), parts.names.approvable(name)).then(() => ({ done: true })),
+      names.approve(peerKeyOf(host), approvable(name)).then(() => ({ done: true })),
     "DELETE /v1/names/approvals": ({ name, host }) =>
-      parts.names.revoke(parts.peerKeyOf(host), parts.names.approvable(name)).then(() => ({ done: true })),
+      names.revoke(peerKeyOf(host), approvable(name)).then(() => ({ done: true })),
   };
 }
 
-async function add({ names, containers }: NamesParts, request: Parsed<typeof NameRequest>): Promise<RegisteredName> {
-  const { container, name, addresses, services } = request;
-  const who = await ownerOf(container, containers);
-  const given = addresses.map(checkedAddress);
-  const common = {
-    owner: who.owner,
-    name: names.whole(name ?? who.name ?? ""),
-    services: Object.fromEntries(Object.entries(services).map(([one, port]) => checkedService(one, port))),
-  };
-  const all = given.length > 0 ? given : await addressesOf(who.id ?? who.owner, containers);
-  const refusal = names.refusalOf({ name: common.name, addresses: all });
+/**
+ * Gives a user's name to `addresses`, or without any to the container's own. Each network finds the addresses that are on it.
+ * @throws NAME_REFUSED, and as `ContainerNames.add`
+ */
+export async function addName(
+  { names, own }: Pick<NamesParts, "names" | "own">,
+  owner: string,
+  { name, services }: Pick<RowName, "name" | "services">,
+  addresses: readonly string[],
+): Promise<RegisteredName> {
+  const rows = own.rowsOf(owner);
+  const refusal = names.refusalOf(name, addresses.length > 0 ? addresses : rows.flatMap(addressesOn));
   if (refusal !== undefined) throw refusal;
-  // Each network finds the addresses that are on it.
-  const added: Registration[] = [];
-  for (const [network, onIt] of Map.groupBy(all, (address) => names.networkAt(address)))
-    added.push(await names.add({ ...common, network, addresses: onIt, ...(given.length > 0 && { manual: true }) }));
-  return { ...names.viewOf(added[0] as Registration), addresses: added.flatMap((one) => one.addresses) };
+  const byNetwork = Map.groupBy(addresses, (address) => names.networkAt(address));
+  const given = Array.from(byNetwork, ([network, onIt]) => ({ network, addresses: onIt }));
+  for (const one of given.length > 0 ? given : [undefined])
+    await own.add(owner, { name, services, source: "user", given: one });
+  const all = own.of(owner).filter((one) => one.name === name);
+  return names.viewOf({
+    owner,
+    name,
+    network: given[0]?.network ?? rows[0]?.network ?? defaultNetwork,
+    addresses: [...new Set(all.flatMap((one) => one.given?.addresses ?? rows.flatMap(addressesOn)))],
+    services: Object.fromEntries(all.flatMap((one) => Object.entries(one.services ?? {}))),
+  });
+}
+
+async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Promise<RegisteredName> {
+  const owner = await ownerOf(request.container);
+  const addresses = request.addresses.map(checkedAddress);
+  const name = checkedName(request.name ?? owner.name ?? "", parts.own.domain);
+  const services = Object.fromEntries(Object.entries(request.services).map(([one, port]) => checkedService(one, port)));
+  if (addresses.length === 0 && owner.id.startsWith(hostsPrefix)) throw missing("addresses", "container or addresses");
+  return addName(parts, owner.id, { name, services }, addresses);
 }
 
 async function remove(
-  { names, containers }: NamesParts,
+  { own }: NamesParts,
   { container, name, addresses: given }: Parsed<typeof RemoveNamesRequest>,
 ): Promise<{ readonly removed: number }> {
   const addresses = given.map(checkedAddress);
   if (container === undefined && name === undefined && addresses.length === 0)
     throw missing("name", "container, name or addresses");
-  const { owner } = await ownerOf(container, containers);
-  const whole = name === undefined ? undefined : names.whole(name);
-  const isMeant = (one: Registration) => one.owner === owner && (whole === undefined || one.name === whole);
-  return { removed: await names.remove(isMeant, addresses) };
+  const { id } = await ownerOf(container);
+  return { removed: await own.remove(id, name && checkedName(name, own.domain), addresses) };
 }
 
-interface Owner {
-  readonly owner: string;
-  /** A container's id in its runtime. */
-  readonly id?: string;
-  readonly name: string | undefined;
-}
-
-async function ownerOf(container: string | undefined, containers: NamesParts["containers"]): Promise<Owner> {
-  if (container === undefined || container === extern) return { owner: extern, name: undefined };
-  if (container === hostItself) return { owner: hostItself, name: undefined };
-  const { id, name, runtime } = await resolveContainer(container);
-  if (runtime !== "docker") return { owner: id, name };
-  // An interface that Docker asked for is recorded under an id that the router made up.
-  const mac = (await containers.list()).find((one) => one.id === id)?.mac;
-  const recorded = (await listAttached()).find((one) => one.mac === mac);
-  return { owner: recorded?.containerId ?? id, id, name };
-}
-
-/** On the mesh. @throws CONTAINER_UNKNOWN, API_REQUEST_INVALID */
-async function addressesOf(owner: string, containers: NamesParts["containers"]): Promise<readonly string[]> {
-  if (owner === extern) throw missing("addresses", "container or addresses");
-  const own = (await containers.list()).filter(({ id }) => id === owner);
-  const addresses = own.flatMap((one) => [...one.addresses, ...one.ipv6]).map(checkedAddress);
-  if (addresses.length > 0) return addresses;
-  throw apiError("CONTAINER_UNKNOWN", `${owner} has no address on the mesh; weave attach gives it one`, {
-    container: owner,
-  });
+async function ownerOf(container = externOwner): Promise<{ readonly id: string; readonly name?: string }> {
+  return container === externOwner || container === exposedOwner ? { id: container } : resolveContainer(container);
 }
 
 function missing(field: string, wanted: string): Error {

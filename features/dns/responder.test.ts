@@ -11,14 +11,25 @@ import {
 } from "dns-packet";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
-import { Directory } from "./directory.ts";
+import { type Holding, NameIndex } from "./name-index.ts";
 import { passedOn } from "./question.ts";
-import type { Registration } from "./registration.ts";
 import { failure, Responder } from "./responder.ts";
 
-const directory = new Directory((address) => !address.startsWith("192.0.2."));
-const registered = (name: string, addresses: readonly string[], services = {}): Registration => ({
+function indexOf(holdings: readonly Holding[]): NameIndex {
+  const index = new NameIndex({
+    isOwn: (address) => !address.startsWith("192.0.2."),
+    networkName: (number) => (number === 0 ? "weave" : undefined),
+  });
+  for (const holding of holdings) index.add(holding);
+  return index;
+}
+
+const registered = (name: string, addresses: readonly string[], services = {}): Holding => ({
+  host: "p" as PeerKey,
+  level: "container",
+  isAway: false,
   owner: "o",
   name: `${name}.weave.internal`,
   network: 0,
@@ -32,8 +43,8 @@ const all = [
   registered("many", many),
   registered("elsewhere", ["192.0.2.1"]),
 ];
-directory.set("p", all, false);
-const responder = new Responder(directory, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
+const index = indexOf(all);
+const responder = new Responder(index, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
 
 const queryFor = (name: string, type: RecordType, more: Packet = {}) =>
   encode({ type: "query", id: 4_711, flags: 256, questions: [{ name, type }], ...more });
@@ -47,18 +58,17 @@ function answerTo(query: Buffer, isStream = false): DecodedPacket {
 const rcode = ({ flags = 0 }: Packet) => flags & 15;
 const dataOf = ({ answers = [] }: Packet) => answers.map((answer) => (answer as Answer & { data: unknown }).data);
 
-test("reports the page of each answer, also of one that was kept", () => {
+test("reports the host of each answer, also of one that was kept", () => {
   const used: string[] = [];
-  const watched = new Responder(directory, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
-  watched.onUse = (pages) => used.push(...pages);
+  const watched = new Responder(index, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
+  watched.onUse = (hosts) => used.push(...hosts);
   for (const name of ["db", "db", "unknown"]) watched.respond(queryFor(name, "A"), false, [0]);
   expect(used).toEqual(["p", "p"]);
 });
 
 test("a client gets the names of its networks only, also when the answer was kept for another client", () => {
-  const names = new Directory(() => true);
   const on = (network: number, name: string) => ({ ...registered(name, [`10.${32 + network}.0.1`]), network });
-  names.set("p", [on(0, "db"), on(1, "db"), on(2, "db"), on(2, "*.apps"), on(1, "x.cache"), on(2, "cache")], false);
+  const names = indexOf([on(0, "db"), on(1, "db"), on(2, "db"), on(2, "*.apps"), on(1, "x.cache"), on(2, "cache")]);
   const server = new Responder(names, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
   const found = (name: string, type: RecordType, networks: readonly number[]) => {
     const response = server.respond(queryFor(name, type), false, networks);
@@ -163,9 +173,10 @@ test("several addresses come in any order, so that those who take the first shar
 test("an answer that was kept is given up with the name", () => {
   const ask = () => dataOf(answerTo(queryFor("new.weave.internal", "A")));
   expect([ask(), ask()]).toEqual([[], []]);
-  directory.set("q", [registered("new", ["10.32.0.3"])], false);
+  const added = registered("new", ["10.32.0.3"]);
+  index.add(added);
   expect([ask(), ask()]).toEqual([["10.32.0.3"], ["10.32.0.3"]]);
-  directory.set("q", [], false);
+  index.delete(added);
   expect(ask()).toEqual([]);
 });
 

@@ -15,9 +15,10 @@ import {
   RECURSION_DESIRED,
   TRUNCATED_RESPONSE,
 } from "dns-packet";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import { answerTo, authorityOf, type OwnAnswer, type Zone } from "./answer.ts";
-import type { Directory } from "./directory.ts";
+import type { NameIndex } from "./name-index.ts";
 import { isPlainQuery, numberedAs, questionEnd } from "./question.ts";
 
 export type Response =
@@ -38,20 +39,20 @@ const codes = { formatError: 1, serverFailure: 2, noName: 3, notImplemented: 4 }
 
 interface Kept {
   readonly response: Extract<Response, { readonly kind: "answer" }>;
-  readonly pages: ReadonlySet<string>;
+  readonly hosts: ReadonlySet<PeerKey>;
 }
 
 export class Responder {
-  /** Called with the pages of the directory that an answer came from. */
-  onUse: ((pages: ReadonlySet<string>) => void) | undefined;
-  readonly #directory: Directory;
+  /** Called with the hosts whose names an answer has. */
+  onUse: ((hosts: ReadonlySet<PeerKey>) => void) | undefined;
+  readonly #index: NameIndex;
   readonly #zone: Zone;
   readonly #random: Random;
   readonly #kept = new Map<string, Kept>();
   #keptRevision = 0;
 
-  constructor(directory: Directory, zone: Zone, random: Random) {
-    this.#directory = directory;
+  constructor(index: NameIndex, zone: Zone, random: Random) {
+    this.#index = index;
     this.#zone = zone;
     this.#random = random;
   }
@@ -65,26 +66,26 @@ export class Responder {
     const key = isStream ? undefined : `${networks.join()} ${query.toString("latin1", 2)}`;
     const kept = key === undefined ? undefined : this.#find(key);
     if (kept !== undefined) {
-      this.onUse?.(kept.pages);
+      this.onUse?.(kept.hosts);
       return { kind: "answer", isName: kept.response.isName, bytes: numberedAs(query, kept.response.bytes) };
     }
     const packet = read(query);
     const [question] = packet?.questions ?? [];
     if (packet === undefined || question === undefined) return refusal(query, codes.formatError);
-    const pages = new Set<string>();
-    const answer = answerTo(question, this.#directory.seenFrom(networks, pages), this.#zone, this.#random);
-    this.onUse?.(pages);
+    const hosts = new Set<PeerKey>();
+    const answer = answerTo(question, this.#index.seenFrom(networks, hosts), this.#zone, this.#random);
+    this.onUse?.(hosts);
     if (answer === undefined) return { kind: "forward" };
     const bytes = this.#encode(packet, question, answer, isStream);
     if (answer.mayBeElsewhere === true) return { kind: "forward", otherwise: bytes };
     const response = { kind: "answer", bytes, isName: answer.isName } as const;
-    if (key !== undefined && answer.answers.length <= 1) this.#keep(key, { response, pages });
+    if (key !== undefined && answer.answers.length <= 1) this.#keep(key, { response, hosts });
     return response;
   }
 
   #find(key: string) {
-    if (this.#keptRevision !== this.#directory.revision) this.#kept.clear();
-    this.#keptRevision = this.#directory.revision;
+    if (this.#keptRevision !== this.#index.revision) this.#kept.clear();
+    this.#keptRevision = this.#index.revision;
     return this.#kept.get(key);
   }
 

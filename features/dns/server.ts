@@ -8,7 +8,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { ClientQuota } from "./client-quota.ts";
-import { networksOf, networksOfSandbox, noClients } from "./clients.ts";
+import { type Clients, networksOf, networksOfSandbox } from "./clients.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { dnsPort, excessPort, socketPort } from "./dns-address.ts";
 import { FairQueue } from "./fair-queue.ts";
@@ -73,7 +73,7 @@ const unreadBytesMax = 256 * 1024;
 
 export class DnsServer {
   readonly counts: QuestionCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
-  clients = noClients;
+  readonly #clients: () => Clients;
   readonly #responder: Responder;
   readonly #upstream: Upstream;
   readonly #open = new Map<string, Sockets>();
@@ -86,7 +86,13 @@ export class DnsServer {
   readonly #queue = new FairQueue();
   readonly #early = new ClientQuota(earlyQuestionsMax);
 
-  constructor(responder: Responder, upstream: Upstream, isOfMesh: (address: string) => boolean) {
+  constructor(
+    responder: Responder,
+    upstream: Upstream,
+    isOfMesh: (address: string) => boolean,
+    clients: () => Clients,
+  ) {
+    this.#clients = clients;
     this.#isOfMesh = isOfMesh;
     this.#responder = responder;
     this.#upstream = upstream;
@@ -240,7 +246,7 @@ export class DnsServer {
     const sandbox = this.#sandboxes.get(client);
     // The container has left while its question waited.
     if (sandbox === undefined && asked.isInSandbox) return;
-    const networks = sandbox ? networksOfSandbox(this.clients, client) : networksOf(this.clients, client);
+    const networks = sandbox ? networksOfSandbox(this.#clients(), client) : networksOf(this.#clients(), client);
     let response = this.#responder.respond(query, isStream, networks);
     if (sandbox !== undefined && response.kind === "answer") {
       if (sandbox.localNames === undefined) return this.#awaitLocalNames(sandbox, asked);
@@ -252,7 +258,7 @@ export class DnsServer {
       send(response.bytes);
       return;
     }
-    const answer = this.clients.internal.has(client)
+    const answer = this.#clients().internal.has(client)
       ? undefined
       : await this.#upstream.ask(query, isStream, this.#quotaKey(client), sandbox?.netns);
     if (answer !== undefined && !isRefusal(answer)) {

@@ -1,46 +1,44 @@
-/** Puts the DNS server together, and gives it pages of names, its clients, and the places to listen at. */
+/** Puts the DNS server together, and gives it the places to listen at. */
 
 import { randomBytes } from "node:crypto";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
-import { type Random, shuffled } from "../../base/random.ts";
+import { type Random, seededRandom, shuffled } from "../../base/random.ts";
 import { resolvConf } from "../../host/resolv-conf.ts";
-import type { Zone } from "./answer.ts";
+import { answerTo, type Zone } from "./answer.ts";
 import type { Clients } from "./clients.ts";
-import { Directory } from "./directory.ts";
-import type { Registration } from "./registration.ts";
+import { type IndexDeps, NameIndex } from "./name-index.ts";
 import { Responder } from "./responder.ts";
 import { divertQuestions, listenIn } from "./sandbox.ts";
 import { DnsServer, type Listening } from "./server.ts";
 import { Upstream } from "./upstream.ts";
 
-export interface Page {
-  readonly registrations: readonly Registration[];
-  /** Its host is unreachable. */
-  readonly isAway: boolean;
+interface ServiceDeps extends Pick<IndexDeps, "networkName"> {
+  /** Answers had names of these hosts, which are in random order. */
+  readonly onUse: (hosts: readonly PeerKey[]) => void;
+  readonly clients: () => Clients;
 }
-
-/** Answers came from these pages, which are in random order. */
-type OnUse = (pages: readonly string[]) => void;
 
 const reportUseEveryMs = 1_000;
 
 export class NameService {
-  readonly directory: Directory;
+  readonly index: NameIndex;
+  readonly #zone: Zone;
   readonly #server: DnsServer;
   readonly #upstream = new Upstream(resolvConf, (address): boolean => this.#server.isAt(address));
-  readonly #pages = new Map<string, Page>();
   /** For each container whose questions are answered in its namespace: the function that ends that. */
   readonly #sandboxes = new Map<string, () => void>();
   #ranges: readonly Prefix[] = [];
   listening: Listening = { addresses: [], failures: {} };
 
-  constructor(zone: Zone, onUse: OnUse) {
+  constructor(zone: Zone, { onUse, clients, networkName }: ServiceDeps) {
+    this.#zone = zone;
     const isOfMesh = (address: string) => this.#ranges.some((range) => prefixContains(range, address));
     const random = systemOrder();
-    this.directory = new Directory(isOfMesh);
-    const responder = new Responder(this.directory, zone, random);
+    this.index = new NameIndex({ isOwn: isOfMesh, networkName });
+    const responder = new Responder(this.index, zone, random);
     responder.onUse = useReporter(onUse, random);
-    this.#server = new DnsServer(responder, this.#upstream, isOfMesh);
+    this.#server = new DnsServer(responder, this.#upstream, isOfMesh, clients);
   }
 
   get state() {
@@ -48,18 +46,13 @@ export class NameService {
     return { ...this.listening, counts: { ...this.#server.counts }, upstream };
   }
 
-  get pages(): ReadonlyMap<string, Page> {
-    return this.#pages;
-  }
-
-  get clients(): Clients {
-    return this.#server.clients;
-  }
-
-  setClients(clients: Clients): void {
-    if (clients === this.#server.clients) return;
-    this.#server.clients = clients;
-    this.directory.nameNetworks(clients.subnets);
+  /** The addresses of a name, IPv4 first, for a client on these networks. */
+  lookUp(name: string, networks: readonly number[]): readonly string[] {
+    return (["A", "AAAA"] as const).flatMap((type) =>
+      (answerTo({ name, type }, this.index.seenFrom(networks), this.#zone, seededRandom(0))?.answers ?? [])
+        .flatMap((answer) => (answer.type === type ? answer.data : []))
+        .toSorted(),
+    );
   }
 
   /**
@@ -88,15 +81,6 @@ export class NameService {
     this.#server.setSandbox(id, undefined);
   }
 
-  /** Replaces a page; undefined removes it. */
-  set(name: string, page: Page | undefined): void {
-    const before = this.#pages.get(name);
-    if (before?.registrations === page?.registrations && before?.isAway === page?.isAway) return;
-    if (page === undefined) this.#pages.delete(name);
-    else this.#pages.set(name, page);
-    this.directory.set(name, page?.registrations ?? [], page?.isAway ?? false);
-  }
-
   /**
    * Resolves when `listening` has the result. Call it regularly to retry failed addresses. `ranges`: the mesh's, such as
    * `10.32.0.0/12`; the names of other addresses are not served.
@@ -113,8 +97,8 @@ export class NameService {
 }
 
 /** Reports the first use at once, and further ones together. */
-function useReporter(take: OnUse, random: Random): (pages: Iterable<string>) => void {
-  const used = new Set<string>();
+function useReporter(take: ServiceDeps["onUse"], random: Random): (hosts: Iterable<PeerKey>) => void {
+  const used = new Set<PeerKey>();
   let isPausing = false;
   const report = () => {
     isPausing = used.size > 0;
@@ -123,8 +107,8 @@ function useReporter(take: OnUse, random: Random): (pages: Iterable<string>) => 
     take(shuffled(random, [...used]));
     used.clear();
   };
-  return (pages) => {
-    for (const page of pages) used.add(page);
+  return (hosts) => {
+    for (const host of hosts) used.add(host);
     if (!isPausing) report();
   };
 }

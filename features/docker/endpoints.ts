@@ -1,14 +1,13 @@
 /**
  * Docker's network plugin (libnetwork's remote network driver). An endpoint is a container's interface: Docker has it
  * made before the container has a network namespace, and takes it there itself, with the addresses, when that is there.
- * Nothing is remembered here: an interface's record names its endpoint. A network has the same name in Docker and in
+ * Nothing is remembered here: an interface's row names its endpoint. A network has the same name in Docker and in
  * the mesh (decision 0043).
  */
 
 import { type Cidr, formatCidr, type Ipv4, parseAddressWithPrefix, parseIpv4, subnetOf } from "../../base/address.ts";
 import { type Fields, fieldsAt, textAt, wrong } from "../../base/fields.ts";
 import { ipOf } from "../../base/ip.ts";
-import { writeRecord } from "../../host/attach.ts";
 import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { halvesOfDefault } from "../../host/container-route.ts";
@@ -53,7 +52,7 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
   await overlay.assurePassage();
   if (overlay.isDockerUp()) await ensureWayOut();
   const mac = textAt(wanted, "MacAddress");
-  const attachment = await overlay.join(
+  const attachment = await overlay.containers.join(
     {
       id: owner.container,
       netns: hostsNetns,
@@ -62,12 +61,8 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
       mtu,
       addressRequests: [address === undefined ? { kind: "default" } : { kind: "exact", address }],
       ipv6: hasIpv6 || asksIpv6 || overlay.networks.hasIpv6(network) ? undefined : [],
-      extras: {
-        tag: recordTag(endpointOf(request)),
-        waitsAs: waitingName(owner),
-        mac: mac?.toLowerCase(),
-        isPending: true,
-      },
+      extras: { waitsAs: waitingName(owner), mac: mac?.toLowerCase() },
+      row: { tag: recordTag(endpointOf(request)), isPending: true },
     },
     signal,
   );
@@ -106,7 +101,7 @@ async function networkOf(
 
 /** @throws DOCKER_ENDPOINT_UNKNOWN, DOCKER_TOO_MANY_NETWORKS */
 export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Promise<object> {
-  const attached = await overlay.attachments();
+  const attached = overlay.endpoints.all();
   const attachment = attachmentOf(request, attached);
   if (attachment === undefined) {
     const endpoint = endpointOf(request);
@@ -117,7 +112,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   const rank = ranks.find((free) => !siblings.some((one) => one.rank === free));
   if (rank === undefined)
     throw dockerError("DOCKER_TOO_MANY_NETWORKS", `a container can be on at most ${ranks.length} networks of weave`);
-  await writeRecord({ ...attachment, sandbox, rank });
+  overlay.containers.note(attachment.hostInterface, { sandbox, rank });
   if (siblings.length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
   const container = await containerOfEndpoint(
     textAt(request, "NetworkID") ?? "",
@@ -125,7 +120,6 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
     overlay.isDockerUp(),
   );
   const destinations = await openIfKnown(container, attachment, overlay);
-  await overlay.recordsChanged();
   const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
   return {
     // With a gateway, Docker does not connect the container to its own bridge.
@@ -158,10 +152,10 @@ async function openIfKnown(
         "DOCKER_ENDPOINT_UNKNOWN",
         "Docker did not report the container's labels in time. Start it again",
       );
-    await overlay.holdRoutes(attachment);
+    await overlay.containers.holdRoutes(attachment.hostInterface);
     return [];
   }
-  const { destinations, hasRoutes } = await overlay.describe(ownerBy(attachment), container);
+  const { destinations, hasRoutes } = await overlay.containers.describe(ownerBy(attachment), container);
   if (hasRoutes && attachment.network !== defaultNetwork && !container.isOnWeave)
     throw routesNeedDefaultNetwork(container.name);
   const other = destinations.some((one) => halvesOfDefault.includes(one)) && container.wayOut;
@@ -182,16 +176,16 @@ function onLinkRoutes(rank: number, isGuest = false): readonly string[] {
 
 /** An address of the address plugin stays until Docker releases it. The interface may have ended with its container. */
 export async function deleteEndpoint(request: Fields, overlay: Overlay): Promise<object> {
-  const attachment = attachmentOf(request, await overlay.attachments());
+  const attachment = attachmentOf(request, overlay.endpoints.all());
   const own = ownerByEndpoint(request);
-  if (attachment === undefined || attachment.containerId === own.container) await overlay.leave(own);
-  else await overlay.unplug(ownerBy(attachment));
+  if (attachment === undefined || attachment.containerId === own.container) await overlay.containers.leave(own);
+  else await overlay.containers.unplug(ownerBy(attachment));
   return {};
 }
 
 /** Additional fields of an endpoint for `docker network inspect`. */
-export async function endpointInfo(request: Fields, overlay: Overlay): Promise<object> {
-  const attachment = attachmentOf(request, await overlay.attachments());
+export function endpointInfo(request: Fields, overlay: Overlay): object {
+  const attachment = attachmentOf(request, overlay.endpoints.all());
   const addresses = attachment?.addresses.map(formatCidr).join(" ");
   return { Value: attachment === undefined ? {} : { "works.weave.interface": attachment.hostInterface, addresses } };
 }

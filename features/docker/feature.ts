@@ -6,9 +6,9 @@ import { event as eventOf } from "../../base/machine.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { listLinks } from "../../host/netlink/link.ts";
 import { slowNeighbourSettings, writeSysctls } from "../../host/sysctl.ts";
-import { descriptionOf, forgetDescription } from "../containers/descriptions.ts";
+import { forgetDescription } from "../containers/descriptions.ts";
 import type { Overlay } from "../containers/overlay.ts";
-import type { HostNames } from "../dns/host-names.ts";
+import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { interfacePrefix } from "./addresses.ts";
 import { answerDockersCall } from "./docker.ts";
@@ -21,7 +21,7 @@ import { reconcileRoutes, removeMulticastRoute } from "./network-routes.ts";
 export function dockerFeature(
   { store, settings, ipam, event, allowForwarding }: FeatureContext,
   socket: string,
-  { overlay, names }: { readonly overlay: Overlay; readonly names: HostNames },
+  { overlay, names }: { readonly overlay: Overlay; readonly names: MeshNames },
 ): HostDocker & Feature {
   const docker = new HostDocker(
     { socket, domain: names.servedDomain(), store },
@@ -29,24 +29,15 @@ export function dockerFeature(
       names,
       subnet: () => (settings().isRouted ? undefined : formatCidr(settings().defaultSubnet)),
       createNetwork: (name, subnet) => overlay.networks.create(name, subnet),
-      publish(attachment, wanted, former, isHealthy) {
-        // The container may have been renamed while no router ran.
-        const stored = descriptionOf(store, attachment)?.name;
-        return names.publish(
-          attachment,
-          wanted,
-          former ?? (wanted.includes(stored ?? "") ? undefined : stored),
-          isHealthy,
-        );
-      },
+      endpoints: overlay.endpoints,
+      containers: overlay.containers,
       describe: ({ containerId: container, interface: name, sandbox, isPending }, id) =>
         resolveContainer(`docker:${id}`)
           .then(async (running) => {
             const { isInternal, isGuest } = (await containerNamed(running.name)) ?? {};
             if (isPending && isInternal === undefined) throw new Error(`Docker did not list ${running.name}`);
             if (isPending && isGuest) await removeMulticastRoute(running.netns);
-            await overlay.describe({ container, interface: name }, { ...running, isInternal });
-            await overlay.recordsChanged();
+            await overlay.containers.describe({ container, interface: name }, { ...running, isInternal });
             if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, served);
             // The container may have ended already.
             void allowSlowNeighbours(running.netns).catch(() => ignoreError("arp-setting-of-ended-container"));

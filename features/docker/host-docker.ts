@@ -6,17 +6,18 @@
 
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt } from "../../base/fields.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, hasAttachments, listAttached, recordTag } from "../../host/attachment.ts";
+import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { dockerPid, watchDocker } from "../../host/docker.ts";
 import { removeDockerNetworks } from "../../host/docker-network.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime, queuesByName } from "../../host/turns.ts";
+import type { Containers } from "../containers/containers.ts";
 import { isDockers } from "../containers/owners.ts";
+import type { EndpointsView } from "../feature.ts";
 import { includesDockers } from "./docker.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
 import { containerOnMesh, containersOnMesh } from "./names.ts";
@@ -34,17 +35,12 @@ export interface DockerOptions {
 
 export interface DockerDeps {
   readonly names: ResolverDeps;
+  readonly endpoints: EndpointsView;
+  readonly containers: Pick<Containers, "note">;
   /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
   subnet(): string | undefined;
   /** Creates a separate network of the mesh, unless it exists. */
   createNetwork(name: string, subnet: Cidr | undefined): Promise<unknown>;
-  /** `former`: a name that the container has no longer. */
-  publish(
-    attachment: Attachment,
-    names: readonly string[],
-    former: string | undefined,
-    isHealthy: boolean,
-  ): Promise<void>;
   /** Applies the labels of the running container with this id, and opens its port. False: that failed, and was reported. */
   describe(attachment: Attachment, id: string): Promise<boolean>;
   /** Docker has removed the container. */
@@ -65,7 +61,7 @@ const followed = {
 export class HostDocker {
   readonly name = "docker";
   readonly tasks: readonly Task[] = [
-    { everyMs: reconcileEveryMs, run: (changed) => this.#reconcile(changed) },
+    { everyMs: reconcileEveryMs, run: () => this.#reconcile() },
     { everyMs: sweepMs, run: (changed) => this.#sweep(changed) },
   ];
   readonly networks: DockerNetworkNames;
@@ -90,24 +86,24 @@ export class HostDocker {
     this.networks = new DockerNetworkNames(options.store);
     this.#options = options;
     this.#deps = deps;
-    this.#resolvers = options.domain === undefined ? undefined : new DockerResolvers(deps.names);
+    this.#resolvers = options.domain === undefined ? undefined : new DockerResolvers(deps.names, deps.endpoints);
   }
 
-  async begin(attached: readonly Attachment[]): Promise<void> {
-    if (this.#options.domain !== undefined && (await this.#needsRedirection(attached)))
+  async begin(): Promise<void> {
+    if (this.#options.domain !== undefined && (await this.#needsRedirection(this.#deps.endpoints.all())))
       this.#usedAt = performance.now();
     else await removeDockerDns();
   }
 
   /** Before a container gets its interface, so that its first question is answered. */
-  beforeAttach(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
+  prepare(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
     return this.#redirectFor([container]);
   }
 
   /** After Docker's call `Join`, for the same reason. `netns`: its `SandboxKey`. */
   async joined(netns: string): Promise<void> {
     await this.#resolvers?.joined(netns);
-    await this.#redirectFor((await listAttached()).filter(({ sandbox }) => sandbox === recordTag(netns)));
+    await this.#redirectFor(this.#deps.endpoints.all().filter(({ sandbox }) => sandbox === recordTag(netns)));
   }
 
   get isFollowed(): boolean {
@@ -129,9 +125,8 @@ export class HostDocker {
     this.#unsubscribe?.();
   }
 
-  async #reconcile({ interfaces }: KernelChanges): Promise<void> {
+  async #reconcile(): Promise<void> {
     if (this.#isClosed) return;
-    await this.#resolvers?.reconcile(interfaces);
     if (this.#unsubscribe === undefined && !(await this.#subscribe())) return;
     for (const id of this.#undescribed) if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#deps.subnet();
@@ -158,8 +153,10 @@ export class HostDocker {
       void this.#retrying(() => this.#deps.allowForwarding());
       await this.#resolvers?.networkChanged(undefined);
       // One container must not keep the ports of the others closed.
-      await Promise.all((await containersOnMesh()).map((id) => this.#retrying(() => this.#publish(id))));
-      if (hasAttachments()) await this.#redirectFor(await listAttached());
+      await Promise.all(
+        (await containersOnMesh(this.#deps.endpoints)).map((id) => this.#retrying(() => this.#publish(id))),
+      );
+      await this.#redirectFor(this.#deps.endpoints.all());
     });
     return true;
   }
@@ -167,7 +164,7 @@ export class HostDocker {
   #take(happened: Fields): void {
     void this.#retrying(async () => {
       const actor = fieldsAt(happened, "Actor");
-      const { container, oldName } = fieldsAt(actor, "Attributes");
+      const { container } = fieldsAt(actor, "Attributes");
       if (happened["Action"] === "create" || happened["Action"] === "destroy") {
         if (happened["Type"] === "container" && happened["Action"] === "destroy")
           this.#deps.forget(String(actor["ID"]));
@@ -179,11 +176,10 @@ export class HostDocker {
       // The container may have a bridge that is new.
       await this.#redirect();
       const id = happened["Type"] === "network" ? container : actor["ID"];
-      const former = happened["Action"] === "rename" ? String(oldName).replace(/^\//, "") : undefined;
       const network = happened["Type"] === "network" ? String(actor["ID"]) : undefined;
       await Promise.all([
-        (network ?? former) !== undefined && this.#resolvers?.networkChanged(network),
-        typeof id === "string" && this.#publish(id, former),
+        (network !== undefined || happened["Action"] === "rename") && this.#resolvers?.networkChanged(network),
+        typeof id === "string" && this.#publish(id),
       ]);
     });
   }
@@ -207,16 +203,14 @@ export class HostDocker {
     }
   }
 
-  #publish(id: string, former?: string): Promise<void> {
+  #publish(id: string): Promise<void> {
     return this.#byContainer(id, async () => {
-      const container = await containerOnMesh(id);
+      const container = await containerOnMesh(id, this.#deps.endpoints);
       if (container === undefined || this.#isClosed) return;
-      // Names first: they carry the health, which the names from labels need.
       const applied = container.endpoints.map(async ({ attachment, names }) => {
-        const published = this.#deps.publish(attachment, names, former, container.isHealthy);
-        await published.catch(() => ignoreError("names-do-not-keep-port-closed"));
+        const facts = { isUnhealthy: !container.isHealthy || undefined, waits: undefined };
+        this.#deps.containers.note(attachment.hostInterface, facts, names);
         if (!(await this.#deps.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
-        await published;
       });
       await Promise.all([...applied, this.#resolvers?.update(container)]);
     });
@@ -239,9 +233,9 @@ export class HostDocker {
   async #sweep({ interfaces }: KernelChanges): Promise<void> {
     const usedAt = this.#usedAt;
     if (usedAt === undefined) return;
-    // A container that was prepared a moment ago may not have its interface yet.
+    // Containers that come and go must not cause a change of the rules each time.
     const isSettled = interfaces && performance.now() - usedAt > sweepMs;
-    const isUnused = isSettled && !(await this.#needsRedirection(await listAttached()));
+    const isUnused = isSettled && !(await this.#needsRedirection(this.#deps.endpoints.all()));
     if (!isUnused || this.#usedAt !== usedAt) return this.#redirect();
     this.#usedAt = undefined;
     this.#redirected = "";

@@ -1,8 +1,9 @@
 /** The names of containers on weave's networks. Docker does not pass them to its plugins, so the router asks its API. */
 import { type Fields, fieldsAt, isFields, listAt } from "../../base/fields.ts";
-import { type Attachment, hasAttachments, listAttached, recordTag } from "../../host/attachment.ts";
+import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { askDocker } from "../../host/docker.ts";
 import { isDockers } from "../containers/owners.ts";
+import type { EndpointsView } from "../feature.ts";
 
 /** A running container, as Docker describes it. */
 export interface DockerContainer {
@@ -29,10 +30,10 @@ const startMsMax = 60_000;
 const aliasesMax = 32;
 
 /** Undefined if it is gone, or not on the mesh. */
-export async function containerOnMesh(id: string): Promise<DockerContainer | undefined> {
-  const container = hasAttachments() ? await inspect("containers", id) : {};
+export async function containerOnMesh(id: string, table: EndpointsView): Promise<DockerContainer | undefined> {
+  const container = table.all().length > 0 ? await inspect("containers", id) : {};
   if (typeof container["Name"] !== "string") return undefined;
-  const onMesh = endpointsOf(container, await listAttached());
+  const onMesh = endpointsOf(container, table.all());
   if (onMesh.length === 0) return undefined;
   const others = networksOf(container).filter((one) => !onMesh.some(({ network }) => network === one));
   const health = fieldsAt(fieldsAt(container, "State"), "Health")["Status"];
@@ -72,11 +73,11 @@ function namesOf(container: Fields, network: Fields): readonly string[] {
 }
 
 /** Ids of the running containers that are on a network of weave. */
-export async function containersOnMesh(): Promise<readonly string[]> {
-  if (!hasAttachments()) return [];
-  const [listed, attached] = await Promise.all([ask("/containers/json"), listAttached()]);
+export async function containersOnMesh(table: EndpointsView): Promise<readonly string[]> {
+  if (table.all().length === 0) return [];
+  const listed = await ask("/containers/json");
   const containers = Array.isArray(listed) ? listed.filter(isFields) : [];
-  return containers.filter((one) => endpointsOf(one, attached).length > 0).map((one) => String(one["Id"]));
+  return containers.filter((one) => endpointsOf(one, table.all()).length > 0).map((one) => String(one["Id"]));
 }
 
 function networksOf(container: Fields): readonly Fields[] {

@@ -5,9 +5,9 @@
 import { type Cidr, formatCidr, subnetOf } from "../../base/address.ts";
 import { ipOf, type Prefix, prefixContains } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import { type Attachment, isWaiting } from "../../host/attachment.ts";
 import { routesThrough } from "../../host/inside.ts";
-import { listLinks } from "../../host/netlink/link.ts";
+import { getLink, listLinks } from "../../host/netlink/link.ts";
 import { listRoutes, mainTable, replaceRoutes } from "../../host/netlink/route.ts";
 import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
@@ -33,15 +33,18 @@ export function firstRoutes(attachment: Attachment, overlay: DockerOverlay): rea
 
 /**
  * Makes the routes of a running container's interface on `weave` leave out exactly the subnets of its other networks.
- * @param sandbox as in the records of its interfaces
+ * @param sandbox as in the rows of its interfaces
  */
 export async function reconcileRoutes(sandbox: string, netns: string, overlay: DockerOverlay): Promise<void> {
   if (overlay.networks.separate().length === 0) return;
   await bySandbox(sandbox, async () => {
-    const attached = (await overlay.attachments()).filter((one) => one.sandbox === sandbox);
-    const own = attached.find(({ network, waits }) => network === defaultNetwork && waits !== true);
-    const device = own && (await listLinks("veth", netns)).find(({ mac }) => mac === own.mac)?.name;
-    if (own === undefined || device === undefined) return;
+    const attached = overlay.endpoints.all().filter((one) => one.sandbox === sandbox);
+    const own = attached.find(({ network }) => network === defaultNetwork);
+    // Before Docker 28 the namespace does not exist while the interface waits.
+    const port = own && (await getLink(own.hostInterface));
+    if (own === undefined || port === undefined || isWaiting(port)) return;
+    const device = (await listLinks("veth", netns)).find(({ mac }) => mac === own.mac)?.name;
+    if (device === undefined) return;
     const others = attached.flatMap(({ network, addresses }) => (network === defaultNetwork ? [] : addresses));
     const wanted: readonly string[] = routesAround(others.map(subnetOf), own, overlay);
     const whole = routesAround([], own, overlay);

@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { chmodSync, mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { listAttached } from "../../host/attachment.ts";
+import { isWaiting, listPorts } from "../../host/attachment.ts";
 import { dockerPid } from "../../host/docker.ts";
 import { installDockerPlugin, removeDockerNetworks } from "../../host/docker-network.ts";
 import { deleteLink } from "../../host/netlink/link.ts";
@@ -42,7 +42,7 @@ export async function leaveDockerOffline(socket: string): Promise<void> {
     installDockerPlugin(socket);
     await removeDockerNetworks();
     // Docker has brought the containers' interfaces back to the host.
-    for (const one of await listAttached()) if (one.waits) await deleteLink(one.hostInterface);
+    for (const port of await listPorts()) if (isWaiting(port)) await deleteLink(port.name);
   } finally {
     server.close().closeAllConnections();
   }

@@ -4,15 +4,16 @@
  * Since Docker 28 the container's namespace exists when Docker calls the plugin. Older releases create it later, so the server gets
  * there only when the container has started, and may miss its first questions.
  */
-import { type Attachment, listAttached, recordTag } from "../../host/attachment.ts";
+import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime, queuesByName } from "../../host/turns.ts";
-import type { HostNames } from "../dns/host-names.ts";
+import type { MeshNames } from "../dns/mesh-names.ts";
+import type { EndpointsView } from "../feature.ts";
 import { type DockerContainer, namesOnNetwork } from "./names.ts";
 
-export type ResolverDeps = Pick<HostNames, "inContainers" | "readClients">;
+export type ResolverDeps = Pick<MeshNames, "inContainers">;
 
 interface Sandbox {
   /** The server was not there before the container's first process. */
@@ -25,17 +26,21 @@ interface Sandbox {
 
 export class DockerResolvers {
   readonly #names: ResolverDeps;
+  readonly #table: EndpointsView;
   /** By `Attachment.sandbox`. */
   readonly #sandboxes = new Map<string, Sandbox>();
   /** The names on Docker's own networks, by the network's id, until that network changes. */
   readonly #namesOn = new Map<string, Promise<readonly string[]>>();
   readonly #inTurn = oneAtATime();
   readonly #bySandbox = queuesByName();
-  /** A sandbox was added after the last listing of interfaces. Its container may have ended before that listing. */
-  #hasNew = false;
 
-  constructor(names: ResolverDeps) {
+  constructor(names: ResolverDeps, table: EndpointsView) {
     this.#names = names;
+    this.#table = table;
+    table.watch(({ removed }) => {
+      for (const { sandbox } of removed)
+        if (sandbox !== undefined) void this.#inTurn(async () => this.#leaveIfGone(sandbox));
+    });
   }
 
   /** Whether some questions of this interface's container reach the mesh only by the redirection on the host. */
@@ -82,36 +87,28 @@ export class DockerResolvers {
     });
   }
 
-  /** Leaves the containers that are not on the mesh any more, because our sockets keep a namespace alive. */
-  reconcile(haveInterfacesChanged: boolean): Promise<void> {
-    return this.#inTurn(async () => {
-      if (!(haveInterfacesChanged || this.#hasNew) || this.#sandboxes.size === 0) return;
-      this.#hasNew = false;
-      const present = new Set((await listAttached()).map(({ sandbox }) => sandbox));
-      for (const id of this.#sandboxes.keys()) {
-        if (present.has(id)) continue;
-        this.#sandboxes.delete(id);
-        this.#names.inContainers.stopIn(id);
-      }
-    });
+  /** Our sockets would keep the namespace of a container alive that is not on the mesh any more. */
+  #leaveIfGone(id: string): void {
+    if (this.#table.all().some(({ sandbox }) => sandbox === id)) return;
+    this.#sandboxes.delete(id);
+    this.#names.inContainers.stopIn(id);
   }
 
   /** Never fails: a container must start even if it cannot find names. */
   #serve(netns: string): Promise<Sandbox> {
     return this.#inTurn(async () => {
       const id = recordTag(netns);
-      this.#hasNew ||= !this.#sandboxes.has(id);
       const sandbox = this.#sandboxes.get(id) ?? { isLate: false };
       this.#sandboxes.set(id, sandbox);
       try {
         if (((await netnsIdentityIfAny(netns)) ?? ownNetnsIdentity) === ownNetnsIdentity)
           throw new Error(`${netns} is not a container's network namespace`);
-        await this.#names.readClients();
         await this.#names.inContainers.serveIn(id, netns);
         sandbox.failure = undefined;
       } catch (error) {
         sandbox.failure = (error as Error).message;
       }
+      this.#leaveIfGone(id);
       return sandbox;
     });
   }

@@ -7,10 +7,9 @@ import type { MulticastView } from "../../api/multicast.ts";
 import { event } from "../../base/machine.ts";
 import { Pacing } from "../../base/pacing.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
-import { listAttached } from "../../host/attachment.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
-import { containerName } from "../containers/descriptions.ts";
-import type { FeatureContext } from "../feature.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
+import type { EndpointsView, FeatureContext } from "../feature.ts";
 import { listGroupPorts } from "./group-ports.ts";
 import { memberships } from "./memberships.ts";
 import { type GroupRate, multicastView } from "./view.ts";
@@ -20,9 +19,11 @@ const sharePacing = { leastMs: 50, mostMs: 1_000, mostPerPeerMs: 10 };
 /** The process reports rates every 1 to 1.5 s, and none while there is no traffic. */
 const ratesFreshMs = 2_000;
 
+export type MulticastDeps = Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointsView<EndpointRow> };
+
 export class HostMulticast {
   readonly name = "multicast";
-  readonly #deps: FeatureContext;
+  readonly #deps: MulticastDeps;
   readonly #shared: ReturnType<typeof memberships.on>;
   readonly #pacing = new Pacing(sharePacing);
   #isOn = false;
@@ -33,7 +34,7 @@ export class HostMulticast {
   readonly #pushed = new Map<number, readonly NetworkGroups[] | undefined>();
   #rates: { readonly at: number; readonly rates: readonly GroupRate[] } | undefined;
 
-  constructor(deps: FeatureContext) {
+  constructor(deps: MulticastDeps) {
     this.#deps = deps;
     this.#shared = memberships.on(deps);
   }
@@ -60,7 +61,7 @@ export class HostMulticast {
   }
 
   async view(networkName: (network: number) => string): Promise<MulticastView> {
-    const [groupPorts, attached] = await Promise.all([listGroupPorts(), listAttached()]);
+    const groupPorts = await listGroupPorts();
     const hosts = [...(this.#deps.datapath.isRouted() ? [] : (this.#deps.peers()?.values() ?? []))]
       .filter(({ reachable, stale, isControlOnly }) => (reachable || stale) && isControlOnly !== true)
       .map(({ key, id, name }) => ({
@@ -70,8 +71,7 @@ export class HostMulticast {
       }));
     const rates =
       this.#rates !== undefined && this.#deps.clock.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
-    const named = attached.map((one) => ({ ...one, containerId: containerName(this.#deps.store, one) }));
-    return multicastView({ hosts, groupPorts, attached: named, rates }, networkName);
+    return multicastView({ hosts, groupPorts, attached: this.#deps.endpoints.all(), rates }, networkName);
   }
 
   #connected(): void {

@@ -1,7 +1,7 @@
 /** The answer of `weave status multicast`. Pure. */
 import type { MulticastView } from "../../api/multicast.ts";
 import type { NetworkGroups } from "../../datapath/process-messages.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { GroupPort } from "./group-ports.ts";
 
 /** Bytes a second. */
@@ -21,7 +21,7 @@ export interface MulticastFacts {
   /** `networks`: the host's value `memberships`. */
   readonly hosts: readonly (Host & { readonly networks: readonly NetworkGroups[] | undefined })[];
   readonly groupPorts: readonly GroupPort[];
-  readonly attached: readonly Pick<Attachment, "hostInterface" | "containerId">[];
+  readonly attached: readonly Pick<EndpointRow, "hostInterface" | "name">[];
   readonly rates: readonly GroupRate[];
 }
 
@@ -46,7 +46,7 @@ export function multicastView(
   for (const { network, group, sent, received } of rates)
     Object.assign(rowOf(network, group), { sentBytesPerSecond: sent, receivedBytesPerSecond: received });
   // The bridge also lists control groups, which have no row.
-  const containers = new Map(attached.map((one) => [one.hostInterface, one.containerId]));
+  const containers = new Map(attached.map((one) => [one.hostInterface, one.name]));
   for (const { network, group, port } of groupPorts)
     rows.get(`${network} ${group}`)?.local.push(containers.get(port) ?? port);
   const order = new Intl.Collator("en", { numeric: true });

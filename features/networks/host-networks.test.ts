@@ -31,7 +31,7 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     settings: () => ({ range: meshRange, defaultSubnet: meshRange, isRouted: false }),
     devices: { ensure: unexpected, remove: unexpected, present: () => [] },
     kernel: { set: async () => {}, watch: () => {} },
-    attached: async () => [],
+    endpoints: { all: () => [], get: () => undefined, watch: () => {} },
     event: unexpected,
   });
   await expect(networks.hold("db", "LAN port eth1")).rejects.toThrow("is not a part of the mesh's range");

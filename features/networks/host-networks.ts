@@ -1,6 +1,6 @@
 /**
  * The networks as this host uses them. It writes this host's declarations, and keeps a network's devices for as long as
- * the network has a container here or a holder, such as a LAN port. The kernel's list of attachments shows the
+ * the network has a container here or a holder, such as a LAN port. The endpoint table shows the
  * containers, so nothing is counted or stored.
  */
 
@@ -12,7 +12,6 @@ import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Attachment } from "../../host/attachment.ts";
 import { dockerPid } from "../../host/docker.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
@@ -40,7 +39,7 @@ type NetworksDeps = Pick<DatapathContext, "devices"> &
     | "awaitRing"
     | "confinement"
     | "members"
-    | "attached"
+    | "endpoints"
     | "random"
     | "event"
     | "kernel"
@@ -98,8 +97,8 @@ export class HostNetworks {
   }
 
   /** Removes nothing, because holders begin later. */
-  async begin(attached: readonly Attachment[]): Promise<void> {
-    const used = new Set(attached.map(({ network }) => network));
+  async begin(): Promise<void> {
+    const used = new Set(this.#deps.endpoints.all().map(({ network }) => network));
     for (const number of [...used].filter((one) => !this.here().includes(one)))
       await this.#addDevices(number).catch((error: Error) => this.#report("network-not-restored", error));
     await this.#isolate();
@@ -261,7 +260,7 @@ export class HostNetworks {
       return await this.#inTurn(async () => {
         const network = this.get(name);
         if (!this.usedHere().some((one) => one.name === name))
-          assertUsable(network, this.#mesh(), this.#deps.ipam().range, await this.#deps.attached());
+          assertUsable(network, this.#mesh(), this.#deps.ipam().range, this.#deps.endpoints.all());
         this.#holds.set(holder, network);
         await this.#addDevices(network.number);
         await this.#share(this.#revised());
@@ -380,9 +379,8 @@ export class HostNetworks {
   }
 
   async #removeUnused(): Promise<void> {
-    // Before the list is read: an attach that ends meanwhile may be missing in it.
     const held = Array.from(this.#holds.values(), ({ number }) => number);
-    const used = new Set([...held, ...(await this.#deps.attached()).map(({ network }) => network)]);
+    const used = new Set([...held, ...this.#deps.endpoints.all().map(({ network }) => network)]);
     const unused = this.#deps.devices.present().filter((number) => !used.has(number));
     if (unused.length === 0) return;
     for (const number of unused) await this.#deps.devices.remove(number);

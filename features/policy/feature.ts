@@ -1,13 +1,13 @@
 /** NetworkPolicy: `weave policy`. */
 import { withReading } from "../../base/metric.ts";
-import type { Feature, FeatureContext } from "../feature.ts";
+import type { Feature } from "../feature.ts";
 import { policyHandlers } from "./handlers.ts";
-import { HostPolicy, type PolicyKernel } from "./host-policy.ts";
+import { HostPolicy, type PolicyDeps, type PolicyKernel } from "./host-policy.ts";
 import { policyMetrics } from "./metrics.ts";
 
 /** `rest` is called after a burst of changes, when memory may be collected. */
 export function policyFeature(
-  context: FeatureContext,
+  context: PolicyDeps,
   config: { readonly expectPolicy: boolean },
   rest: () => void,
   kernel?: PolicyKernel,

@@ -12,20 +12,21 @@ import type {
   PolicyStatusView,
   PolicyVerdictView,
 } from "../../api/policy.ts";
-import { type LabelChange, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
+import { type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { formatIpv4 } from "../../base/address.ts";
-import { ignoring } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, hostInterfaceName, identityOf } from "../../host/attachment.ts";
+import type { Attachment } from "../../host/attachment.ts";
 import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { ownAddresses } from "../../host/underlay-devices.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
-import type { FeatureContext } from "../feature.ts";
+import type { DirectoryView } from "../containers/directory.ts";
+import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import { Arrivals } from "./arrivals.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
 import { dropGroup } from "./compiler/frame.ts";
@@ -34,10 +35,10 @@ import { Enforcement } from "./enforcement.ts";
 import { groupGuard } from "./group-guard.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
 import { policyTable } from "./listing.ts";
-import { MeshObjects } from "./mesh-objects.ts";
+import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
-import { PlacedInterfaces, type PodInterface } from "./pod-interface.ts";
+import { judgedAddresses } from "./pod-interface.ts";
 import {
   droppedFacts,
   endsMeant,
@@ -48,6 +49,11 @@ import {
 } from "./policy-view.ts";
 import { forgetConnections } from "./tracked-connections.ts";
 import { type Judgement, judgementOn, relationOf, type Service } from "./verdict.ts";
+
+export interface PolicyDeps extends FeatureContext {
+  readonly endpoints: EndpointsView<EndpointRow>;
+  readonly directory: DirectoryView;
+}
 
 export interface PolicyOptions {
   /** The Kubernetes agent will send objects, so pods wait for theirs from the first launch on. */
@@ -69,19 +75,15 @@ export type PolicyKernel = ReturnType<typeof realKernel>;
 /** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
 const podPatienceMs: Millis = 10_000;
 const reportEveryMs: Millis = 1_000;
-const recallMs: Millis = 2_000;
 const alignAfterMs: Millis = 100;
 /** Collecting the garbage of changes takes as long as applying one, so it waits for a pause. */
 const restAfterMs: Millis = 2_000;
 
 export class HostPolicy {
   readonly name = "policy";
-  readonly tasks: readonly Task[] = [
-    { everyMs: reportEveryMs, run: () => this.#reportAndRetry() },
-    { everyMs: recallMs, run: () => this.#recall() },
-  ];
+  readonly tasks: readonly Task[] = [{ everyMs: reportEveryMs, run: () => this.#reportAndRetry() }];
   readonly #options: PolicyOptions;
-  readonly #deps: FeatureContext;
+  readonly #deps: PolicyDeps;
   /** From the Kubernetes agent, and from the mesh. */
   readonly #handedIn = new Objects();
   readonly #shared = new Objects("mesh");
@@ -90,7 +92,6 @@ export class HostPolicy {
   readonly #kernel: PolicyKernel;
   readonly #compiler: Compiler;
   readonly #log: DropLog | undefined;
-  readonly #here = new PlacedInterfaces();
   readonly #arrivals: Arrivals;
   readonly #reconcile = sharedTurns(() => this.#enforce());
   #isHandedIn = false;
@@ -100,54 +101,55 @@ export class HostPolicy {
   #cancelAlign = () => {};
   #cancelRest = () => {};
 
-  constructor(options: PolicyOptions, deps: FeatureContext, kernel = realKernel()) {
+  constructor(options: PolicyOptions, deps: PolicyDeps, kernel = realKernel()) {
     this.#kernel = kernel;
     this.#options = options;
     this.#deps = deps;
     this.#kubernetes = new KubernetesObjects(this.#handedIn, deps.store, (told) => deps.event(told));
-    this.#mesh = new MeshObjects(this.#shared, { ...deps, addressOwners: () => deps.ipam().addressOwners });
+    this.#mesh = new MeshObjects(this.#shared, deps);
     this.#arrivals = new Arrivals(deps.clock);
     this.#log = openLog(deps, kernel);
     this.#compiler = new Compiler(this.#log !== undefined);
   }
 
   /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
-  async begin(attached: readonly Attachment[]): Promise<void> {
-    for (const one of attached) this.#here.set(one);
-    this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
+  async begin(): Promise<void> {
+    const { endpoints, directory, kernel } = this.#deps;
+    this.#isHandedIn = (endpoints.all().length > 0 || !this.#options.isExpected) && this.#kubernetes.readStored();
     if (!this.isOfKubernetes) this.#mesh.readAll();
-    this.#deps.kernel.watch((changed) => this.#restore(changed));
-    await this.#reconcile().catch(() => ignoreError("policy-is-retried"));
     this.#hasBegun = true;
-    await this.#recall();
-  }
-
-  /** Labels of this host's containers that the mesh remembers and this host does not. A router with a twin publishes nothing. */
-  async #recall(): Promise<void> {
-    const containers = Array.from(this.#here.values(), identityOf);
-    await this.#mesh.recall(containers).catch(ignoring("ROUTER_FENCED"));
+    kernel.watch((changed) => this.#restore(changed));
+    endpoints.watch((change) => this.#rowsChanged(change));
+    directory.watch((change) => {
+      if (!this.isOfKubernetes && this.#mesh.readContainers(change)) void this.#reconcileOrRetry();
+    });
+    await this.#reconcileOrRetry();
   }
 
   /** Hosts shared these values. */
   update(names: Iterable<string>): void {
-    if (!this.isOfKubernetes && this.#mesh.read(names)) this.#reconcile().catch(() => ignoreError("policy-is-retried"));
-    // At once, because a restart would lose labels that a copy of this host has withdrawn. The task retries.
-    if (this.#hasBegun) this.#recall().catch(() => ignoreError("label-recall-is-retried"));
+    if (this.#hasBegun && !this.isOfKubernetes && this.#mesh.read(names)) void this.#reconcileOrRetry();
   }
 
   warnings(): readonly string[] {
-    return this.#mesh.warnings();
+    return this.#mesh.warnings(this.#deps.endpoints.all());
   }
 
-  ownersChanged(): void {
-    if (!this.isOfKubernetes && this.#mesh.review()) this.#reconcile().catch(() => ignoreError("policy-is-retried"));
+  /** The task retries. */
+  #reconcileOrRetry(): Promise<void> {
+    return this.#reconcile().catch(() => ignoreError("policy-is-retried"));
+  }
+
+  /** The addresses of a removed row rest before reuse, so nothing waits for this. */
+  #rowsChanged({ put, removed }: EndpointChange<EndpointRow>): void {
+    if (this.#isFiltering) this.#forgetConnections(removed.flatMap(judgedAddresses));
+    if (this.isOfKubernetes || [...put, ...removed].some(({ labelled }) => labelled)) void this.#reconcileOrRetry();
   }
 
   /** Reports dropped packets, and retries after a failure. */
   async #reportAndRetry(): Promise<void> {
     for (const packet of this.#log?.take() ?? [])
       this.#deps.event(event("info", "policy-dropped", droppedFacts(this.#objects, packet)));
-    this.ownersChanged();
     try {
       if (this.#trouble !== undefined) await this.#reconcile();
       await this.#filterBridgedFrames();
@@ -199,36 +201,21 @@ export class HostPolicy {
   }
 
   /**
-   * Call it before a container's interface is made. Only a container that the runtime identified as a pod waits for its object: a
-   * static pod must start without the API server, and some runtimes do not identify pods. Any container becomes a pod as soon as an
-   * object has its address. Other containers without labels are outside policies. A host that cannot enforce its policies admits no
-   * container.
-   * @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
+   * Only a container that the runtime identified as a pod waits for its object: a static pod must start without the API server, and
+   * some runtimes do not identify pods. Any container becomes a pod as soon as an object has its address.
+   * @throws POLICY_POD_UNKNOWN
    */
-  async beforeAttach(
-    container: PodInterface & { readonly labelled?: LabelChange | undefined },
-    signal?: AbortSignal,
-  ): Promise<void> {
-    const { pod, labelled } = container;
-    const identity = identityOf(container);
+  async admit({ pod }: Attachment, signal?: AbortSignal): Promise<void> {
     if (pod !== undefined && this.isOfKubernetes) await this.#objectOf(pod, signal);
-    this.#here.set(container);
-    const isLabelled = await this.#mesh.label(identity, labelled, this.#here.addressesOf(identity));
-    if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#reconcile();
   }
 
-  /** Call it after an interface is gone, or was not made. Its address rests before reuse, so the caller need not wait. */
-  afterDetach(container: Pick<PodInterface, "containerId" | "interface">): void {
-    const gone = this.#here.take(container);
-    if (gone === undefined) return;
-    if (this.#isFiltering) this.#forgetConnections(gone.texts);
-    // The next container with this address must not have the labels.
-    const identity = identityOf(gone);
-    const left = this.#mesh.isLabelled(identity) ? this.#here.addressesOf(identity) : [];
-    (left.length === 0 ? this.#mesh.forget(identity) : this.#mesh.label(identity, undefined, left)).catch(() =>
-      ignoreError("labels-of-detached-container"),
-    );
-    this.#reconcile().catch(() => ignoreError("policy-is-retried"));
+  /**
+   * Other containers without labels are outside policies. A host that cannot enforce its policies admits no container.
+   * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING
+   */
+  async prepare({ hostInterface }: Attachment): Promise<void> {
+    const { pod, labelled } = this.#deps.endpoints.get(hostInterface) ?? {};
+    if (pod !== undefined || labelled !== undefined || this.#trouble !== undefined) await this.#reconcile();
   }
 
   async status(): Promise<PolicyStatusView> {
@@ -295,11 +282,10 @@ export class HostPolicy {
 
   async #enforce(): Promise<void> {
     const here = new Map<PodTag, readonly string[]>();
-    for (const one of this.#here.values()) {
-      const tag = this.isOfKubernetes
-        ? (one.pod ?? this.#handedIn.podWith(one.texts))
-        : this.#mesh.uidOf(identityOf(one));
-      if (tag !== undefined) here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
+    for (const row of this.#deps.endpoints.all()) {
+      const texts = judgedAddresses(row);
+      const tag = this.isOfKubernetes ? (row.pod ?? this.#handedIn.podWith(texts)) : uidOf(this.#deps.self, idOf(row));
+      if (tag !== undefined) here.set(tag, here.get(tag)?.concat(texts) ?? texts);
     }
     this.#objects.place(here);
     this.#handedIn.setPodRanges(rangesOf(this.#deps.ipam()));
@@ -351,13 +337,8 @@ export class HostPolicy {
 
   /** The ports of containers that refuse some peers, with their IPv4 addresses. */
   #closedPorts({ closed }: Compiled): ReadonlyMap<string, readonly string[]> {
-    const those = [...this.#here.values()].filter(({ texts }) => texts.some((text) => closed.has(text)));
-    return new Map(
-      those.map((one) => [
-        hostInterfaceName(one.containerId, one.interface),
-        one.addresses.map(({ address }) => formatIpv4(address)),
-      ]),
-    );
+    const those = this.#deps.endpoints.all().filter((row) => judgedAddresses(row).some((text) => closed.has(text)));
+    return new Map(those.map((row) => [row.hostInterface, row.addresses.map(({ address }) => formatIpv4(address))]));
   }
 
   /** Reports the failure until a later reconciliation succeeds. */
@@ -375,7 +356,6 @@ export class HostPolicy {
     );
   }
 
-  /** Need not be awaited: the addresses rest for a minute before reuse. */
   #forgetConnections(addresses: readonly string[]): void {
     Promise.all(addresses.map(this.#kernel.forgetConnections)).catch((error: Error) =>
       this.#deps.event(event("warn", "connections-not-forgotten", { reason: error.message })),

@@ -31,7 +31,7 @@ function afterRestart(work: (router: KubernetesObjects) => void): PolicyObjects 
   store.close();
   const next = SqliteStore.open(file);
   const objects = new Objects();
-  const isKnown = new KubernetesObjects(objects, next, () => {}).recall();
+  const isKnown = new KubernetesObjects(objects, next, () => {}).readStored();
   next.close();
   return isKnown ? objects.given() : undefined;
 }

@@ -36,7 +36,7 @@ export class KubernetesObjects {
   }
 
   /** Reads the stored objects; false when the agent never sent any. */
-  recall(): boolean {
+  readStored(): boolean {
     if (this.#store.get(knownKey) === undefined) return false;
     const stored = (kind: keyof PolicyObjects) =>
       this.#store.keys(keyOf(kind, "")).map((key) => jsonIn(this.#store.get(key)));

@@ -1,15 +1,11 @@
 /**
- * NetworkPolicy without Kubernetes: policies that a user applied on any host, and the labels of containers, each reported by its
- * host. Both are shared values, so every host has them, and keeps them. A value that changed is read, and no other; its cost grows
- * with the containers of its host and not with the mesh.
+ * NetworkPolicy without Kubernetes: policies that an admin applied, which are shared values, and the labelled containers of the
+ * directory. Only a value or a container that changed is read.
  */
 
 import { apiError } from "../../api/error.ts";
 import {
   type ClusterPolicyObject,
-  type LabelChange,
-  type Labelled,
-  type Labels,
   type NamespaceObject,
   type PodObject,
   type PolicyName,
@@ -19,102 +15,52 @@ import {
 } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { isLabelValue } from "../../base/labels.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
-import type { AddressOwners } from "../../ipam-crdt/address-owners.ts";
+import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
 import { readManifest } from "./objects/manifest.ts";
 import type { Objects } from "./objects/objects.ts";
-import { nameIn, namespaceOf, readLabelled } from "./objects/read-objects.ts";
-import {
-  type Container,
-  clusterPolicySpecs,
-  hostContainers,
-  namespaceLabels,
-  objectsIn,
-  policySpecs,
-  uidOf,
-} from "./objects/shared-values.ts";
+import { nameIn, namespaceOf } from "./objects/read-objects.ts";
+import { clusterPolicySpecs, namespaceLabels, objectsIn, policySpecs } from "./objects/shared-values.ts";
 import { PodNames } from "./pod-names.ts";
 
-export interface MeshDeps extends Pick<FeatureContext, "self" | "values" | "share" | "event"> {
-  /** Undefined before the mesh has a ring; the same object until an address has another owner. */
-  addressOwners(): Owners;
+export interface MeshDeps extends Pick<FeatureContext, "values" | "share" | "event"> {
+  readonly directory: Pick<DirectoryView, "all" | "of">;
 }
 
-type Owners = Pick<AddressOwners, "isOwner"> | undefined;
-
-/** The containers that a host reports. */
-interface HostReport {
-  readonly pods: readonly PodObject[];
-  /**
-   * The pods that count, with the addresses that the host owns. They count also while the host is unreachable for gossip,
-   * because its packets may still arrive on a direct path.
-   */
-  readonly shown: readonly PodObject[];
-}
-
+/** The label with the name that an admin signed for the container's host. The reader sets it, so no member can forge it. */
+const hostLabel = "weave.host";
 /** Lines in the log for the values of one reading. */
 const refusalsLoggedMax = 20;
+
+/** Other hosts may have containers of the same id: network namespaces are called the same everywhere. */
+export function uidOf(host: PeerKey, container: string): string {
+  return `${host}/${container}`;
+}
 
 export class MeshObjects {
   readonly #objects: Objects;
   readonly #deps: MeshDeps;
-  /** This host's containers, by id. */
-  readonly #own = new Map<string, Container>();
-  /** By id, their labels that do not count. */
-  readonly #ignored = new Map<string, Labels>();
-  /** This host's value as it was last shared, and as it was last read. */
-  #shared: string | undefined = "[]";
-  #heard: Uint8Array | undefined;
-  /** As stored before this launch, until the first `recall`: a copy of this host may withdraw the value before that. */
-  #stored: readonly Container[];
-  readonly #reports = new Map<PeerKey, HostReport>();
   readonly #policies = new Map<string, PolicyObject>();
   readonly #clusterPolicies = new Map<string, ClusterPolicyObject>();
   readonly #namespaces = new Map<string, NamespaceObject>();
   readonly #pods = new PodNames();
-  /** As of the last `review`. */
-  #addressOwners: Owners;
-  /** A host shared something of policy, if only to withdraw it. */
-  #isUsed = false;
-  #forgetting: Promise<void> | undefined;
+  /** A host has labelled a container, or shared something of policy, if only to withdraw it. */
+  isUsed = false;
 
   constructor(objects: Objects, deps: MeshDeps) {
     this.#objects = objects;
     this.#deps = deps;
-    this.#stored = hostContainers.read(deps.values.get(this.#ownName))?.containers ?? [];
   }
 
-  get isUsed(): boolean {
-    return this.#isUsed;
-  }
-
-  /**
-   * Recovers the labels that this host published earlier, which the mesh remembers: before this launch, or after the
-   * copy to which its disk was restored. Those of `containers` are adopted unless we have newer ones; the rest is
-   * withdrawn.
-   */
-  async recall(containers: Iterable<string>): Promise<void> {
-    const value = this.#deps.values.get(this.#ownName);
-    const stored = this.#stored;
-    this.#stored = [];
-    if (value && value === this.#heard && this.#shared !== undefined && stored.length === 0) return;
-    this.#heard = value;
-    const reported = hostContainers.read(value)?.containers ?? [];
-    const text = JSON.stringify(reported);
-    if (text === this.#shared && stored.length === 0) return;
-    const here = new Set(containers);
-    for (const one of [...reported, ...stored])
-      if (here.has(one.id) && !this.#own.has(one.id)) this.#own.set(one.id, one);
-    this.#shared = text;
-    if (stored.some(({ id }) => !here.has(id))) this.read([this.#ownName]);
-    await this.#shareOwn();
-  }
-
-  /** Reads all values, at the start. */
+  /** Reads all values and containers, at the start. */
   readAll(): void {
     this.read(Array.from(this.#deps.values.all(), ([name]) => name));
+    for (const [host, added] of Map.groupBy(this.#deps.directory.all(), (entry) => entry.host))
+      this.readContainers({ host, added, removed: [] });
   }
 
   /** Reads these values, which changed; false if they are not about policy. */
@@ -125,10 +71,8 @@ export class MeshObjects {
       const [policy, cluster, namespace] = [policySpecs, clusterPolicySpecs, namespaceLabels].map((kind) =>
         kind.keyOf(name),
       );
-      const host = hostContainers.keyOf(name)?.host;
-      if (!(policy || cluster || namespace || host)) continue;
-      this.#isUsed = true;
-      const read = objectsIn(name, host === this.#deps.self ? this.#ownValue() : this.#deps.values.get(name));
+      if (!(policy || cluster || namespace)) continue;
+      const read = objectsIn(name, this.#deps.values.get(name));
       refused.push(...read.refused);
       if (policy) {
         changes.policies.add(policy.id);
@@ -139,25 +83,24 @@ export class MeshObjects {
       } else if (namespace) {
         changes.namespaces.add(namespace.id);
         setOrDelete(this.#namespaces, namespace.id, read.objects.namespaces[0]);
-      } else if (host) {
-        this.#setReport(host, read.objects.pods, this.#deps.addressOwners(), changes);
       }
     }
-    if (changes.isEmpty) return false;
-    this.#apply(changes, refused);
-    return true;
+    return this.#apply(changes, refused);
   }
 
-  /** Checks which addresses have new owners. False if nothing changed. */
-  review(): boolean {
+  /** False if no pod has changed. */
+  readContainers({ host, added, removed }: DirectoryChange): boolean {
+    const ids = new Set([...added, ...removed].filter(isPod).map(({ id }) => id));
+    if (ids.size === 0) return false;
+    const entries = this.#deps.directory.of(host).filter((entry) => isPod(entry) && ids.has(entry.id));
+    const byId = Map.groupBy(entries, ({ id }) => id);
     const changes = new Changes();
-    const owners = this.#deps.addressOwners();
-    if (owners === this.#addressOwners) return false;
-    this.#addressOwners = owners;
-    for (const [host, { pods }] of this.#reports) this.#setReport(host, pods, owners, changes);
-    if (changes.isEmpty) return false;
-    this.#apply(changes, []);
-    return true;
+    for (const id of ids)
+      for (const { namespace, name } of this.#pods.replace(uidOf(host, id), podOf(byId.get(id) ?? []))) {
+        changes.namespaces.add(namespace);
+        changes.pods.add(`${namespace}/${name}`);
+      }
+    return this.#apply(changes, []);
   }
 
   /** For all hosts; returns the policies. @throws POLICY_INVALID: then none was applied */
@@ -192,111 +135,28 @@ export class MeshObjects {
     return true;
   }
 
-  /**
-   * Labels a container that is about to be attached; without `labelled` it keeps its earlier labels. False: it has none.
-   * @throws POLICY_INVALID if the labels are not valid, or this host has more than it can share
-   */
-  async label(id: string, labelled: LabelChange | undefined, addresses: readonly string[]): Promise<boolean> {
-    const before = this.#own.get(id);
-    const known = labelled === undefined ? before : labelsRead(labelled, before);
-    if (known === undefined) return false;
-    if (labelled?.ignored) this.#ignored.set(id, labelled.ignored);
-    this.#own.set(id, { ...known, id, addresses });
-    try {
-      await this.#shareOwn();
-    } catch (error) {
-      if (before === undefined) this.#own.delete(id);
-      else this.#own.set(id, before);
-      throw error;
-    }
-    return true;
-  }
-
   /** A user who repeats a label of the image believes that a policy selects the container. */
-  warnings(): readonly string[] {
-    return [...this.#ignored].flatMap(([id, ignored]) => {
-      const own = this.#own.get(id);
+  warnings(rows: readonly EndpointRow[]): readonly string[] {
+    const texts = rows.flatMap(({ name, labelled, description }) => {
+      const ignored = description?.fromLabels.ignored;
+      if (labelled === undefined || ignored === undefined) return [];
       return [...this.#policies.values()].flatMap(({ metadata, spec }) => {
-        if (own === undefined || metadata.namespace !== own.namespace) return [];
+        if (metadata.namespace !== labelled.namespace) return [];
         // The spec is as another host wrote it.
         const wanted = Object.entries(spec?.podSelector?.matchLabels ?? {});
-        const missing = wanted.filter(([key, value]) => own.labels[key] !== value);
+        const missing = wanted.filter(([key, value]) => labelled.labels[key] !== value);
         if (missing.length === 0 || missing.some(([key, value]) => ignored[key] !== value)) return [];
         const label = missing[0]?.join("=");
-        return `the policy ${policyIdOf(metadata)} does not select ${own.name}, because its image has the label ${label} too. Run weave attach --label ${label} ${own.name}`;
+        return `the policy ${policyIdOf(metadata)} does not select ${name}, because its image has the label ${label} too. Run weave attach --label ${label} ${name}`;
       });
     });
+    return [...new Set(texts)];
   }
 
-  isLabelled(id: string): boolean {
-    return this.#own.has(id);
-  }
-
-  async forget(id: string): Promise<void> {
-    this.#ignored.delete(id);
-    if (!this.#own.delete(id)) return;
-    // Containers that leave together cause one new value.
-    this.#forgetting ??= Promise.resolve().then(() => {
-      this.#forgetting = undefined;
-      return this.#shareOwn();
-    });
-    await this.#forgetting;
-  }
-
-  uidOf(id: string): string {
-    return uidOf(this.#deps.self, id);
-  }
-
-  get #ownName(): string {
-    return hostContainers.nameOf({ host: this.#deps.self });
-  }
-
-  /** A copy of this host can replace the shared value. Our containers keep their labels here all the same, and so their policies. */
-  #ownValue(): Uint8Array | undefined {
-    const value = this.#deps.values.get(this.#ownName);
-    if (this.#own.size + this.#stored.length === 0) return value;
-    if (value !== undefined && Buffer.from(value).toString() === this.#shared) return value;
-    const all = [...this.#stored, ...(hostContainers.read(value)?.containers ?? []), ...this.#own.values()];
-    return Buffer.from(JSON.stringify([...new Map(all.map((one) => [one.id, one])).values()]));
-  }
-
-  async #shareOwn(): Promise<void> {
-    const containers = [...this.#own.values()];
-    const text = JSON.stringify(containers);
-    if (text === this.#shared) return;
-    const [name, value] = sharedValueOf(this.#ownName, containers, "the labels of all containers of this host");
-    this.#shared = text;
-    try {
-      await this.#deps.share(name, containers.length === 0 ? undefined : value);
-    } catch (error) {
-      // Otherwise the same labels would pass for stored at the next attempt.
-      this.#shared = undefined;
-      throw error;
-    }
-  }
-
-  #setReport(host: PeerKey, pods: readonly PodObject[], owners: Owners, changes: Changes): void {
-    const before = this.#reports.get(host)?.shown ?? [];
-    // The value of a removed host may stay for ever. Its containers leave with its addresses.
-    const shown = ownedBy(host, pods, owners).filter((pod) => host === this.#deps.self || pod.addresses.length > 0);
-    const report = { pods, shown };
-    if (pods.length > 0) this.#reports.set(host, report);
-    else this.#reports.delete(host);
-    if (before.length === report.shown.length && before.every((pod, at) => pod === report.shown[at])) return;
-    for (const pod of before) this.#pods.delete(pod);
-    for (const pod of report.shown) this.#pods.add(pod);
-    const textsBefore = new Set(before.map((pod) => JSON.stringify(pod)));
-    const texts = new Set(report.shown.map((pod) => JSON.stringify(pod)));
-    for (const pod of [...before, ...report.shown]) {
-      const text = JSON.stringify(pod);
-      if (textsBefore.has(text) && texts.has(text)) continue;
-      const { namespace, name } = pod;
-      changes.namespaces.add(namespace);
-      changes.pods.add(`${namespace}/${name}`);
-    }
-  }
-
-  #apply(changes: Changes, refused: readonly RefusedObject[]): void {
+  /** False if there are no changes. */
+  #apply(changes: Changes, refused: readonly RefusedObject[]): boolean {
+    if (changes.isEmpty) return false;
+    this.isUsed = true;
     const namespaces = [...changes.namespaces].map((name) => ({
       name,
       // The namespace of a container exists, whether a user applied it or not.
@@ -319,6 +179,7 @@ export class MeshObjects {
       },
     });
     for (const one of [...refused, ...unenforced].slice(0, refusalsLoggedMax)) this.#deps.event(refusalOf(one));
+    return true;
   }
 }
 
@@ -334,10 +195,19 @@ class Changes {
   }
 }
 
-/** A host labels only addresses that it owns in the ring. Users of other addresses cannot be verified, even here. */
-function ownedBy(host: PeerKey, pods: readonly PodObject[], owners: Owners): readonly PodObject[] {
-  const isOwn = (address: string) => owners?.isOwner(host, address) === true;
-  return pods.map((pod) => (pod.addresses.every(isOwn) ? pod : { ...pod, addresses: pod.addresses.filter(isOwn) }));
+function isPod({ kind, labelled }: DirectoryEntry): boolean {
+  return kind === "container" && labelled !== undefined;
+}
+
+/** `entries`: the interfaces of one container. Only addresses that its host owns identify it. */
+function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined {
+  const [first] = entries;
+  if (first?.labelled === undefined) return undefined;
+  const { host, hostName, id, name, labelled } = first;
+  const { [hostLabel]: _claimed, ...own } = labelled.labels;
+  const labels = hostName !== "" && isLabelValue(hostName) ? { ...own, [hostLabel]: hostName } : own;
+  const addresses = [...new Set(entries.flatMap((entry) => entry.addresses))];
+  return { uid: uidOf(host, id), namespace: labelled.namespace, name: name || id, labels, addresses, ports: [] };
 }
 
 function setOrDelete<V>(map: Map<string, V>, key: string, value: V | undefined): void {
@@ -349,20 +219,10 @@ function valueNameOf(policy: PolicyName): string {
   return (policy.namespace === undefined ? clusterPolicySpecs : policySpecs).nameOf({ id: policyIdOf(policy) });
 }
 
-/** `what` names the object in the error. @throws POLICY_INVALID: other hosts would refuse it */
-function sharedValueOf(name: string, said: object, what = name): readonly [name: string, value: Uint8Array] {
+/** @throws POLICY_INVALID: other hosts would refuse it */
+function sharedValueOf(name: string, said: object): readonly [name: string, value: Uint8Array] {
   const value = Buffer.from(JSON.stringify(said));
   if (isShareable(name, value)) return [name, value];
   const length = Math.ceil(value.length / 1024);
-  throw apiError("POLICY_INVALID", `${what}: too long, ${length} KiB where 128 are allowed`, { object: name });
-}
-
-/** @throws POLICY_INVALID */
-function labelsRead(change: LabelChange, before: Labelled | undefined): Labelled {
-  const { name, namespace = before?.namespace ?? "default", labels = before?.labels ?? {} } = change;
-  try {
-    return readLabelled({ name, namespace, labels });
-  } catch (error) {
-    throw apiError("POLICY_INVALID", `labels of ${name}: ${(error as Error).message}`, { object: name });
-  }
+  throw apiError("POLICY_INVALID", `${name}: too long, ${length} KiB where 128 are allowed`, { object: name });
 }

@@ -8,19 +8,24 @@ export class PodNames {
   /** By `namespace/name`, the uids that `take` returned. */
   readonly #taken = new Map<string, readonly string[]>();
   readonly #inNamespace = new Map<string, number>();
+  readonly #byUid = new Map<string, PodObject>();
 
-  add(pod: PodObject): void {
-    const id = idOf(pod);
-    const sharing = this.#sharing.get(id) ?? new Map<string, PodObject>();
-    this.#sharing.set(id, sharing);
-    if (!sharing.has(pod.uid)) this.#count(pod, 1);
-    sharing.set(pod.uid, pod);
-  }
-
-  delete(pod: PodObject): void {
-    const sharing = this.#sharing.get(idOf(pod));
-    if (sharing?.delete(pod.uid)) this.#count(pod, -1);
-    if (sharing?.size === 0) this.#sharing.delete(idOf(pod));
+  /** Sets a pod, or removes it. Returns its former and its new object; none if they are the same. */
+  replace(uid: string, pod: PodObject | undefined): readonly PodObject[] {
+    const before = this.#byUid.get(uid);
+    if (JSON.stringify(before) === JSON.stringify(pod)) return [];
+    if (before !== undefined) {
+      this.#byUid.delete(uid);
+      const sharing = this.#sharing.get(idOf(before));
+      if (sharing?.delete(uid) && sharing.size === 0) this.#sharing.delete(idOf(before));
+      this.#count(before, -1);
+    }
+    if (pod !== undefined) {
+      this.#byUid.set(uid, pod);
+      this.#sharing.set(idOf(pod), (this.#sharing.get(idOf(pod)) ?? new Map<string, PodObject>()).set(uid, pod));
+      this.#count(pod, 1);
+    }
+    return [before ?? [], pod ?? []].flat();
   }
 
   isInUse(namespace: string): boolean {

@@ -41,9 +41,6 @@ export interface MeshRoutesDeps extends FeatureContext {
   readonly machine: RoutesKernel;
 }
 
-type Container = Pick<Attachment, "containerId" | "interface">;
-type RoutedContainer = Container & Pick<Attachment, "addresses" | "allowed" | "usesRoutes">;
-
 /** The plan avoids the underlay addresses of peers. */
 const peersEveryMs = 5_000;
 /** A gateway that was cut off hears some hosts before others. It claims a route only after this many rounds of probes. */
@@ -68,8 +65,6 @@ export class MeshRoutes {
   readonly #deps: MeshRoutesDeps;
   readonly #probes: Probes;
   #cancelProbe: (() => void) | undefined;
-  /** The addresses of containers that use routes, by interface. */
-  readonly #containers = new Map<string, readonly Ipv4[]>();
   #isRunning = false;
   /** Whether the kernel may have state for routes. Undefined: not checked yet. */
   #isUsed: boolean | undefined;
@@ -110,8 +105,13 @@ export class MeshRoutes {
   }
 
   /** Does not wait: the address may have to come from another host. */
-  begin(attached: readonly Attachment[]): void {
-    for (const container of attached) this.#note(container);
+  begin(): void {
+    let users = this.#users().join();
+    this.#deps.endpoints.watch(() => {
+      const before = users;
+      users = this.#users().join();
+      if (users !== before) void this.reconcile();
+    });
     this.#isRunning = true;
     void this.reconcile();
     this.#deps.kernel.watch((changed) => this.#hostChanged(changed));
@@ -133,13 +133,9 @@ export class MeshRoutes {
     void this.reconcile();
   }
 
-  /** Call it before a container gets its interface, so that no packet takes another way. @throws as `apply` */
-  async beforeAttach(container: RoutedContainer): Promise<void> {
-    if (this.#note(container)) await this.apply();
-  }
-
-  afterDetach(container: Container): void {
-    if (this.#containers.delete(keyOf(container))) void this.reconcile();
+  /** No packet of the container may take another way. @throws as `apply` */
+  async prepare({ usesRoutes }: Attachment): Promise<void> {
+    if (usesRoutes) await this.apply();
   }
 
   warnings(): readonly string[] {
@@ -179,17 +175,18 @@ export class MeshRoutes {
     return this.#networks ?? [];
   }
 
-  /** True if the kernel needs a change. */
-  #note(container: RoutedContainer): boolean {
-    if (container.usesRoutes !== true) return this.#containers.delete(keyOf(container));
-    const floating = (container.allowed ?? []).flatMap((text) => parseIpv4(text.replace(/\/32$/, "")) ?? []);
-    this.#containers.set(keyOf(container), [...container.addresses.map(({ address }) => address), ...floating]);
-    return true;
+  /** The addresses of the containers that use routes, floating ones too. */
+  #users(): readonly Ipv4[] {
+    const rows = this.#deps.endpoints.all().filter(({ usesRoutes }) => usesRoutes);
+    return rows.flatMap(({ addresses, allowed = [] }) => [
+      ...addresses.map(({ address }) => address),
+      ...allowed.flatMap((text) => parseIpv4(text.replace(/\/32$/, "")) ?? []),
+    ]);
   }
 
   async #applyBridged(range: Cidr): Promise<void> {
     const own = this.announcements.own();
-    const isNeeded = own.routes.length + this.elections().length + this.#containers.size > 0;
+    const isNeeded = own.routes.length + this.elections().length + this.#users().length > 0;
     const isAllowed = this.#deps.confinement()?.some(({ number }) => number === defaultNetwork) ?? true;
     this.#deps.hostAddress.isNeededByRoutes = isNeeded;
     if (!isNeeded || !isAllowed) return this.#removeBridged();
@@ -204,7 +201,7 @@ export class MeshRoutes {
       address,
       own: own.routes,
       elections,
-      containers: [...this.#containers.values()].flat(),
+      containers: this.#users(),
     });
     await this.#change(plan, async () => {
       await this.#deps.entrances.apply();
@@ -317,8 +314,4 @@ export class MeshRoutes {
     }
     this.#claimRounds = rounds;
   }
-}
-
-function keyOf(container: Container): string {
-  return `${container.containerId}\0${container.interface}`;
 }

@@ -11,7 +11,7 @@ const setUp = `
   import { Transaction } from "${new URL("../nftables/transaction.ts", import.meta.url).pathname}";
   const watch = watchKernel();
   await linkSummaries();
-  const takeFrom = (one) => { const { table, allTables, settings, ports, ...rest } = one.take(); return { ...rest, policy: table("weave_policy") }; };
+  const takeFrom = (one) => { const { table, allTables, settings, ...rest } = one.take(); return { ...rest, policy: table("weave_policy") }; };
   const addChains = (from, to) => {
     const transaction = new Transaction("inet", "weave_policy");
     for (let at = from; at < to; at++) transaction.addChain("ours" + at);
@@ -81,6 +81,7 @@ test("a container that comes or goes changes no device, and each watch reports i
   const attach = (name: string) =>
     attachContainer(
       { ...named(name), netns: container.path, addresses: [], ipv6: [], mtu: 1400, network: 0 },
+      [],
       namespace.path,
     );
   // With its first port the bridge gets a carrier, and then a route for IPv6 multicast.

@@ -19,7 +19,6 @@ export interface KernelChanges {
   readonly routes: boolean;
   /** Any table of nftables, and iptables on top of it. */
   readonly rules: boolean;
-  readonly ports: boolean;
   /** Devices that are not ours, and all addresses and routes. */
   readonly host: boolean;
   /** The sysctls for forwarding and the reverse-path filter, also those of a new device. The kernel announces few others. */
@@ -144,7 +143,6 @@ function changesOf(changed: number, tables: ReadonlySet<string>): KernelChanges 
     devices: has("devices"),
     routes: has("routes"),
     rules: has("rules"),
-    ports: has("interfaces"),
     host: has("host"),
     settings: has("settings"),
     allTables: has("allTables"),

@@ -5,7 +5,7 @@
  * its own, which may enter a namespace, fail and end without harm to others.
  *
  *   id N          begins the line of the answer
- *   bridge NAME   outside NAME   inside NAME   netns PATH   mac MAC   mtu N   hairpin 0|1   alias TEXT
+ *   bridge NAME   outside NAME   inside NAME   netns PATH   mac MAC   mtu N   hairpin 0|1
  *   make          the pair does not exist yet
  *   learns        the container may send from other MACs as well
  *   chained       other CNI plugins may configure traffic control on the outer end
@@ -16,8 +16,8 @@
  *   address 10.32.0.5/12           any number, both families
  *   route DESTINATION GATEWAY|- PROTOCOL METRIC MTU       any number; 0: none
  *
- * The order matters: the record (`alias`) is written after everything else, and addresses are announced when the bridge lets
- * frames through. The answer is `N done MAC-OF-THE-OUTER-END`, or `N failed STEP: REASON`: the caller undoes the partial attach.
+ * The order matters: addresses are announced when the bridge lets frames through.
+ * The answer is `N done MAC-OF-THE-OUTER-END`, or `N failed STEP: REASON`: the caller undoes the partial attach.
  * An attach that takes longer than `kSecondsMax` ends without one.
  *
  * To remove an interface: `id N`, `remove`, `outside NAME`. The answer is `N done removed`, or `N done absent` when there was
@@ -274,13 +274,6 @@ void awaitForwarding(Netlink &host, unsigned outside) {
   }
 }
 
-/** Writes the alias by which a restarted router recognizes the attachment. */
-void writeRecord(Netlink &host, const Words &words, unsigned outside) {
-  Message record(RTM_NEWLINK, 0, linkOf(outside));
-  const std::string alias = wordOf(words, "alias");
-  check("write the record", host.send(record.add(IFLA_IFALIAS, alias.data(), alias.size())));
-}
-
 void answerDone(Netlink &host, unsigned outside) {
   const LinkView port(host, outside);
   const rtattr *address = port.attribute(IFLA_ADDRESS);
@@ -316,7 +309,6 @@ void attach(const Words &words, const ChecksumGuard &guard) {
     if (isUnguarded) endChecksumOffload(wordOf(words, "inside"));
     Message waiting(RTM_NEWLINK, 0, linkOf(if_nametoindex(wordOf(words, "inside").c_str())));
     check("set the largest super-frame", host.send(waiting.add(IFLA_GSO_MAX_SIZE, gso)));
-    writeRecord(host, words, outside);
     return answerDone(host, outside);
   }
 
@@ -335,7 +327,6 @@ void attach(const Words &words, const ChecksumGuard &guard) {
   check("bring it up", container.send(up.add(IFLA_GSO_MAX_SIZE, gso)));
   each("route", [&](const std::string &text) { addRoute(container, text, inside, NLM_F_APPEND); });
 
-  writeRecord(host, words, outside);
   awaitForwarding(host, outside);
   // A change of the MAC, also to the same, makes the kernel announce all addresses of an interface that is up.
   const Mac mac(wordOf(words, "mac"));

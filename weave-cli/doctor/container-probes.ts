@@ -6,7 +6,7 @@ import type { ReportView } from "../../api/report.ts";
 import { type Cidr, cidrContains, cidrSize, formatCidr, formatIpv4, networkOf, subnetOf } from "../../base/address.ts";
 import { familyOf, ipBytes, ipOf, parseIp } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { type Attachment, decodeAlias, identityOf, listAttached, namePrefix } from "../../host/attachment.ts";
+import { type Attachment, identityOf } from "../../host/attachment.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { type Link, listLinks } from "../../host/netlink/link.ts";
 import { deleteMacEntries } from "../../host/netlink/neighbour.ts";
@@ -14,6 +14,7 @@ import { routeTo } from "../../host/netlink/route.ts";
 import { bridgeOf, tapOf } from "../../host/network-devices.ts";
 import { type Probe, type ProbeResult, probeMac, sendProbes } from "../../host/probe/probe.ts";
 import { plural } from "../render.ts";
+import { attachedHere } from "./attached.ts";
 import { type Finding, fail, ok } from "./finding.ts";
 import { firewalldEntrance, isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 
@@ -51,7 +52,8 @@ type Result = ContainerProbe & ProbeResult;
 /** @throws as `sendProbes` */
 export async function containerFindings(report: ReportView, range: Cidr): Promise<readonly Finding[]> {
   const links = new Map((await listLinks()).map((link) => [link.name, link]));
-  const containers = (await listAttached()).flatMap((one) => containerOf(one, links, report));
+  const attached = attachedHere();
+  const containers = attached.flatMap((one) => containerOf(one, links, report));
   // One of each subnet first.
   const subnetOfOne = ({ network, subnet }: Container) => `${network} ${formatCidr(subnet)}`;
   const firsts = [...Map.groupBy(containers, subnetOfOne).values()].flatMap((group) => group.slice(0, 1));
@@ -69,7 +71,7 @@ export async function containerFindings(report: ReportView, range: Cidr): Promis
   const remaining = new Set((await listLinks()).map(({ name }) => name));
   const results = all.filter(({ ends }) => ends.every(({ device }) => remaining.has(device)));
   return [
-    ...[...links.values()].flatMap((link) => (remaining.has(link.name) ? portFindings(link, links, report) : [])),
+    ...attached.flatMap((one) => (remaining.has(one.hostInterface) ? portFindings(one, links, report) : [])),
     ...(report.status.ipam.mode === "routed" ? [] : mtuFindings(containers, links)),
     ...dnsFindings(results.filter(({ to }) => to === linkLocalAddress)),
     ...forwardFindings(results.filter(({ to }) => to !== linkLocalAddress)),
@@ -91,13 +93,12 @@ function containerOf(one: Attachment, links: ReadonlyMap<string, Link>, report: 
   return [{ name: nameOf(one, report), device, mac, network, bridge, subnet: subnetOf(address), ipv4, ipv6 }];
 }
 
-function portFindings(port: Link, links: ReadonlyMap<string, Link>, report: ReportView): readonly Finding[] {
-  const record = port.name.startsWith(namePrefix) ? decodeAlias(port.alias) : undefined;
-  if (record === undefined) return [];
-  const bridge = bridgeOf(record.network);
+function portFindings(one: Attachment, links: ReadonlyMap<string, Link>, report: ReportView): readonly Finding[] {
+  const [port, bridge] = [links.get(one.hostInterface), bridgeOf(one.network)];
+  if (port === undefined) return [];
   // A missing bridge has its own finding.
   if (!links.has(bridge) || (port.master === bridge && port.isUp)) return [];
-  const subject = `the port ${port.name} of container ${nameOf({ ...record, hostInterface: port.name }, report)}`;
+  const subject = `the port ${port.name} of container ${nameOf(one, report)}`;
   const why = "the container is cut off from the mesh. Another program, such as a network manager, changed the port";
   if (port.master === bridge) return [fail("container-port", `${subject} is down`, why, `ip link set ${port.name} up`)];
   const release = port.master === undefined ? "" : `ip link set ${port.name} nomaster, then `;

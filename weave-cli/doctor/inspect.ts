@@ -10,7 +10,6 @@ import { access, constants, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { defaultCniFolders } from "../../api/defaults.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import { listAttached } from "../../host/attachment.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { checkRequirements } from "../../host/preflight.ts";
 import { isProgram } from "../../host/program.ts";
@@ -18,6 +17,7 @@ import { routesOverlapping } from "../../host/route.ts";
 import { run } from "../../host/run.ts";
 import { readSysctl } from "../../host/sysctl.ts";
 import { underlayDevices } from "../../host/underlay-devices.ts";
+import { attachedHere } from "./attached.ts";
 import { cniFindings } from "./cni.ts";
 import type { Finding } from "./finding.ts";
 import { type KernelFacts, kernelFindings } from "./kernel.ts";
@@ -97,7 +97,7 @@ async function kernelFacts(): Promise<KernelFacts> {
 
 /** Undefined: no container leaves the mesh by this host. */
 async function forwardsForContainers(): Promise<boolean | undefined> {
-  if (!(await listAttached().catch(() => [])).some(({ masquerade }) => masquerade)) return undefined;
+  if (!attachedHere().some(({ masquerade }) => masquerade)) return undefined;
   return (await readSysctl("net/ipv4/ip_forward")) === "1";
 }
 

@@ -1,12 +1,12 @@
 /** Asks the kernel for the routes of the mesh's packets, and names another program's routing rule that takes them. */
 import { type Cidr, formatCidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { ipOf, type Prefix, prefixContains } from "../../base/ip.ts";
-import { listAttached } from "../../host/attachment.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { isOwnRule, mainPriority } from "../../host/kernel/routing-rules.ts";
 import { routingNumbers } from "../../host/kernel/state.ts";
 import { listRoutes, localTable, mainTable, type Route, routeOf } from "../../host/netlink/route.ts";
 import { listRoutingRules, type RoutingRule } from "../../host/netlink/routing-rule.ts";
+import { attachedHere } from "./attached.ts";
 import { type Finding, fail, ok } from "./finding.ts";
 import { outsideAddress } from "./host-probes.ts";
 
@@ -49,7 +49,7 @@ async function rangeSamples(range: Cidr, foreign: readonly RoutingRule[]): Promi
   const network = formatCidr(range);
   const routes = await Promise.all([...new Set(foreign.filter(isForeign).map(({ table }) => table))].map(routesIn));
   const named = [network, ...foreign.flatMap(({ to }) => to ?? []), ...routes.flat().map((one) => one.destination)];
-  const containers = (await listAttached()).flatMap(({ addresses }) => addresses.map((one) => formatIpv4(one.address)));
+  const containers = attachedHere().flatMap(({ addresses }) => addresses.map((one) => formatIpv4(one.address)));
   return [...named.map(addressIn), ...containers].filter((to) => covers(network, to)).map((to) => ({ to, network }));
 }
 

@@ -1,5 +1,6 @@
 /** A model of one host's kernel, as the features see it. It outlives the router, and a power cut empties it. */
 import type { Millis } from "../../../base/time.ts";
+import { rowFilesInMemory } from "../../../features/containers/testing/memory-mesh.ts";
 import type { RuleSet } from "../../../features/policy/compiler/rule-set.ts";
 import type { GatewayRoutes } from "../../../features/subnet-routes/gateway-routes.ts";
 import type { Attachment } from "../../../host/attachment.ts";
@@ -38,6 +39,8 @@ export class Machine {
     return { name, isPlugged: true, isTaken: false, sets: new Map(), inbox: [], overlapHellos: 0 };
   });
   readonly containers = new Map<string, Container>();
+  /** As /run, they are in no backup. */
+  readonly rowFiles = rowFilesInMemory();
   /** The numbers of the separate networks that have devices. */
   readonly bridges = new Set<number>();
   /** By owner. */

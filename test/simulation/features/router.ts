@@ -6,7 +6,11 @@ import { formatIpv4, type Ipv4 } from "../../../base/address.ts";
 import { WeaveError } from "../../../base/error.ts";
 import type { EventOutput } from "../../../base/machine.ts";
 import type { Clock, Millis } from "../../../base/time.ts";
+import { Directory } from "../../../features/containers/directory.ts";
+import { EndpointTable } from "../../../features/containers/endpoint-table.ts";
+import { HostRecord } from "../../../features/containers/host-record.ts";
 import { hostAddressIn, hostOwner } from "../../../features/containers/owners.ts";
+import { RowWriter } from "../../../features/containers/row-writer.ts";
 import { namesFeature } from "../../../features/dns/feature.ts";
 import type { DatapathContext, FeatureContext } from "../../../features/feature.ts";
 import { lanFeature } from "../../../features/lan/feature.ts";
@@ -37,6 +41,8 @@ const kernelMs: Millis = 3;
 export class FeatureRouter {
   readonly context: FeatureContext;
   readonly list = new FeatureList((event) => this.#report(event));
+  readonly table: EndpointTable;
+  readonly writer: RowWriter;
   readonly networks;
   readonly names;
   readonly policy;
@@ -55,14 +61,26 @@ export class FeatureRouter {
     this.#host = site.host;
     this.#core = core;
     this.#machine = site.machine;
+    const table = new EndpointTable(site.machine.rowFiles);
+    this.table = table;
+    // As `bringUpNetwork`.
+    table.remove(table.all().flatMap((row) => (site.machine.containers.has(row.containerId) ? [] : row.hostInterface)));
     const context = this.#context();
     this.context = context;
     const networks = networksFeature(context);
     this.networks = networks;
+    const record = new HostRecord(context, table, { entries: () => [] });
+    const directory = new Directory(context, record);
+    this.writer = new RowWriter(context, table, record);
     const policyConfig = { expectPolicy: false } as const;
-    this.policy = policyFeature(context, policyConfig, () => {}, this.#policyKernel());
+    this.policy = policyFeature(
+      { ...context, endpoints: table, directory },
+      policyConfig,
+      () => {},
+      this.#policyKernel(),
+    );
     const dns = { domain, ttl: 1, listenAt: [] };
-    this.names = namesFeature(context, dns, { networks, containers: undefined as never });
+    this.names = namesFeature(context, dns, { networks, directory, own: undefined as never });
     this.lan = lanFeature(
       context,
       networks,
@@ -77,11 +95,11 @@ export class FeatureRouter {
       this.#routesKernel(),
     );
     const containers = { name: "containers", begin: () => this.#claim() };
-    this.list.all.push(networks, this.policy, this.lan, containers, this.names, routes);
+    this.list.all.push(networks, directory, this.policy, this.lan, containers, this.names, record, routes);
   }
 
   async begin(): Promise<void> {
-    await this.list.begin(await this.context.attached());
+    await this.list.begin();
     for (const task of this.list.all.flatMap(({ tasks = [] }) => tasks)) void this.#repeat(task);
     this.isReady = true;
   }
@@ -115,7 +133,7 @@ export class FeatureRouter {
       mtu: 1_400,
       port: routerPort,
       kernel: this.#kernel(),
-      attached: () => this.inKernel(() => this.#machine.attached()),
+      endpoints: this.table,
       clock: this.#clock(),
       random: world.random(`features ${host.index} ${host.launches}`),
       crypto: world.crypto,
@@ -250,7 +268,6 @@ export class FeatureRouter {
         interfaces: is,
         devices: is,
         routes: is,
-        ports: is,
         host: is,
         settings: false,
         rules: false,

@@ -155,7 +155,7 @@ function* bridgesMatch(site: Running): Iterable<string> {
 interface Placed extends Container {
   readonly site: Site;
   readonly address: string;
-  /** Hosts need not know its name and label: its host may have lost them, or no longer owns its address. */
+  /** Hosts need not know its name and label: its host no longer owns its address. */
   readonly isDoubtful: boolean;
 }
 
@@ -164,16 +164,10 @@ function containersOf({ router }: Running, all: readonly Running[]): readonly Pl
   return all.flatMap((site) =>
     Array.from(site.machine.containers.values(), (container) => {
       const address = addressOf(container.attachment);
-      const isDoubtful = site.mayHaveLostValues || addressOwners?.isOwner(site.host.identity.key, address) !== true;
+      const isDoubtful = addressOwners?.isOwner(site.host.identity.key, address) !== true;
       return { ...container, site, address, isDoubtful };
     }),
   );
-}
-
-/** A restored disk brings back a name that the same container had at the same address (decision 0073). */
-function mayBeRestored({ site, attachment, address }: Placed, name: string): boolean {
-  const isSame = (former: Attachment) => former.containerId === attachment.containerId && addressOf(former) === address;
-  return site.mayHaveLostValues && site.namesGiven.some((given) => given.name === name && isSame(given.attachment));
 }
 
 /** In each network a name resolves to exactly the containers that have it. Only without any, those of absent hosts may remain. */
@@ -181,14 +175,13 @@ function* namesResolve(site: Running, all: readonly Running[]): Iterable<string>
   const containers = containersOf(site, all);
   for (const network of [defaultNetwork, ...networkNames.map(numberOf)])
     for (const name of containerNames) {
-      const holdings = site.router.names.directory.seenFrom([network]).named(`${name}.${domain}`) ?? [];
+      const holdings = site.router.names.index.seenFrom([network]).named(`${name}.${domain}`) ?? [];
       const found = holdings.flatMap(({ addresses, isAway }) => (isAway ? [] : addresses));
       const named = containers.filter((one) => one.name === name && one.attachment.network === network);
       for (const { address, isDoubtful } of named)
         if (!isDoubtful && !found.includes(address)) yield `the name ${name} does not resolve to ${address}`;
-      const restored = containers.filter((one) => one.attachment.network === network && mayBeRestored(one, name));
       for (const address of found)
-        if (![...named, ...restored].some((one) => one.address === address))
+        if (!named.some((one) => one.address === address))
           yield `the name ${name} resolves to ${address}, which no such container has`;
     }
 }

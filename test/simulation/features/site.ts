@@ -2,8 +2,9 @@
 import type { Handlers } from "../../../api/routes.ts";
 import type { Cidr } from "../../../base/address.ts";
 import { derivedMac } from "../../../base/derived-mac.ts";
+import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
 import type { Network } from "../../../features/networks/network.ts";
-import { type Attachment, hostInterfaceName } from "../../../host/attachment.ts";
+import { hostInterfaceName } from "../../../host/attachment.ts";
 import type { RouterCore } from "../../../router/core.ts";
 import type { RouterOutput } from "../../../router/core-types.ts";
 import type { Host } from "../host.ts";
@@ -11,7 +12,7 @@ import type { HostObserver } from "../host-deps.ts";
 import type { World } from "../world.ts";
 import type { Lan } from "./lan.ts";
 import { Machine } from "./machine.ts";
-import { FeatureRouter } from "./router.ts";
+import { domain, FeatureRouter } from "./router.ts";
 import type { FeatureWork } from "./work.ts";
 
 type Start = Extract<FeatureWork, { readonly kind: "start-container" }>;
@@ -24,8 +25,6 @@ export class Site implements HostObserver {
   machine = new Machine();
   router: FeatureRouter | undefined;
   readonly lan: Lan;
-  /** Every name that a container has had here, with its attachment at that time. */
-  readonly namesGiven: { readonly name: string; readonly attachment: Attachment }[] = [];
   readonly #world: World;
   /** Containers for which a command runs. */
   #busy = new Set<string>();
@@ -36,11 +35,6 @@ export class Site implements HostObserver {
     this.#world = world;
     this.host = host;
     host.observer = this;
-  }
-
-  /** Its disk was put back to an earlier day. */
-  get mayHaveLostValues(): boolean {
-    return this.#world.wasRestored(this.host);
   }
 
   launched(core: RouterCore): void {
@@ -123,29 +117,23 @@ export class Site implements HostObserver {
     this.#world.time.after(forMs, () => machine.changePort(port, { isPlugged: true }));
   }
 
-  /** Calls the features as `features/containers/attach.ts` does. */
+  /** In the order of `features/containers/attach.ts`. */
   async #start(router: FeatureRouter, work: Start): Promise<void> {
-    const { container: id, name } = work;
-    const { machine } = this;
     try {
-      const attachment = await router.networks.during(work.network, (network) => this.#attach(router, work, network));
-      const container = { id, name, netns: id, identity: id, pid: undefined, runtime: "docker" } as const;
-      this.namesGiven.push({ name, attachment });
-      await router.list.afterAttach(container, attachment, [name]);
-      machine.containers.set(id, { ...work, attachment, isStarted: true });
+      await router.networks.during(work.network, (network) => this.#attach(router, work, network));
     } catch (error) {
-      await this.#stop(router, id);
+      await this.#stop(router, work.container);
       throw error;
     }
   }
 
-  async #attach(router: FeatureRouter, work: Start, network: Network): Promise<Attachment> {
-    const { container: containerId, app } = work;
+  async #attach(router: FeatureRouter, work: Start, network: Network): Promise<void> {
+    const { container: containerId, app, name } = work;
     const { machine } = this;
     const owner = { container: containerId, interface: ethwe };
     const subnet = network.number === 0 ? undefined : network.subnet;
     const { addresses } = await router.context.request({ kind: "allocate", owner, subnet });
-    const attachment: Attachment = {
+    const attachment: EndpointRow = {
       containerId,
       interface: ethwe,
       hostInterface: hostInterfaceName(containerId, ethwe),
@@ -153,20 +141,24 @@ export class Site implements HostObserver {
       mac: derivedMac(new Uint8Array(12), (addresses[0] as Cidr).address),
       addresses,
       ipv6: [],
+      name: `${containerId}-${this.host.name}`,
+      names: [{ name: `${name}.${domain}`, source: "user" }],
+      labelled: { namespace, labels: { app } },
+      isNew: true,
     };
-    const labelled = { namespace, name: `${containerId}-${this.host.name}`, labels: { app } };
-    await router.list.beforeAttach({ ...attachment, labelled }, undefined);
+    await router.writer.enforce(attachment, {});
     await router.inKernel(() => {
       machine.containers.set(containerId, { ...work, attachment, isStarted: false });
       machine.announcements++;
     });
-    return attachment;
+    router.table.change(attachment.hostInterface, { isNew: undefined });
+    machine.containers.set(containerId, { ...work, attachment, isStarted: true });
   }
 
   async #stop(router: FeatureRouter, containerId: string): Promise<void> {
     const { machine } = this;
     await router.inKernel(() => machine.removeContainer(containerId));
-    router.list.afterDetach({ containerId, interface: ethwe });
+    router.table.remove([hostInterfaceName(containerId, ethwe)]);
     await router.networks.prune();
     const owner = { container: containerId, interface: ethwe };
     await router.context.request({ kind: "release", owner, address: undefined });

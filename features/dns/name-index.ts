@@ -1,17 +1,27 @@
-/**
- * All names of the mesh and the containers that have them, found by name and by address in one step however many there are. It is filled
- * by pages, each of one host.
- */
-import { defaultNetwork } from "../../host/network-devices.ts";
-import type { Registration } from "./registration.ts";
+/** All names of the mesh and their holders, found by name and by address in one step however many there are. */
+import type { PeerKey } from "../../base/host-id.ts";
+import type { RecordEntry } from "../containers/record-entry.ts";
 
-export interface Holding extends Registration {
-  readonly page: string;
-  /** Its host is unreachable, so it counts only if no other container has the name. */
+/**
+ * The order of the owners of a name, within one network. The first level that has a name answers, so only holdings of one level are replicas of each
+ * other. `approved`: by an admin. `host`: an exposed host's signed name. `other`: a name that a member gave to addresses.
+ */
+const levels = ["approved", "host", "container", "other"] as const;
+export type Level = (typeof levels)[number];
+
+/** One name of an entry of the directory. */
+export interface Holding extends Pick<RecordEntry, "network" | "addresses" | "isUnhealthy">, Name {
+  readonly host: PeerKey;
+  /** As `RecordEntry.id`. */
+  readonly owner: string;
+  readonly level: Level;
+  /** Its host is unreachable, so it counts only if no reachable replica has the name. */
   readonly isAway: boolean;
 }
 
-/** The part of the directory that one client sees. */
+type Name = RecordEntry["names"][number];
+
+/** The part of the index that one client sees. */
 export interface Names {
   /**
    * The holdings of this name. A wildcard counts for names below its place that do not exist themselves (RFC 4592). Undefined: the name
@@ -22,16 +32,29 @@ export interface Names {
   outside(name: string, domain: string): readonly Holding[];
   /** Whether the address is in the mesh's range. */
   isOwn(address: string): boolean;
-  /** Names of an address, as `Registration` has both. */
+  /** The names of an address. */
   at(address: string): readonly string[];
 }
 
 /** The limit for one name or address: an answer of 64 KiB has no room for more records. */
 export const recordsMax = 2_048;
 
-/** Holdings by a key, kept separately for each rank: healthy, unhealthy, and on an unreachable host. */
-class Index {
-  readonly #ranks = [0, 1, 2].map(() => new Map<string, Set<Holding>>());
+/** Within a level: healthy, unhealthy, and on an unreachable host. */
+const ranksInLevel = 3;
+
+function healthRank({ isAway, isUnhealthy }: Holding): number {
+  return isAway ? 2 : isUnhealthy ? 1 : 0;
+}
+
+/** Holdings by a key, kept separately for each rank. */
+class Ranked {
+  readonly #ranks: readonly Map<string, Set<Holding>>[];
+  readonly #rankOf: (holding: Holding) => number;
+
+  constructor(count: number, rankOf: (holding: Holding) => number) {
+    this.#ranks = Array.from({ length: count }, () => new Map());
+    this.#rankOf = rankOf;
+  }
 
   has(key: string): boolean {
     return this.#ranks.some((rank) => rank.has(key));
@@ -60,50 +83,40 @@ class Index {
     if (holdings?.size === 0) map.delete(key);
   }
 
-  #mapOf({ isAway, unhealthy }: Holding) {
-    return this.#ranks[isAway ? 2 : unhealthy ? 1 : 0] as Map<string, Set<Holding>>;
+  #mapOf(holding: Holding) {
+    return this.#ranks[this.#rankOf(holding)] as Map<string, Set<Holding>>;
   }
 }
 
-export class Directory {
-  readonly #pages = new Map<string, readonly Holding[]>();
-  readonly #byName = new Index();
-  readonly #byAddress = new Index();
+export interface IndexDeps {
+  /** Whether an address is in the mesh's range. Reverse queries for other addresses are not ours to answer. */
+  isOwn(address: string): boolean;
+  networkName(network: number): string | undefined;
+}
+
+export class NameIndex {
+  readonly #byName = new Ranked(
+    levels.length * ranksInLevel,
+    (holding) => levels.indexOf(holding.level) * ranksInLevel + healthRank(holding),
+  );
+  readonly #byAddress = new Ranked(ranksInLevel, healthRank);
   /** How many names are below one. It exists for that reason, without addresses (RFC 8020). */
   readonly #below = new Map<string, number>();
-  readonly #isOwn: (address: string) => boolean;
-  readonly #networkNames = new Map([[defaultNetwork, "weave"]]);
+  readonly #deps: IndexDeps;
   /** Counts the changes. */
   revision = 0;
 
-  /** `isOwn`: whether an address is in the mesh's range. Reverse queries for other addresses are not ours to answer. */
-  constructor(isOwn: (address: string) => boolean) {
-    this.#isOwn = isOwn;
-  }
-
-  /** Replaces a page. An empty list removes it. */
-  set(page: string, registrations: readonly Registration[], isAway: boolean): void {
-    this.revision++;
-    for (const holding of this.#pages.get(page) ?? []) this.#remove(holding);
-    const holdings = registrations.map((registration) => ({ ...registration, page, isAway }));
-    if (holdings.length === 0) this.#pages.delete(page);
-    else this.#pages.set(page, holdings);
-    for (const holding of holdings) this.#add(holding);
-  }
-
-  /** Sets the names of the separate networks. */
-  nameNetworks(networks: readonly { readonly network: number; readonly name: string }[]): void {
-    this.revision++;
-    for (const { network, name } of networks) this.#networkNames.set(network, name.toLowerCase());
+  constructor(deps: IndexDeps) {
+    this.#deps = deps;
   }
 
   /**
    * For a client on these networks. If several of them have a name, the first one counts, as with Docker's own networks.
-   * `used` collects the pages in which names were found.
+   * `used` collects the hosts whose names were found.
    */
-  seenFrom(networks: readonly number[], used?: Set<string>): Names {
+  seenFrom(networks: readonly number[], used?: Set<PeerKey>): Names {
     const noted = <Found extends readonly Holding[] | undefined>(holdings: Found) => {
-      for (const { page } of holdings ?? []) used?.add(page);
+      for (const { host } of holdings ?? []) used?.add(host);
       return holdings;
     };
     return {
@@ -113,7 +126,7 @@ export class Directory {
       },
       outside: (name, domain) => {
         const qualified = networks.flatMap((network) => {
-          const suffix = `.${this.#networkNames.get(network) ?? ""}`;
+          const suffix = `.${this.#deps.networkName(network)?.toLowerCase() ?? ""}`;
           return name.endsWith(suffix) ? keyOf(`${name.slice(0, -suffix.length)}.${domain}`, network) : [];
         });
         const key = [...networks.map((network) => keyOf(name, network)), ...qualified].find((one) =>
@@ -121,10 +134,10 @@ export class Directory {
         );
         return key === undefined ? [] : noted(this.#byName.find(key));
       },
-      isOwn: this.#isOwn,
+      isOwn: (address) => this.#deps.isOwn(address),
       at: (address) => {
         const holdings = networks.flatMap((network) => this.#byAddress.find(keyOf(address, network)));
-        return [...new Set(holdings.flatMap(({ name, alias }) => (alias ? [] : name)))].filter(
+        return [...new Set(holdings.flatMap(({ name, isAlias }) => (isAlias ? [] : name)))].filter(
           (name) => !name.startsWith("*"),
         );
       },
@@ -142,14 +155,17 @@ export class Directory {
     return undefined;
   }
 
-  #add(holding: Holding): void {
+  add(holding: Holding): void {
+    this.revision++;
     const key = keyOf(holding.name, holding.network);
     this.#byName.add(key, holding);
     for (const address of holding.addresses) this.#byAddress.add(keyOf(address, holding.network), holding);
     for (const parent of parentsOf(key)) this.#below.set(parent, (this.#below.get(parent) ?? 0) + 1);
   }
 
-  #remove(holding: Holding): void {
+  /** `holding`: the object that was added. */
+  delete(holding: Holding): void {
+    this.revision++;
     const key = keyOf(holding.name, holding.network);
     this.#byName.delete(key, holding);
     for (const address of holding.addresses) this.#byAddress.delete(keyOf(address, holding.network), holding);

@@ -1,0 +1,263 @@
+/** The containers of this host: the operations of the API and of the runtimes' plugins, which all end in the endpoint table. */
+import type { AttachedView, AttachRequest, ContainerView, DetachedView } from "../../api/containers.ts";
+import { apiError } from "../../api/error.ts";
+import { formatCidr } from "../../base/address.ts";
+import type { Millis } from "../../base/time.ts";
+import { type Container, resolveContainer } from "../../host/container.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Task } from "../../host/periodic.ts";
+import { queuesByName } from "../../host/turns.ts";
+import type { Feature, FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import type { Network } from "../networks/network.ts";
+import { addressRequestsOf } from "./address-requests.ts";
+import { type Adoption, adoptionOf } from "./adoption.ts";
+import { Attacher, type Joining } from "./attach.ts";
+import { changesOf, interfaceToChange, networkMeant } from "./attach-request.ts";
+import { idMeant, notAttached } from "./container-id.ts";
+import { takeMac } from "./container-mac.ts";
+import { ContainerNames, withName, withNames } from "./container-names.ts";
+import { routesOf } from "./container-routes.ts";
+import { viewOf, viewOfHeld } from "./container-view.ts";
+import { type Described, DescribedInterfaces } from "./described-interfaces.ts";
+import {
+  changeOfLabels,
+  describe,
+  forgetDescription,
+  labelledIn,
+  type Reported,
+  settingsIn,
+  storeDescription,
+} from "./descriptions.ts";
+import type { EndpointRow } from "./endpoint-row.ts";
+import type { EndpointTable } from "./endpoint-table.ts";
+import { routingWarnings } from "./floating.ts";
+import type { HostRecord } from "./host-record.ts";
+import { type AddressOwner, hostOwner, hostsPrefix, isHostExposed, ownerBy, portOf } from "./owners.ts";
+import { interfaceFor } from "./placement.ts";
+import { displayName, RowWriter } from "./row-writer.ts";
+import type { Settings } from "./settings.ts";
+import type { StoredNames } from "./stored-names.ts";
+import { VanishedContainers } from "./vanished.ts";
+
+export interface ContainersDeps extends FeatureContext {
+  readonly networks: Networks;
+  readonly table: EndpointTable;
+  readonly record: HostRecord;
+  readonly storedNames: StoredNames;
+}
+
+/** A container that ends has no row after as long. */
+const reconcileEveryMs: Millis = 2_000;
+const sweepEveryMs: Millis = 20_000;
+
+export class Containers implements Feature {
+  readonly name = "containers";
+  readonly tasks: readonly Task[] = [
+    {
+      everyMs: reconcileEveryMs,
+      run: async ({ interfaces }) => (interfaces ? this.#vanished.reconcileRows() : undefined),
+    },
+    { everyMs: sweepEveryMs, run: () => this.#sweep() },
+  ];
+  readonly names: ContainerNames;
+  readonly #deps: ContainersDeps;
+  readonly #table: EndpointTable;
+  readonly #writer: RowWriter;
+  readonly #adoption: Adoption;
+  readonly #attacher: Attacher;
+  readonly #described: DescribedInterfaces;
+  readonly #vanished: VanishedContainers;
+  /** By the container's id, because its interfaces share one description. Always taken before `Attacher.inTurn`. */
+  readonly #byDescription = queuesByName();
+
+  /** `domain`: of the containers' DNS names. */
+  constructor(deps: ContainersDeps, domain: string) {
+    this.#deps = deps;
+    this.#table = deps.table;
+    this.#writer = new RowWriter(deps, deps.table, deps.record);
+    this.names = new ContainerNames(domain, this.#writer, deps.storedNames);
+    this.#adoption = adoptionOf(deps);
+    this.#attacher = new Attacher({ ...deps, writer: this.#writer, adoption: this.#adoption });
+    this.#described = new DescribedInterfaces(deps, this.#writer, this.names);
+    this.#vanished = new VanishedContainers({ ...deps, attacher: this.#attacher });
+  }
+
+  async begin(): Promise<void> {
+    const rows = this.#table.all();
+    this.#adoption.reconcile(rows);
+    // The store may be an older copy.
+    for (const { description } of rows) if (description) storeDescription(this.#deps.store, description, rows);
+    await this.#writer.reconcileClosedPorts();
+    await this.#vanished.reconcileRows();
+  }
+
+  warnings(): readonly string[] {
+    return [...this.#adoption.warnings(), ...new Set(this.#table.all().flatMap(({ trouble }) => trouble ?? []))];
+  }
+
+  /** `weave attach`. */
+  async attach(request: AttachRequest, signal?: AbortSignal): Promise<AttachedView> {
+    const { networks, ipam } = this.#deps;
+    const container = await resolveContainer(request.container);
+    const network = await networkMeant(networks, this.#table, container, request);
+    // Refuses routes that are wrong, or on a separate network.
+    routesOf({ ...request, network: network.name });
+    const existing = await interfaceToChange(this.#table, container, network, request);
+    const { row, warnings } = await (existing === undefined
+      ? this.#byDescription(container.id, () => this.#attachInterface(container, network, request, signal))
+      : this.describe(ownerBy(existing.row), existing.container, changesOf(request)));
+    return { ...viewOf(row, networks), warnings: [...warnings, ...routingWarnings(row, ipam())] };
+  }
+
+  /** Makes an interface of `weave attach`, or changes one. */
+  async #attachInterface(container: Container, network: Network, request: AttachRequest, signal?: AbortSignal) {
+    const { store } = this.#deps;
+    const { id, netns } = container;
+    const changes = changesOf(request);
+    const description = container.labels && (await describe(store, this.#table, container, changes));
+    const settings = description ? settingsIn(description) : changes;
+    const labelled = description
+      ? labelledIn(description)
+      : changeOfLabels(request.container.split("/").at(-1) ?? "", changes);
+    const { routes, ...usesRoutes } = routesOf({
+      routes: network.number === defaultNetwork ? settings.routes : undefined,
+    });
+    const name = request.interface ?? interfaceFor(network);
+    const { names, warnings } = this.#namesFor(
+      container,
+      request,
+      settings,
+      portOf({ container: id, interface: name }),
+    );
+    const joining: Joining = {
+      id,
+      netns,
+      interface: name,
+      network: network.name,
+      addressRequests: addressRequestsOf(request.addresses ?? []),
+      mtu: request.mtu,
+      extras: { allowed: settings.allowed, routes },
+      row: { name: displayName(container.name), names, ...usesRoutes, ...(description && { description }) },
+      labelled,
+    };
+    const row = await this.join(joining, signal);
+    if (description) storeDescription(store, description, this.#table.all());
+    return { row, warnings };
+  }
+
+  /** The names of `--name` add to those that the interface has. Without it the container gets its own, and those of its labels. */
+  #namesFor(container: Container, { names: wanted }: AttachRequest, settings: Settings, port: string) {
+    const before = this.#table.get(port) ?? { names: [] };
+    if (wanted !== undefined)
+      return { names: this.names.ofTexts(wanted, "user").reduce(withName, before.names), warnings: [] };
+    const own = this.names.ofContainer(container);
+    const aliases = this.names.ofTexts(settings.names ?? [], "settings");
+    const names = withNames({ names: withNames(before, "runtime", own) }, "settings", aliases);
+    const [{ name = undefined } = {}] = own;
+    if (name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`)) return { names, warnings: [] };
+    const warning = `${container.name} is not a valid DNS name: the container is found as ${name}; --name NAME gives it another name`;
+    return { names, warnings: [warning] };
+  }
+
+  /** For callers that know the container's id and namespace. */
+  join(joining: Joining, signal?: AbortSignal): Promise<EndpointRow> {
+    return this.#attacher.join(joining, signal);
+  }
+
+  /**
+   * Applies the labels of a container to one of its interfaces, and opens a port that `isPending` closed.
+   * @throws as `DescribedInterfaces.apply`
+   */
+  describe(owner: AddressOwner, container: Reported | Container, changes?: Settings): Promise<Described> {
+    return this.#byDescription(container.id, () =>
+      this.#attacher.inTurn(owner.container, () => this.#described.apply(owner, container, changes)),
+    );
+  }
+
+  /** Docker starts the container of this closed port before it reports its labels. */
+  holdRoutes(port: string): Promise<void> {
+    return this.#described.holdRoutes(port);
+  }
+
+  /**
+   * Notes what a runtime reports about an interface. `runtimeNames` replace the earlier ones: first the container's own, then aliases.
+   * A missing interface is not an error.
+   */
+  note(port: string, facts: RuntimeFacts, runtimeNames?: readonly string[]): void {
+    const row = this.#table.get(port);
+    const names = row && runtimeNames && withNames(row, "runtime", this.names.ofRuntime(runtimeNames));
+    this.#table.change(port, { ...facts, ...(names && { names }) });
+  }
+
+  /** `weave detach`. @throws CONTAINER_UNKNOWN, DETACH_REFUSED, EXPOSE_REFUSED, NETWORK_UNKNOWN */
+  async detach(text: string, interfaceName: string | undefined, networkName?: string): Promise<DetachedView> {
+    const { networks, ipam, store } = this.#deps;
+    const network = networkName === undefined ? undefined : networks.get(networkName);
+    const id = text.startsWith(hostsPrefix) ? text : await idMeant(text, this.#table.all(), ipam());
+    if (id.startsWith(hostsPrefix)) {
+      const reason = `${id} is this host, not a container; weave hide removes its addresses`;
+      throw apiError("EXPOSE_REFUSED", reason, { container: id });
+    }
+    const isMeant = (owner: AddressOwner) => {
+      if (owner.container !== id || owner.interface !== (interfaceName ?? owner.interface)) return false;
+      const row = this.#table.get(portOf(owner));
+      return (
+        network === undefined || (row ? row.network === network.number : owner.interface === interfaceFor(network))
+      );
+    };
+    return this.#attacher.inTurn(id, async () => {
+      const owned = ipam().allocations.filter(({ owner }) => isMeant(owner));
+      const owners = [...this.#table.all().map(ownerBy).filter(isMeant), ...owned.map(({ owner }) => owner)];
+      const names = new Set(owners.map((owner) => owner.interface));
+      if (names.size === 0) throw notAttached(text, interfaceName, networkName);
+      for (const name of names) await this.#attacher.remove({ container: id, interface: name });
+      if (this.#table.ofContainer({ containerId: id }).length === 0) forgetDescription(store, id);
+      const released = owned.flatMap(({ addresses }) => addresses.map(formatCidr));
+      return { id, interface: [...names].join(","), released };
+    });
+  }
+
+  /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
+  takeMac(owner: AddressOwner, mac: string): Promise<void> {
+    return this.#attacher.inTurn(owner.container, () => takeMac({ ...this.#deps, writer: this.#writer }, owner, mac));
+  }
+
+  /** Removes one interface of a container, with its addresses. A missing interface is not an error. */
+  leave(owner: AddressOwner): Promise<void> {
+    return this.#attacher.inTurn(owner.container, () => this.#attacher.remove(owner));
+  }
+
+  /** The same, and the addresses stay the owner's. */
+  unplug(owner: AddressOwner): Promise<void> {
+    return this.#attacher.inTurn(owner.container, () => this.#attacher.unplug(owner));
+  }
+
+  /** Releases the addresses of a container that has no interface any more. */
+  releaseIfGone(owner: AddressOwner): Promise<void> {
+    return this.#vanished.releaseIfGone(owner);
+  }
+
+  /** The rows by name, and then the addresses that are held without one. */
+  async list(): Promise<readonly ContainerView[]> {
+    const { ipam, store, mac, networks } = this.#deps;
+    await this.#vanished.reconcileRows();
+    const isHidden = ({ container }: AddressOwner) => container === hostOwner.container && !isHostExposed(store);
+    const held = ipam().allocations.filter(({ owner }) => !this.#table.get(portOf(owner)) && !isHidden(owner));
+    const order = (row: EndpointRow) => `${row.name} ${row.network} ${row.nameInside ?? row.interface}`;
+    const rows = this.#table
+      .all()
+      .filter(({ isNew }) => !isNew)
+      .sort((a, b) => (order(a) < order(b) ? -1 : 1));
+    return [...rows.map((row) => viewOf(row, networks)), ...held.map((one) => viewOfHeld(one, mac, networks))];
+  }
+
+  /** Repeats refused claims, and releases the addresses of containers that are gone. */
+  async #sweep(): Promise<void> {
+    this.#adoption.reconcile(this.#table.all());
+    await this.#vanished.reconcileAddresses();
+  }
+}
+
+/** The fields of a row that a runtime may change without new rules. */
+export type RuntimeFacts = Partial<Pick<EndpointRow, "isUnhealthy" | "waits" | "sandbox" | "rank">>;

@@ -1,0 +1,107 @@
+/** From one host's table, through its record, into another host's directory. */
+import { expect, test } from "vitest";
+import { apiError } from "../../api/error.ts";
+import { externOwner } from "./owners.ts";
+import { a, b, type MemoryHost, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
+
+const labelled = { namespace: "shop", labels: { app: "db" } };
+const known = ({ directory }: MemoryHost) =>
+  directory
+    .all()
+    .map(({ id, addresses }) => `${id} ${addresses.join()}`)
+    .toSorted();
+
+function twoHosts() {
+  const mesh = new MemoryMesh();
+  return { mesh, home: mesh.launch(a), office: mesh.launch(b) };
+}
+
+test("an entry stays without its host, also over a restart of the reader, until the host loses the address", async () => {
+  const { mesh, home } = twoHosts();
+  await home.put(rowOf("db", "10.32.0.1", { labelled }));
+  const office = mesh.launch(b);
+  expect(office.directory.at("10.32.0.1")).toMatchObject({ id: "db", host: a, hostName: "home", labelled });
+  mesh.move("10.32.0.1", b);
+  expect([known(office), office.directory.at("10.32.0.1")]).toEqual([[], undefined]);
+  // Its own policies must still protect it.
+  expect(known(home)).toEqual(["db "]);
+  mesh.move("10.32.0.1", a);
+  expect(known(office)).toEqual(["db 10.32.0.1"]);
+});
+
+test("the entries of a host leave with the host", async () => {
+  const { mesh, home, office } = twoHosts();
+  await home.put(rowOf("db", "10.32.0.1"));
+  mesh.members.delete(a);
+  mesh.notify((feature) => feature.membersChanged?.());
+  expect(known(office)).toEqual([]);
+});
+
+test("neither a container nor a name of one host says whose another host's address is", async () => {
+  const { home, office } = twoHosts();
+  await home.put(rowOf("db", "10.32.0.1"));
+  await office.put(rowOf("thief", "10.32.0.1"));
+  await home.names.add(externOwner, { name: "x.w", source: "user", given: { network: 0, addresses: ["10.32.0.1"] } });
+  for (const { directory } of [home, office]) expect(directory.at("10.32.0.1")?.id).toBe("db");
+});
+
+test("pages from before a restore, or from a copy of the host, never enter its directory, and are replaced", async () => {
+  const { mesh, home, office } = twoHosts();
+  await home.put(rowOf("old", "10.32.0.1"));
+  const backup = new Map(mesh.values);
+  home.table.remove([rowOf("old", "10.32.0.1").hostInterface]);
+  await home.put(rowOf("db", "10.32.0.2", { labelled }));
+  for (const [name, value] of backup) mesh.set(name, value);
+  mesh.set(`${a}/endpoints/7`, backup.get(`${a}/endpoints/0`));
+  const restored = mesh.launch(a, home.files);
+  expect(restored.directory.all()).toMatchObject([{ id: "db", labelled }]);
+  await restored.record.begin();
+  expect(known(office)).toEqual(["db 10.32.0.2"]);
+});
+
+test("a restart sends nothing, one more container little, and no container is missing while pages split and join", async () => {
+  const { mesh, home, office } = twoHosts();
+  const rows = Array.from({ length: 200 }, (_, at) => rowOf(`c${at}`, `10.32.0.${at + 1}`));
+  const changes: number[] = [];
+  office.directory.watch(({ added, removed }) => changes.push(added.length - removed.length));
+  let bytes = 0;
+  office.features.push({
+    update(names) {
+      bytes += mesh.values.get([...names].join())?.length ?? 0;
+    },
+  });
+  for (const row of rows) await home.put(row);
+  expect(changes).toEqual(rows.map(() => 1));
+  expect(bytes / rows.length).toBeLessThan(6_000);
+  bytes = 0;
+  const again = mesh.launch(a, home.files);
+  await again.record.begin();
+  expect(bytes).toBe(0);
+  changes.length = 0;
+  for (const row of rows) {
+    again.table.remove([row.hostInterface]);
+    await again.record.publish(row.containerId);
+  }
+  expect(changes).toEqual(rows.map(() => -1));
+});
+
+test("a page that the mesh refuses fails its caller, is a warning, and is sent later", async () => {
+  const { mesh, home, office } = twoHosts();
+  mesh.refusal = apiError("SHARED_VALUES_FULL", "no room");
+  await expect(home.put(rowOf("db", "10.32.0.1"))).rejects.toThrow("no room");
+  expect([home.record.warnings(), known(office)]).toEqual([[expect.stringContaining("no room")], []]);
+  mesh.refusal = undefined;
+  await home.record.publish("db");
+  expect([home.record.warnings(), known(office)]).toEqual([[], ["db 10.32.0.1"]]);
+});
+
+test("the rows of a container agree about it, and an undone change leaves them as they were", () => {
+  const { table, files } = new MemoryMesh().launch(a);
+  table.put(rowOf("db", "10.32.0.1"));
+  const before = table.all();
+  const undo = table.put(rowOf("db", "10.32.0.2", { interface: "second", labelled, isNew: true }));
+  expect(table.all().map((row) => row.labelled)).toEqual([labelled, labelled]);
+  expect(files.read()).toHaveLength(1);
+  undo();
+  expect([table.all(), files.read()]).toEqual([before, before]);
+});

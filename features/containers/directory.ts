@@ -1,0 +1,169 @@
+/**
+ * The directory: the containers, addresses and names of all hosts (decision 0110). It is derived from the hosts' stored records, and from
+ * this host's own table. An entry stays until its host replaces it, loses the address or is removed. Whether the host is reachable
+ * does not matter.
+ *
+ * This is the one place that checks what a host may say: it must be a member that may use the network, and own the addresses in the
+ * ring. A change costs O(entries of that host), and O(entries) if owners or members have changed.
+ */
+import type { PeerKey } from "../../base/host-id.ts";
+import type { FeatureContext } from "../feature.ts";
+import type { HostRecord } from "./host-record.ts";
+import { type RecordEntry, recordPages, textOf } from "./record-entry.ts";
+
+export interface DirectoryEntry extends RecordEntry {
+  /** The host that signed it. */
+  readonly host: PeerKey;
+  /** That host's id, and the name that an admin signed for it. Both are empty before it is admitted. */
+  readonly hostId: string;
+  readonly hostName: string;
+  /** Only those that the host owns. */
+  readonly addresses: readonly string[];
+  /** Its addresses outside the mesh's range. They are unverified. */
+  readonly outside: readonly string[];
+}
+
+/** A changed entry is removed and added. */
+export interface DirectoryChange {
+  readonly host: PeerKey;
+  readonly added: readonly DirectoryEntry[];
+  readonly removed: readonly DirectoryEntry[];
+}
+
+export type DirectoryDeps = Pick<FeatureContext, "self" | "values" | "members" | "mayUseNetwork"> & {
+  ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "addressOwners">;
+};
+
+/** The part that readers use. */
+export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "watch">;
+
+export class Directory {
+  readonly name = "directory";
+  readonly #deps: DirectoryDeps;
+  readonly #own: Pick<HostRecord, "entries">;
+  /** The names of each other host's pages. */
+  readonly #pages = new Map<PeerKey, Set<string>>();
+  /** Each host's entries, by the text that it signed. Undefined: the entry does not count. */
+  readonly #entries = new Map<PeerKey, ReadonlyMap<string, DirectoryEntry | undefined>>();
+  /** Containers and hosts. An address has several entries while it is disputed, or changes its container. */
+  readonly #byAddress = new Map<string, readonly DirectoryEntry[]>();
+  readonly #watchers: ((change: DirectoryChange) => void)[] = [];
+  #members: ReadonlyMap<PeerKey, { readonly id: string; readonly name: string }> = new Map();
+  #owners: ReturnType<DirectoryDeps["ipam"]>["addressOwners"];
+
+  constructor(deps: DirectoryDeps, own: Pick<HostRecord, "entries" | "watch">) {
+    this.#deps = deps;
+    this.#own = own;
+    own.watch(() => {
+      this.ownersChanged();
+      this.#read(deps.self, false);
+    });
+    this.#owners = deps.ipam().addressOwners;
+    this.membersChanged();
+    this.update(Array.from(deps.values.all(), ([name]) => name));
+  }
+
+  /** O(entries). */
+  all(): readonly DirectoryEntry[] {
+    return [...this.#entries.keys()].flatMap((host) => this.of(host));
+  }
+
+  of(host: PeerKey): readonly DirectoryEntry[] {
+    return [...(this.#entries.get(host)?.values() ?? [])].filter((entry) => entry !== undefined);
+  }
+
+  /** The container or the host that has an address. Undefined: the address is a stranger's. */
+  at(address: string): DirectoryEntry | undefined {
+    return this.#byAddress.get(address)?.at(-1);
+  }
+
+  /** `changed` is called after each change, when the directory already shows it. */
+  watch(changed: (change: DirectoryChange) => void): void {
+    this.#watchers.push(changed);
+  }
+
+  update(names: Iterable<string>): void {
+    const hosts = new Set<PeerKey>();
+    for (const name of names) {
+      const host = recordPages.keyOf(name)?.host;
+      if (host === undefined || host === this.#deps.self) continue;
+      this.#pages.set(host, (this.#pages.get(host) ?? new Set<string>()).add(name));
+      hosts.add(host);
+    }
+    // The notice of new owners may come later than the record of a container in their space.
+    if (hosts.size > 0) this.ownersChanged();
+    for (const host of hosts) this.#read(host, false);
+  }
+
+  ownersChanged(): void {
+    const { addressOwners } = this.#deps.ipam();
+    if (addressOwners === this.#owners) return;
+    this.#owners = addressOwners;
+    this.#checkAll();
+  }
+
+  membersChanged(): void {
+    this.#members = new Map(this.#deps.members().hosts.map(({ peer, id, name }) => [peer, { id, name }]));
+    this.#checkAll();
+  }
+
+  #checkAll(): void {
+    for (const host of [this.#deps.self, ...this.#pages.keys()]) this.#read(host, true);
+  }
+
+  /** `checksAll`: also the entries that the host has not changed. An entry that stays the same keeps its object. */
+  #read(host: PeerKey, checksAll: boolean): void {
+    const before = this.#entries.get(host) ?? new Map<string, DirectoryEntry | undefined>();
+    const after = new Map<string, DirectoryEntry | undefined>();
+    for (const signed of this.#signedBy(host)) {
+      const known = before.get(textOf(signed));
+      const checked = before.has(textOf(signed)) && !checksAll ? known : this.#check(host, signed);
+      after.set(textOf(signed), known && checked && isCheckedAlike(known, checked) ? known : checked);
+    }
+    const onlyIn = (one: typeof before, other: typeof before) =>
+      [...one].flatMap(([text, entry]) => (entry === other.get(text) ? [] : (entry ?? [])));
+    const change = { host, added: onlyIn(after, before), removed: onlyIn(before, after) };
+    if (after.size === 0) for (const map of [this.#entries, this.#pages]) map.delete(host);
+    else this.#entries.set(host, after);
+    if (change.added.length + change.removed.length === 0) return;
+    this.#index(change);
+    for (const changed of this.#watchers) changed(change);
+  }
+
+  #signedBy(host: PeerKey): readonly RecordEntry[] {
+    if (host === this.#deps.self) return this.#own.entries();
+    return [...(this.#pages.get(host) ?? [])].flatMap((page) => recordPages.read(this.#deps.values.get(page)) ?? []);
+  }
+
+  /** This host's own containers always count, so that its policies protect them. */
+  #check(host: PeerKey, signed: RecordEntry): DirectoryEntry | undefined {
+    const isOwn = host === this.#deps.self;
+    if (!isOwn && !this.#deps.mayUseNetwork(host, signed.network)) return undefined;
+    const withOwner = (isOwner: boolean | undefined) =>
+      signed.addresses.filter((address) => this.#owners?.isOwner(host, address) === isOwner);
+    const [addresses, outside] = [withOwner(true), withOwner(undefined)];
+    const hasLostAll = signed.addresses.length > 0 && addresses.length + outside.length === 0;
+    if (hasLostAll && !isOwn) return undefined;
+    const { id: hostId = "", name: hostName = "" } = this.#members.get(host) ?? {};
+    return { ...signed, host, hostId, hostName, addresses, outside };
+  }
+
+  #index({ added, removed }: DirectoryChange): void {
+    const addressesOf = ({ kind, addresses }: DirectoryEntry) => (kind === "name" ? [] : addresses);
+    for (const entry of removed)
+      for (const address of addressesOf(entry)) {
+        const others = this.#byAddress.get(address)?.filter((one) => one !== entry) ?? [];
+        if (others.length === 0) this.#byAddress.delete(address);
+        else this.#byAddress.set(address, others);
+      }
+    // The limit keeps a host that repeats one address from causing quadratic work.
+    for (const entry of added)
+      for (const address of addressesOf(entry))
+        this.#byAddress.set(address, [...(this.#byAddress.get(address)?.slice(-3) ?? []), entry]);
+  }
+}
+
+function isCheckedAlike(one: DirectoryEntry, other: DirectoryEntry): boolean {
+  const partsOf = ({ hostName, addresses, outside }: DirectoryEntry) => [hostName, addresses, "", outside].join();
+  return one === other || partsOf(one) === partsOf(other);
+}

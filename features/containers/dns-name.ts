@@ -1,0 +1,81 @@
+/**
+ * DNS names of containers. A *whole* name is in lower case, without a dot at the end: `db.weave.internal`, `*.shop.weave.internal`, or
+ * a runtime's `xmpp.meet.jitsi`.
+ */
+
+import { apiError } from "../../api/error.ts";
+import { hashOf } from "../../base/bytes.ts";
+import { ipOf, parseIp } from "../../base/ip.ts";
+
+const labelLengthMax = 63;
+/** Limits the names that exist because there is a name below them. */
+const labelsMax = 16;
+const label = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?";
+const hostName = new RegExp(`^(?:\\*\\.)?${label}(?:\\.${label}){0,${labelsMax - 1}}$`);
+const service = /^_[a-z0-9-]{1,62}\._(?:tcp|udp|sctp)$/;
+
+/** The limit for a full name (RFC 1035). */
+const nameLengthMax = 253;
+
+/** The text as a whole name; undefined: not a valid name. */
+export function nameOf(text: string): string | undefined {
+  if (text.length > nameLengthMax + 1) return undefined;
+  const name = text.toLowerCase().replace(/\.$/, "");
+  return name.length <= nameLengthMax && hostName.test(name) ? name : undefined;
+}
+
+/**
+ * The whole name of a container in a domain. If it is not a valid DNS name, the result is its valid part
+ * plus a hash of the whole, so that `web-` and `web` remain two names.
+ */
+export function nameFor(container: string, domain: string): string {
+  const isWhole = container.toLowerCase().endsWith(`.${domain}`);
+  const name = nameOf(isWhole ? container : `${container}.${domain}`);
+  if (name !== undefined) return name;
+  const hash = hashOf(container).toString(16).padStart(8, "0");
+  const kept = container
+    .toLowerCase()
+    .replace(/[^a-z0-9_]+/g, "-")
+    .slice(0, labelLengthMax - hash.length - 1)
+    .replace(/^-|-$/g, "");
+  return `${kept === "" ? "" : `${kept}-`}${hash}.${domain}`;
+}
+
+/** The whole name, if it has a dot and is outside the domain. Never a wildcard. */
+export function outsideName(text: string, domain: string): string | undefined {
+  const name = nameOf(text);
+  return name?.includes(".") && !name.startsWith("*") && !`.${name}`.endsWith(`.${domain}`) ? name : undefined;
+}
+
+export function isService(text: string): boolean {
+  return service.test(text);
+}
+
+/** `db` becomes `db.weave.internal`. @throws NAME_INVALID */
+export function checkedName(text: string, domain: string): string {
+  const name = nameOf(text);
+  if (text === "*" || name === `*.${domain}`)
+    throw invalid(text, "it would answer for every name, also outside the mesh. Use a name below one of yours: *.apps");
+  if (name === undefined)
+    throw invalid(text, "a name has at most 16 labels, each of at most 63 letters, digits and hyphens");
+  if (name.endsWith(`.${domain}`)) return name;
+  if (!name.replace(/^\*\./, "").includes(".")) return `${name}.${domain}`;
+  throw invalid(text, `the mesh's domain is ${domain}. Use ${name}.${domain}`);
+}
+
+/** @throws NAME_INVALID */
+export function checkedService(name: string, port: number): readonly [string, number] {
+  if (isService(name) && Number.isInteger(port) && port > 0 && port <= 65_535) return [name, port];
+  throw invalid(name, "use a service such as _http._tcp, with a port");
+}
+
+/** @throws NAME_INVALID */
+export function checkedAddress(text: string): string {
+  const address = parseIp(ipOf(text));
+  if (address !== undefined) return address;
+  throw apiError("NAME_INVALID", `${JSON.stringify(text)} is not a valid address`, { name: text });
+}
+
+export function invalid(name: string, reason: string): Error {
+  return apiError("NAME_INVALID", name === "" ? reason : `${name} is not a valid name: ${reason}`, { name });
+}

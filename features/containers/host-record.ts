@@ -1,0 +1,168 @@
+/**
+ * This host's record, and its publication. The record follows from the endpoint table, the host's own addresses and the stored names. It
+ * is never read back: if the mesh has other pages of this host, from before a restore or from a copy of it, they are replaced.
+ */
+import { formatIpv4 } from "../../base/address.ts";
+import { utf8Encode } from "../../base/bytes.ts";
+import { WeaveError } from "../../base/error.ts";
+import { event } from "../../base/machine.ts";
+import { networkOfBridge } from "../../host/network-devices.ts";
+import type { Task } from "../../host/periodic.ts";
+import { oneAtATime } from "../../host/turns.ts";
+import type { EndpointsView, FeatureContext } from "../feature.ts";
+import type { EndpointRow } from "./endpoint-row.ts";
+import { exposedOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
+import { entriesOf, pagesOf, type RecordEntry, recordPages, textOf } from "./record-entry.ts";
+import type { StoredNames } from "./stored-names.ts";
+
+type Deps = Pick<FeatureContext, "self" | "values" | "share" | "ipam" | "store" | "confinement" | "event">;
+
+/** Why a page is not published, with the entries that it has. */
+type Failure = { readonly error: Error; readonly page: readonly RecordEntry[] };
+
+const reconcileEveryMs = 2_000;
+
+export class HostRecord {
+  readonly name = "host's record";
+  readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
+  readonly #deps: Deps;
+  readonly #table: EndpointsView<EndpointRow>;
+  readonly #storedNames: Pick<StoredNames, "entries">;
+  readonly #ofRow = new WeakMap<EndpointRow, readonly RecordEntry[]>();
+  readonly #watchers: (() => void)[] = [];
+  readonly #inTurn = oneAtATime();
+  #ofHost: readonly RecordEntry[] = [];
+  /** By number, the pages of this host that the mesh has. */
+  readonly #published = new Map<number, string>();
+  /** The record or the mesh's pages have changed since the last publication began. */
+  #isDue = true;
+  #failures: readonly Failure[] = [];
+  #hasBegun = false;
+
+  constructor(deps: Deps, table: EndpointsView<EndpointRow>, storedNames: Pick<StoredNames, "entries">) {
+    this.#deps = deps;
+    this.#table = table;
+    this.#storedNames = storedNames;
+    this.update(Array.from(deps.values.all(), ([name]) => name));
+    table.watch(() => {
+      this.#changed();
+      // `warnings` reports a failure, and the task tries again.
+      if (this.#hasBegun) void this.#publishPages();
+    });
+  }
+
+  /** A page that is refused does not stop the launch. */
+  begin(): Promise<void> {
+    this.#hasBegun = true;
+    return this.#reconcile();
+  }
+
+  /** O(entries). The objects of unchanged entries stay the same. */
+  entries(): readonly RecordEntry[] {
+    const ofRows = this.#table.all().flatMap((row) => this.#entriesOf(row));
+    return [...ofRows, ...this.#ofHost, ...this.#storedNames.entries()];
+  }
+
+  watch(changed: () => void): void {
+    this.#watchers.push(changed);
+  }
+
+  /** Only the task answers a foreign page, so that two copies of a host do not answer each other without a pause. */
+  update(names: Iterable<string>): void {
+    for (const name of names) {
+      const key = name.startsWith(this.#deps.self) ? recordPages.keyOf(name) : undefined;
+      if (key === undefined) continue;
+      const [number, text] = [Number(key.id), new TextDecoder().decode(this.#deps.values.get(name))];
+      this.#isDue ||= text !== (this.#published.get(number) ?? "");
+      this.#published.set(number, text);
+    }
+  }
+
+  /**
+   * Call it after a change that a user waits for. Resolves when the entries with this id are durable.
+   * @throws as `SharingDeps.share`, but not for the pages of other containers
+   */
+  async publish(id: string): Promise<void> {
+    if (id.startsWith(hostsPrefix)) this.#readHost(true);
+    await this.#publishPages();
+    const failure = this.#failures.find(({ page }) => page.some((entry) => entry.id === id));
+    if (failure !== undefined) throw failure.error;
+  }
+
+  /** A fenced router has a warning of its own. */
+  warnings(): readonly string[] {
+    const errors = this.#failures.map(({ error }) => error);
+    const error = errors.find((one) => !(one instanceof WeaveError && one.code === "ROUTER_FENCED"));
+    return error ? [`other hosts do not learn all names and labels of this host's containers: ${error.message}`] : [];
+  }
+
+  #reconcile(): Promise<void> {
+    this.#readHost(false);
+    return this.#publishPages();
+  }
+
+  #entriesOf(row: EndpointRow): readonly RecordEntry[] {
+    const entries = this.#ofRow.get(row) ?? entriesOf(row);
+    this.#ofRow.set(row, entries);
+    return entries;
+  }
+
+  #readHost(haveNamesChanged: boolean): void {
+    const entries = entriesOfHost(this.#deps);
+    if (!haveNamesChanged && entries.map(textOf).join() === this.#ofHost.map(textOf).join()) return;
+    this.#ofHost = entries;
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#isDue = true;
+    for (const changed of this.#watchers) changed();
+  }
+
+  #publishPages(): Promise<void> {
+    return this.#inTurn(async () => {
+      if (!this.#isDue) return;
+      this.#isDue = false;
+      const pages = pagesOf(this.#shared());
+      // An entry that moves is in its new page before it leaves the old one: new pages come first, and withdrawn ones last.
+      const numbers = new Set([...[...pages.keys()].reverse(), ...this.#published.keys()]);
+      const failures: Failure[] = [];
+      for (const number of numbers) {
+        const page = pages[number] ?? [];
+        await this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page }));
+      }
+      const [reason, before] = [failures, this.#failures].map(([first]) => first?.error.message);
+      if (reason !== undefined && reason !== before)
+        this.#deps.event(event("warn", "record-not-published", { reason }));
+      this.#failures = failures;
+      this.#isDue ||= failures.length > 0;
+    });
+  }
+
+  async #publishPage(number: number, page: readonly RecordEntry[]): Promise<void> {
+    const text = page.length === 0 ? "" : `[${page.map(textOf).join()}]`;
+    if (text === (this.#published.get(number) ?? "")) return;
+    const name = recordPages.nameOf({ host: this.#deps.self, id: String(number) });
+    await this.#deps.share(name, text === "" ? undefined : utf8Encode(text));
+  }
+
+  /** Other hosts would refuse a whole page for one entry outside this host's networks. They learn pods from Kubernetes. */
+  #shared(): readonly RecordEntry[] {
+    const granted = this.#deps.confinement();
+    const pods = this.#table.all().filter((row) => row.pod && row.labelled === undefined && row.names.length === 0);
+    const ofPods = new Set(pods.flatMap((row) => this.#entriesOf(row)));
+    const isGranted = ({ network }: RecordEntry) => granted?.some(({ number }) => number === network) ?? true;
+    return this.entries().filter((entry) => !ofPods.has(entry) && isGranted(entry));
+  }
+}
+
+/** The host's addresses on its bridges. */
+function entriesOfHost({ ipam, store }: Deps): readonly RecordEntry[] {
+  return ipam().allocations.flatMap(({ owner: { container, interface: bridge }, addresses: held }) => {
+    const network = container.startsWith(hostsPrefix) ? networkOfBridge(bridge) : undefined;
+    if (network === undefined) return [];
+    const isExposed = container === exposedOwner || (container === hostOwner.container && isHostExposed(store));
+    const addresses = held.map(({ address }) => formatIpv4(address));
+    return { kind: "host", id: exposedOwner, network, addresses, names: [], ...(isExposed && { isExposed }) };
+  });
+}

@@ -1,0 +1,132 @@
+/**
+ * The entries of a host's record: what the host tells all others about its containers and itself. The record is a list of pages, so
+ * that a change among thousands of entries sends a few dozen of them again. Pure.
+ */
+import * as v from "valibot";
+import type { Labels } from "../../api/policy-types.ts";
+import { wholeNumber } from "../../api/schema.ts";
+import { hashOf } from "../../base/bytes.ts";
+import { parseIp } from "../../base/ip.ts";
+import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { isPrintable } from "../../base/printable.ts";
+import { containerIdPattern } from "../../host/attachment.ts";
+import { SharedValue, validItems } from "../shared-value.ts";
+import { isService, nameOf } from "./dns-name.ts";
+import { addressesOn, type EndpointRow, idOf, type Labelled, type RowName } from "./endpoint-row.ts";
+
+export interface RecordEntry {
+  /**
+   * `container`: one interface of a container. `host`: addresses of the host itself. `name`: a name for addresses that a user gave; it
+   * does not say whose they are.
+   */
+  readonly kind: "container" | "host" | "name";
+  /** The container's id; `weave:expose` for the host itself, and `weave:extern` for anything else. */
+  readonly id: string;
+  /** The container's name, as users know it. */
+  readonly name?: string | undefined;
+  /** The network's number. Only containers on this network find the names. */
+  readonly network: number;
+  /** IPv4 and IPv6, without prefix lengths. */
+  readonly addresses: readonly string[];
+  readonly names: readonly Pick<RowName, "name" | "isAlias" | "services">[];
+  readonly labelled?: Labelled | undefined;
+  readonly isUnhealthy?: boolean | undefined;
+  /** Containers may connect to the host. Readers then give the addresses the host's signed name. */
+  readonly isExposed?: boolean | undefined;
+}
+
+export const nameBytesMax = 253;
+export const addressesMax = 256;
+export const servicesMax = 64;
+/** A page has about as many entries or bytes, and an entry never has more bytes. A shared value may have 128 KiB. */
+const pageTarget = { entries: 16, bytes: 16_384 };
+export const entryBytesMax = pageTarget.bytes;
+const itemsMax = 1_024;
+
+const textThat = (isValid: (text: string) => boolean) => v.pipe(v.string(), v.check(isValid));
+const Name = v.object({
+  name: textThat((name) => nameOf(name) === name),
+  isAlias: v.optional(v.boolean()),
+  services: v.optional(v.pipe(v.record(textThat(isService), wholeNumber(1, 65_535)), v.maxEntries(servicesMax))),
+});
+const LabelsSchema: v.GenericSchema<unknown, Labels> = v.pipe(
+  v.record(textThat(isLabelKey), textThat(isLabelValue)),
+  v.maxEntries(itemsMax),
+);
+const Entry = v.object({
+  kind: v.picklist(["container", "host", "name"]),
+  id: v.pipe(v.string(), v.regex(containerIdPattern)),
+  name: v.optional(textThat((name) => isPrintable(name, nameBytesMax))),
+  network: wholeNumber(0, 0xffff),
+  addresses: v.pipe(v.array(textThat((text) => parseIp(text) === text)), v.maxLength(addressesMax)),
+  // An invalid name must not cost a container its labels.
+  names: validItems(Name, itemsMax),
+  labelled: v.optional(v.object({ namespace: textThat(isNamespace), labels: LabelsSchema })),
+  isUnhealthy: v.optional(v.boolean()),
+  isExposed: v.optional(v.boolean()),
+});
+
+export const recordPages = new SharedValue({
+  name: "KEY/endpoints/NUMBER",
+  schema: validItems<RecordEntry>(Entry, itemsMax),
+  toJson: (page) => (page.length === 0 ? undefined : page),
+  isWithin: (page, networks) => page.every(({ network }) => networks.some(({ number }) => number === network)),
+});
+
+/** Empty for a container of which nothing is known yet. */
+export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
+  if (row.isPending && row.description === undefined && row.names.length === 0) return [];
+  const { name, network, labelled } = row;
+  const [id, isUnhealthy] = [idOf(row), row.isUnhealthy || undefined];
+  // The container has not started yet, or has stopped while no router ran.
+  const names = row.waits ? [] : row.names;
+  const own = Map.groupBy(
+    names.filter(({ given }) => given === undefined),
+    (one) => one.name,
+  );
+  const addresses = addressesOn(row);
+  return [
+    { kind: "container", id, name, network, addresses, names: Array.from(own.values(), merged), labelled, isUnhealthy },
+    ...names.flatMap((one) => entryOfGiven(id, one) ?? []).map((entry) => ({ ...entry, isUnhealthy })),
+  ];
+}
+
+/** Undefined for a name that has the addresses of its interface. */
+export function entryOfGiven(id: string, name: RowName): RecordEntry | undefined {
+  return name.given && { kind: "name", id, ...name.given, names: [merged([name])] };
+}
+
+/** Several sources may give a container the same name. */
+function merged(same: readonly RowName[]): RecordEntry["names"][number] {
+  const services = Object.fromEntries(same.flatMap((one) => Object.entries(one.services ?? {})));
+  return {
+    name: (same[0] as RowName).name,
+    ...(same.every(({ isAlias }) => isAlias) && { isAlias: true }),
+    ...(Object.keys(services).length > 0 && { services }),
+  };
+}
+
+const texts = new WeakMap<RecordEntry, string>();
+
+/** The entry as JSON. Entries with the same text are the same. */
+export function textOf(entry: RecordEntry): string {
+  const text = texts.get(entry) ?? JSON.stringify(entry);
+  texts.set(entry, text);
+  return text;
+}
+
+/**
+ * Divides entries into pages by linear hashing (Litwin, 1980): one more page takes its entries from one other page. The result does not
+ * depend on the order of the entries, so a restart changes no page.
+ */
+export function pagesOf(entries: readonly RecordEntry[]): readonly (readonly RecordEntry[])[] {
+  const bytes = entries.reduce((sum, entry) => sum + textOf(entry).length, 0);
+  const count = Math.ceil(Math.max(entries.length / pageTarget.entries, bytes / pageTarget.bytes));
+  const slots = 2 ** Math.ceil(Math.log2(count));
+  const pages = Array.from({ length: count }, (): RecordEntry[] => []);
+  for (const entry of entries) {
+    const slot = hashOf(entry.kind === "name" ? `${entry.id} ${entry.names[0]?.name}` : entry.id) % slots;
+    pages[slot < count ? slot : slot - slots / 2]?.push(entry);
+  }
+  return pages.map((page) => page.sort((a, b) => (textOf(a) < textOf(b) ? -1 : 1)));
+}

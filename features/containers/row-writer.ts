@@ -1,0 +1,99 @@
+/** Writes a row of the endpoint table together with the rules that follow from it. */
+import { apiError } from "../../api/error.ts";
+import type { LabelChange } from "../../api/policy-types.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { printable } from "../../base/printable.ts";
+import { hostError } from "../../host/error.ts";
+import { assertProtected } from "../../host/protections.ts";
+import type { FeatureContext } from "../feature.ts";
+import { closedPortsState } from "./closed-ports.ts";
+import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
+import type { EndpointTable } from "./endpoint-table.ts";
+import type { HostRecord } from "./host-record.ts";
+import { addressesMax, entriesOf, entryBytesMax, nameBytesMax, type RecordEntry, textOf } from "./record-entry.ts";
+
+type Deps = Pick<FeatureContext, "hooks" | "datapath" | "kernel">;
+
+export class RowWriter {
+  readonly table: EndpointTable;
+  readonly record: Pick<HostRecord, "publish">;
+  readonly #deps: Deps;
+
+  constructor(deps: Deps, table: EndpointTable, record: Pick<HostRecord, "publish">) {
+    this.#deps = deps;
+    this.table = table;
+    this.record = record;
+  }
+
+  /**
+   * Puts a row, or changes the present one. When it returns, all features' rules for the row are in force, and the host's record has
+   * it. Call it in the container's turn, before the interface is made or changed. Returns a function that undoes it.
+   * @throws POLICY_INVALID, HOST_TOO_MANY_ADDRESSES, and the errors of features. The table is then as before
+   */
+  async enforce(row: EndpointRow, changes: Partial<EndpointRow>, signal?: AbortSignal): Promise<() => void> {
+    const { hooks, datapath } = this.#deps;
+    // Names and health may change while this waits.
+    const changed = () => ({ ...row, ...this.table.get(row.hostInterface), ...changes });
+    entriesOf({ ...changed(), isPending: false, waits: false }).forEach(assertPublishable);
+    await datapath.changedOver();
+    await hooks.admit(changed(), signal);
+    const wanted = changed();
+    const undo = this.table.put(wanted);
+    try {
+      if (wanted.isPending) await this.reconcileClosedPorts();
+      await hooks.prepare(wanted);
+      assertProtected();
+      await this.record.publish(idOf(wanted));
+      return () => this.#undo(undo, wanted);
+    } catch (error) {
+      this.#undo(undo, wanted);
+      throw error;
+    }
+  }
+
+  /** Call it after a change of `isPending` or `heldRoutes`. In force when it returns. */
+  reconcileClosedPorts(): Promise<void> {
+    return this.#deps.kernel.set("closed ports", closedPortsState(this.table.all()));
+  }
+
+  #undo(undo: () => void, { isPending }: EndpointRow): void {
+    undo();
+    if (isPending) this.reconcileClosedPorts().catch(() => ignoreError("cleanup-after-failed-attach"));
+  }
+}
+
+/** The facts of a container after a change of its labels. */
+export function withLabels(before: ContainerFacts, change: LabelChange | undefined): Partial<ContainerFacts> {
+  if (change === undefined) return {};
+  const { namespace = before.labelled?.namespace ?? "default", labels = before.labelled?.labels ?? {} } = change;
+  return { name: displayName(change.name), labelled: { namespace, labels } };
+}
+
+export function displayName(name: string): string {
+  return printable(name, nameBytesMax);
+}
+
+/** Other hosts would ignore such an entry. @throws POLICY_INVALID, HOST_TOO_MANY_ADDRESSES */
+export function assertPublishable(entry: RecordEntry): void {
+  const { name = entry.id, labelled, addresses } = entry;
+  const invalid = (why: string) => apiError("POLICY_INVALID", `labels of ${name}: ${why}`, { object: name });
+  if (labelled !== undefined && !isNamespace(labelled.namespace))
+    throw invalid(
+      `${JSON.stringify(labelled.namespace)} is not a valid namespace. Use up to 63 lowercase letters, digits and hyphens`,
+    );
+  const wrong = Object.entries(labelled?.labels ?? {}).find(([key, value]) => !isLabelKey(key) || !isLabelValue(value));
+  if (wrong !== undefined)
+    throw invalid(
+      `${JSON.stringify(wrong.join("="))} is not a valid label. Use a form such as app=web or example.com/app=web`,
+    );
+  if (addresses.length > addressesMax)
+    throw hostError(
+      "HOST_TOO_MANY_ADDRESSES",
+      `${name} would have more than ${addressesMax} addresses on one interface or name`,
+    );
+  if (textOf(entry).length > entryBytesMax)
+    throw apiError("POLICY_INVALID", `the labels and names of ${name} exceed ${entryBytesMax / 1024} KiB. Use fewer`, {
+      object: name,
+    });
+}

@@ -1,0 +1,137 @@
+/** Two hosts with real tables, records and directories. They have each other's values at once. */
+import { type Cidr, parseAddressWithPrefix } from "../../../base/address.ts";
+import type { PeerKey } from "../../../base/host-id.ts";
+import type { DurableWrite } from "../../../base/machine.ts";
+import { hostInterfaceName } from "../../../host/attachment.ts";
+import type { Feature, FeatureContext } from "../../feature.ts";
+import { ContainerNames } from "../container-names.ts";
+import { Directory } from "../directory.ts";
+import type { EndpointRow } from "../endpoint-row.ts";
+import { EndpointTable, type RowFiles } from "../endpoint-table.ts";
+import { HostRecord } from "../host-record.ts";
+import { StoredNames } from "../stored-names.ts";
+
+export const [a, b] = ["a", "b"].map((digit) => digit.repeat(64) as PeerKey) as [PeerKey, PeerKey];
+export const domain = "weave.internal";
+
+export function rowFilesInMemory(): RowFiles {
+  const rows = new Map<string, EndpointRow>();
+  return {
+    read: () => [...rows.values()],
+    write: (row) => void rows.set(row.hostInterface, row),
+    remove: (row) => void rows.delete(row.hostInterface),
+  };
+}
+
+/** A container whose DNS name is its id. */
+export function rowOf(id: string, address: string, more: Partial<EndpointRow> = {}): EndpointRow {
+  const name = more.interface ?? "ethwe";
+  return {
+    containerId: id,
+    interface: name,
+    hostInterface: hostInterfaceName(id, name),
+    network: 0,
+    mac: "02:00:00:00:00:01",
+    addresses: [parseAddressWithPrefix(`${address}/12`) as Cidr],
+    ipv6: [],
+    name: id,
+    names: [{ name: `${more.name ?? id}.${domain}`, source: "runtime" }],
+    ...more,
+  };
+}
+
+export type MemoryHost = ReturnType<MemoryMesh["launch"]>;
+
+/** At first `a` owns 10.32.0.0/16, and `b` owns 10.40.0.0/16. */
+export class MemoryMesh {
+  readonly values = new Map<string, Uint8Array | undefined>();
+  /** The signed names of the members. */
+  readonly members = new Map([
+    [a, "home"],
+    [b, "office"],
+  ]);
+  readonly admins = new Set<PeerKey>();
+  /** The next calls of `share` throw it. */
+  refusal: Error | undefined;
+  readonly #moved = new Map<string, PeerKey>();
+  #owners = this.#newOwners();
+  readonly #running = new Map<PeerKey, Omit<Feature, "name">[]>();
+
+  /** Replaces the host's router. With the same `files` it is a restart. */
+  launch(self: PeerKey, files = rowFilesInMemory(), stored = new Map<string, Uint8Array>()) {
+    const allocations: ReturnType<FeatureContext["ipam"]>["allocations"][number][] = [];
+    const context = {
+      ...this.#contextOf(self, stored),
+      ipam: () => ({ addressOwners: this.#owners, allocations }),
+    } as unknown as FeatureContext;
+    const [table, storedNames] = [new EndpointTable(files), new StoredNames(context.store)];
+    const record = new HostRecord(context, table, storedNames);
+    const directory = new Directory(context, record);
+    const features: Omit<Feature, "name">[] = [directory, record];
+    this.#running.set(self, features);
+    const put = (row: EndpointRow) => {
+      table.put(row);
+      return record.publish(row.containerId);
+    };
+    const names = new ContainerNames(domain, { table, record }, storedNames);
+    return {
+      context: { ...context, endpoints: table },
+      files,
+      stored,
+      allocations,
+      table,
+      record,
+      directory,
+      names,
+      features,
+      put,
+    };
+  }
+
+  set(name: string, value: Uint8Array | undefined): void {
+    this.values.set(name, value);
+    this.notify((feature) => feature.update?.(new Set([name])));
+  }
+
+  move(address: string, owner: PeerKey): void {
+    this.#moved.set(address, owner);
+    this.#owners = this.#newOwners();
+    this.notify((feature) => feature.ownersChanged?.());
+  }
+
+  notify(call: (feature: Omit<Feature, "name">) => void): void {
+    for (const feature of [...this.#running.values()].flat()) call(feature);
+  }
+
+  #newOwners() {
+    const ownerOf = (address: string) => this.#moved.get(address) ?? (address.startsWith("10.32.") ? a : b);
+    return {
+      isOwner: (host: PeerKey, address: string) => (address.startsWith("10.") ? ownerOf(address) === host : undefined),
+    };
+  }
+
+  #contextOf(self: PeerKey, stored: Map<string, Uint8Array>) {
+    return {
+      self,
+      values: { get: (name: string) => this.values.get(name), all: () => this.values.entries() },
+      share: async (name: string, value: Uint8Array | undefined) => {
+        if (this.refusal !== undefined) throw this.refusal;
+        this.set(name, value);
+      },
+      store: {
+        get: (key: string) => stored.get(key),
+        keys: (prefix: string) => [...stored.keys()].filter((key) => key.startsWith(prefix)),
+        write(writes: readonly DurableWrite[]) {
+          for (const { key, value } of writes) value === undefined ? stored.delete(key) : stored.set(key, value);
+        },
+      },
+      members: () => ({ hosts: Array.from(this.members, ([peer, name]) => ({ peer, id: peer.slice(0, 2), name })) }),
+      mayUseNetwork: (host: PeerKey) => this.members.has(host),
+      isAdmin: (host: PeerKey) => this.admins.has(host),
+      confinement: () => undefined,
+      host: () => ({ isAway: false }),
+      check: () => {},
+      event: () => {},
+    };
+  }
+}

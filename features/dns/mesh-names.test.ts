@@ -1,0 +1,108 @@
+/** Which names of the directory count, and whose a name is. */
+
+import { expect, test } from "vitest";
+import type { PeerKey } from "../../base/host-id.ts";
+import { withNames } from "../containers/container-names.ts";
+import { exposedOwner, externOwner } from "../containers/owners.ts";
+import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
+import { MeshNames } from "./mesh-names.ts";
+
+function twoHosts() {
+  const mesh = new MemoryMesh();
+  const launch = (key: PeerKey, stored?: Map<string, Uint8Array>) => {
+    const host = mesh.launch(key, undefined, stored);
+    const networks = { usedHere: () => [], find: () => undefined };
+    const dns = new MeshNames(
+      { domain, ttl: 1, listenAt: [] },
+      { ...host.context, networks, directory: host.directory },
+    );
+    host.features.push({ update: (names) => dns.update(names), membersChanged: () => dns.hostsChanged() });
+    const add = (name: string, address: string) =>
+      host.names.add(externOwner, { name, source: "user", given: { network: 0, addresses: [address] } });
+    return { ...host, dns, add, find: (name: string) => dns.lookUp(name, ["weave"]) };
+  };
+  const setAdmin = (key: PeerKey, is: boolean) => {
+    mesh.admins[is ? "add" : "delete"](key);
+    mesh.notify((feature) => feature.membersChanged?.());
+  };
+  return { mesh, launch, setAdmin, home: launch(a), office: launch(b) };
+}
+
+test("a name belongs to an approval, then to an exposed host, then to containers, then to other addresses", async () => {
+  const { home, office, setAdmin } = twoHosts();
+  await office.add(`office.${domain}`, "10.40.0.9");
+  expect(home.find("office")).toEqual(["10.40.0.9"]);
+  // The containers of an admin are replicas like any others.
+  setAdmin(a, true);
+  await home.put(rowOf("office", "10.32.0.1"));
+  await office.put(rowOf("office", "10.40.0.1"));
+  expect(home.find("office")).toEqual(["10.32.0.1", "10.40.0.1"]);
+  const owner = { container: exposedOwner, interface: "weave" };
+  office.allocations.push({ owner, addresses: rowOf("", "10.40.0.2").addresses });
+  await office.record.publish(exposedOwner);
+  expect(home.find("office")).toEqual(["10.40.0.2"]);
+  await home.add(`office.${domain}`, "192.0.2.1");
+  expect(office.find("office")).toEqual(["192.0.2.1"]);
+});
+
+test("an exposed host has the name that an admin signed last", async () => {
+  const { mesh, home, office } = twoHosts();
+  const owner = { container: exposedOwner, interface: "weave" };
+  office.allocations.push({ owner, addresses: rowOf("", "10.40.0.2").addresses });
+  await office.record.publish(exposedOwner);
+  mesh.members.set(b, "db.two");
+  mesh.notify((feature) => feature.membersChanged?.());
+  expect(["office", "db", `db.two.${domain}`].map(home.find)).toEqual([[], [], ["10.40.0.2"]]);
+});
+
+test("a member's wildcards and outside addresses count only while it is an admin or has an approval", async () => {
+  const { home, office, setAdmin } = twoHosts();
+  await office.add(`*.apps.${domain}`, "10.40.0.1");
+  await office.add(`printer.${domain}`, "192.0.2.1");
+  await office.add(`stolen.${domain}`, "10.32.0.1");
+  await office.add(`*.${domain}`, "10.40.0.1");
+  const found = () => [`x.apps.${domain}`, "printer", "stolen"].flatMap(home.find);
+  expect(found()).toEqual([]);
+  setAdmin(b, true);
+  expect(found()).toEqual(["10.40.0.1", "192.0.2.1"]);
+  setAdmin(b, false);
+  await home.dns.approve(b, `printer.${domain}`);
+  expect(found()).toEqual(["192.0.2.1"]);
+  await home.dns.revoke(b, `printer.${domain}`);
+  expect(found()).toEqual([]);
+});
+
+test("a name outside the domain counts on a separate network, and on the default one only with an approval", async () => {
+  const { home, office } = twoHosts();
+  const names = office.names.ofRuntime(["chat", "xmpp.meet.jitsi", "*.com"]);
+  await office.put(rowOf("c", "10.40.0.1", { names }));
+  await office.put(rowOf("d", "10.40.0.2", { names, network: 7 }));
+  const found = (network: number) => home.dns.index.seenFrom([network]).outside("xmpp.meet.jitsi", domain).length;
+  expect([found(0), found(7)]).toEqual([0, 1]);
+  expect(office.dns.warnings()).toEqual([expect.stringContaining("weave dns approve xmpp.meet.jitsi")]);
+  await home.dns.approve(b, "xmpp.meet.jitsi");
+  expect([found(0), office.dns.warnings()]).toEqual([1, []]);
+});
+
+test("a user's names end with their container, and others outlast the router", async () => {
+  const { home, office, launch } = twoHosts();
+  const row = rowOf("c", "10.40.0.1");
+  await office.put(row);
+  await office.names.add("c", { name: `www.${domain}`, source: "user" });
+  await office.add(`vip.${domain}`, "10.40.0.9");
+  const present = office.table.get(row.hostInterface) ?? row;
+  await office.put({ ...present, names: withNames(present, "runtime", office.names.ofRuntime(["renamed"])) });
+  expect(["c", "renamed", "www"].map(home.find)).toEqual([[], ["10.40.0.1"], ["10.40.0.1"]]);
+  const rebooted = launch(b, office.stored);
+  await rebooted.record.begin();
+  expect(["renamed", "www", "vip"].map(home.find)).toEqual([[], [], ["10.40.0.9"]]);
+  expect(await rebooted.names.remove(externOwner, undefined, ["10.40.0.9"])).toBe(1);
+  expect(home.find("vip")).toEqual([]);
+});
+
+test("a name that the mesh refuses is not kept", async () => {
+  const { mesh, office } = twoHosts();
+  mesh.refusal = new Error("no room");
+  await expect(office.add(`vip.${domain}`, "10.40.0.9")).rejects.toThrow("no room");
+  expect([office.find("vip"), office.stored.size]).toEqual([[], 0]);
+});

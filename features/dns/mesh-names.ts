@@ -1,0 +1,278 @@
+/**
+ * The DNS server's view of the directory. `approval.ts` decides which names of an entry count, and at which level. The records for
+ * that may arrive after the name, so a host's names are read again when admins or approvals change. Whether a host is reachable only
+ * orders the replicas of a name.
+ */
+
+import { apiError } from "../../api/error.ts";
+import type { NamesView, RegisteredName } from "../../api/names.ts";
+import { formatCidr } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
+import { event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Task } from "../../host/periodic.ts";
+import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
+import type { FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName, numberOf } from "../networks/network.ts";
+import { approvalKey, approvedName, countedNames, nameApprovals, type Publisher, refusalOf } from "./approval.ts";
+import { type Clients, clientsOf, networkAt, noClients } from "./clients.ts";
+import type { Holding } from "./name-index.ts";
+import { NameService } from "./service.ts";
+
+export interface NamesOptions {
+  /** In lower case, without a dot at the end. */
+  readonly domain: string;
+  readonly ttl: number;
+  /** Addresses of the DNS server. Empty: there is none. */
+  readonly listenAt: readonly string[];
+}
+
+export interface NamesDeps
+  extends Pick<FeatureContext, "self" | "values" | "share" | "host" | "check" | "isAdmin" | "endpoints" | "event"> {
+  ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
+  readonly networks: Pick<Networks, "usedHere" | "find">;
+  readonly directory: DirectoryView;
+}
+
+/** The names of one host in the index, and the facts about the host with which they were read. */
+interface Indexed {
+  readonly holdings: Map<DirectoryEntry, readonly Holding[]>;
+  readonly isAway: boolean;
+  readonly isAdmin: boolean;
+}
+
+const listenEveryMs: Millis = 2_000;
+
+export class MeshNames {
+  readonly name = "names";
+  readonly tasks: readonly Task[] = [{ everyMs: listenEveryMs, run: () => this.#listen() }];
+  readonly #options: NamesOptions;
+  readonly #deps: NamesDeps;
+  readonly #service: NameService;
+  readonly #hosts = new Map<PeerKey, Indexed>();
+  readonly #approvals: ReturnType<typeof nameApprovals.on>;
+  /** With the rows that they follow from. */
+  #clients: { readonly rows: readonly Attachment[]; readonly clients: Clients } | undefined;
+  #failures = "";
+  #started: Promise<void> | undefined;
+
+  constructor(options: NamesOptions, deps: NamesDeps) {
+    this.#options = options;
+    this.#deps = deps;
+    this.#approvals = nameApprovals.on(deps);
+    this.#service = new NameService(options, {
+      onUse: (hosts) => deps.check(hosts),
+      clients: () => this.#currentClients(),
+      networkName: (number) => (number === defaultNetwork ? defaultNetworkName : deps.networks.find(number)?.name),
+    });
+    for (const host of new Set(deps.directory.all().map((entry) => entry.host))) this.#readHost(host);
+    deps.directory.watch((change) => this.#take(change));
+  }
+
+  /** The names that the DNS server answers from. */
+  get index(): NameService["index"] {
+    return this.#service.index;
+  }
+
+  /** The DNS server in the namespaces of Docker's containers. */
+  get inContainers(): Pick<NameService, "serveIn" | "setLocalNames" | "stopIn"> {
+    return this.#service;
+  }
+
+  begin(): void {
+    this.#started = this.#listen();
+  }
+
+  /** Returns when the DNS server has tried its addresses for the first time. The launch does not wait for that. */
+  async started(): Promise<void> {
+    await this.#started;
+  }
+
+  close(): void {
+    this.#service.end();
+  }
+
+  update(names: Iterable<string>): void {
+    for (const { host } of this.#approvals.update(names)) this.#readHost(host);
+  }
+
+  /** The first ring brings the ranges of reverse look-ups. */
+  ownersChanged(): void {
+    this.networksChanged();
+    if (this.#started) void this.#listen();
+  }
+
+  networksChanged(): void {
+    this.#clients = undefined;
+  }
+
+  /** Reads the hosts that have become reachable or unreachable, or have another role. */
+  hostsChanged(): void {
+    for (const [host, { isAway, isAdmin }] of [...this.#hosts])
+      if (isAway !== this.#isAway(host) || isAdmin !== this.#deps.isAdmin(host)) this.#readHost(host);
+  }
+
+  /** The network that an address is on. Addresses outside the mesh count as the default network's. */
+  networkAt(address: string): number {
+    return networkAt(this.#currentClients(), address);
+  }
+
+  /** The answer that a container on these networks gets, on any host. */
+  lookUp(name: string, networks: readonly string[]): readonly string[] {
+    return this.#service.lookUp(name.replace(/\.$/, ""), networks.map(numberOf));
+  }
+
+  /** Names of this host's containers that other hosts ignore, because they are outside the domain. */
+  warnings(): readonly string[] {
+    const [{ self }, { domain }] = [this.#deps, this.#options];
+    const ignored = this.#uncounted().filter(({ name }) => !name.endsWith(`.${domain}`));
+    return [...new Set(ignored.map(({ name }) => name))].map(
+      (name) =>
+        `other hosts do not find ${name}, because it is outside ${domain}. Use a separate network, or run this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
+    );
+  }
+
+  /** Why DNS servers ignore names of one owner on this host, or some of their addresses. */
+  warningsOf(owner: string): readonly string[] {
+    const entries = this.#deps.directory.of(this.#deps.self).filter(({ id }) => id === owner);
+    const refusals = entries.flatMap(({ names, addresses, outside }) =>
+      names.flatMap(({ name }) => this.refusalOf(name, [...addresses, ...outside])?.message ?? []),
+    );
+    return [...new Set(refusals)];
+  }
+
+  /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
+  refusalOf(name: string, addresses: readonly string[]): Error | undefined {
+    const { self } = this.#deps;
+    const owns = (address: string) => this.#deps.ipam().addressOwners?.isOwner(self, address);
+    return refusalOf({ name, addresses }, { ...this.#publisher(self), owns }, this.#hostView(self).id);
+  }
+
+  /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
+  async approve(host: PeerKey, name: string): Promise<void> {
+    await this.#approvals.set(approvalKey(host, name), {});
+  }
+
+  /** @throws NOT_AN_ADMIN, NAME_UNKNOWN */
+  async revoke(host: PeerKey, name: string): Promise<void> {
+    if (this.#approvals.get(approvalKey(host, name)) === undefined)
+      throw apiError("NAME_UNKNOWN", `${name} is not approved for this host. See weave dns ls`, { name });
+    await this.#approvals.set(approvalKey(host, name), undefined);
+  }
+
+  /** Undefined: this host has no DNS server. */
+  servedDomain(): string | undefined {
+    return this.#options.listenAt.length > 0 ? this.#options.domain : undefined;
+  }
+
+  viewOf(
+    holding: Pick<Holding, "network" | "owner" | "name" | "addresses" | "services" | "isAlias" | "isUnhealthy">,
+  ): RegisteredName {
+    const { network, owner, name, addresses, services = {}, isAlias: alias, isUnhealthy: unhealthy } = holding;
+    const view = { owner, name, addresses, services, ...(alias && { alias }), ...(unhealthy && { unhealthy }) };
+    if (network === defaultNetwork) return view;
+    return { ...view, network: this.#deps.networks.find(network)?.name ?? String(network) };
+  }
+
+  status(): NamesView {
+    const { addresses, failures, counts, upstream } = this.#service.state;
+    const names = [...this.#hosts].flatMap(([, { holdings, isAway: away }]) =>
+      [...holdings].flatMap(([{ hostId, hostName }, list]) =>
+        list.map((holding) => ({ ...this.viewOf(holding), host: { id: hostId, name: hostName }, away })),
+      ),
+    );
+    const approvals = this.#approvals.all().flatMap(([{ host, id }]) => {
+      const name = approvedName(id);
+      return name === undefined ? [] : [{ name, host: this.#hostView(host) }];
+    });
+    return {
+      approvals,
+      domain: this.#options.domain,
+      ttl: this.#options.ttl,
+      listening: addresses,
+      failures,
+      upstream,
+      questions: counts,
+      names: names.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    };
+  }
+
+  #take({ host, added, removed }: DirectoryChange): void {
+    const facts = { isAway: this.#isAway(host), isAdmin: this.#deps.isAdmin(host) };
+    const indexed = this.#hosts.get(host) ?? { holdings: new Map<DirectoryEntry, readonly Holding[]>(), ...facts };
+    for (const entry of removed) {
+      for (const holding of indexed.holdings.get(entry) ?? []) this.index.delete(holding);
+      indexed.holdings.delete(entry);
+    }
+    for (const entry of added) {
+      const names = countedNames(entry, this.#options.domain, this.#publisher(host));
+      const holdings = names.map((name) => ({ ...name, isAway: indexed.isAway }));
+      for (const holding of holdings) this.index.add(holding);
+      if (holdings.length > 0) indexed.holdings.set(entry, holdings);
+    }
+    // A host without counted names stays, because it may become an admin.
+    if (this.#deps.directory.of(host).length === 0) this.#hosts.delete(host);
+    else this.#hosts.set(host, indexed);
+  }
+
+  #readHost(host: PeerKey): void {
+    for (const holding of [...(this.#hosts.get(host)?.holdings.values() ?? [])].flat()) this.index.delete(holding);
+    this.#hosts.delete(host);
+    this.#take({ host, added: this.#deps.directory.of(host), removed: [] });
+  }
+
+  /** The names of this host's entries that are not in the index. */
+  #uncounted(): readonly { readonly name: string }[] {
+    const { self, directory } = this.#deps;
+    const holdings = this.#hosts.get(self)?.holdings;
+    return directory
+      .of(self)
+      .flatMap((entry) => entry.names.filter(({ name }) => !holdings?.get(entry)?.some((one) => one.name === name)));
+  }
+
+  #hostView(key: PeerKey): { readonly id: string; readonly name: string } {
+    const { id = "", name = "" } = this.#deps.host(key) ?? {};
+    return { id, name };
+  }
+
+  #isAway(host: PeerKey): boolean {
+    return host !== this.#deps.self && (this.#deps.host(host)?.isAway ?? true);
+  }
+
+  #publisher(host: PeerKey): Publisher {
+    return {
+      isAdmin: this.#deps.isAdmin(host),
+      hasApproval: (name) => this.#approvals.get(approvalKey(host, name)) !== undefined,
+    };
+  }
+
+  #currentClients(): Clients {
+    const rows = this.#deps.endpoints.all();
+    if (this.#clients?.rows === rows) return this.#clients.clients;
+    const { ipv6Prefix } = this.#deps.ipam();
+    const subnets = this.#deps.networks
+      .usedHere()
+      .flatMap(({ number, name, subnet }) => [
+        { network: number, name, range: formatCidr(subnet) },
+        ...(ipv6Prefix === undefined ? [] : [{ network: number, name, range: ipv6Of(ipv6Prefix, subnet) }]),
+      ]);
+    this.#clients = { rows, clients: subnets.length === 0 ? noClients : clientsOf(rows, subnets) };
+    return this.#clients.clients;
+  }
+
+  /** Also retries the addresses that failed. */
+  async #listen(): Promise<void> {
+    const { range, ipv6Prefix } = this.#deps.ipam();
+    const ranges = [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((one) => one ?? []);
+    await this.#service.listen(this.#options.listenAt, ranges);
+    const { failures } = this.#service.listening;
+    if (JSON.stringify(failures) === this.#failures) return;
+    this.#failures = JSON.stringify(failures);
+    for (const [address, reason] of Object.entries(failures))
+      this.#deps.event(event("warn", "names-not-served", { address, reason }));
+  }
+}
