@@ -45,12 +45,15 @@ void Datapath::setOwnership(Ownership table) {
 void Datapath::tick() {
   const Micros late = now - lastTick_ > tickPause_ + starvedAfter ? now - lastTick_ - tickPause_ : 0;
   lastTick_ = now;
+  bool hasPathChanged = false;
   for (const auto &entry : peers.all()) {
     Peer &peer = *entry.second;
     peer.path.pardon(late, now);
     peer.fast.pardon(late, now);
     peer.relays.pardon(late, now);
+    const PathState before = peer.path.state;
     heartbeats.beat(peer);
+    hasPathChanged = hasPathChanged || peer.path.state != before;
     hops.probeRelays(peer);
     fastPaths.beat(peer);
     // Waiting frames whose hop had no session.
@@ -59,7 +62,7 @@ void Datapath::tick() {
     sender.expirePending(peer);
   }
   delivery.expireHeld();
-  forwarder.repeatSolicitations(false);
+  forwarder.repeatSolicitations(hasPathChanged);
   keepalive.tick();
   multicast.tick();
   sessions.tick();

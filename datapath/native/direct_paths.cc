@@ -86,9 +86,9 @@ void DirectPaths::setState(Peer &peer, PathState state) {
     counters_.add(Counter::pathsDied);
     peer.mtu.restart();
     peer.candidates.restart();
-    PendingFrame solicitation = std::exchange(peer.solicitation, {});
-    if (!solicitation.bytes.empty() && now_ - std::exchange(solicitation.since, now_) < 2 * peer.path.silenceMax()) {
-      peer.pending.add(std::move(solicitation));
+    PendingFrame flood = std::exchange(peer.shortFlood, {});
+    if (!flood.bytes.empty() && now_ - std::exchange(flood.since, now_) < 2 * peer.path.silenceMax()) {
+      peer.pending.add(std::move(flood));
     }
   }
   events_.path(peer.shortId, state == PathState::alive);

@@ -50,10 +50,10 @@ void Forwarder::forward(uint16_t network, uint8_t *body, size_t length) {
   macs_.learn(macIn(network, loadMac(frame + 6)), 0);
   const uint64_t mac = macIn(network, loadMac(frame));
   if (isGroupMac(mac)) return forwardGroupFrame(network, body, length, addresses);
-  if (Peer *peer = receiverOf(network, frame, addresses)) return send(*peer, network, body, length, addresses.kind);
+  if (Peer *peer = receiverOf(network, frame, addresses)) return send(*peer, network, body, length);
   if (macs_.isHere(mac)) return counters_.add(Counter::dropLocal);
   const uint32_t address = addresses.destination != 0 ? addresses.destination : addresses.destinationMac;
-  if (address != 0) return sendToUsers(address, network, body, length, addresses.kind);
+  if (address != 0) return sendToUsers(address, network, body, length);
   if (addresses.needsSender()) return flooder_.sendCopies(network, body, length, Flooder::Receivers::all);
   flooder_.send(network, body, length);
 }
@@ -76,7 +76,7 @@ Peer *Forwarder::receiverOf(uint16_t network, const uint8_t *frame, const FrameA
 void Forwarder::forwardGroupFrame(uint16_t network, const uint8_t *body, size_t length, const FrameAddresses &addresses) {
   if (addresses.kind == FrameKind::solicitation && addresses.destination != 0) {
     solicitations_.add(network, addresses.destination, body, length);
-    return sendToUsers(addresses.destination, network, body, length, addresses.kind);
+    return sendToUsers(addresses.destination, network, body, length);
   }
   if (addresses.kind == FrameKind::announcement) {
     // A host without a session has not exchanged frames with ours for minutes, so its containers will ask again.
@@ -89,20 +89,20 @@ void Forwarder::forwardGroupFrame(uint16_t network, const uint8_t *body, size_t 
   multicast_.send(network, body, length);
 }
 
-void Forwarder::repeatSolicitations(bool hasTableChanged) {
-  for (const Solicitation *one : solicitations_.due(hasTableChanged)) {
+void Forwarder::repeatSolicitations(bool hasWayChanged) {
+  for (const Solicitation *one : solicitations_.due(hasWayChanged)) {
     const std::vector<uint32_t> &users = ownership_.usersOf(one->target);
     if (users.size() > 2 && !flooder_.admitsCopies(one->source, one->body.size(), users.size(), monotonicMicros())) continue;
     for (uint32_t user : users) {
       Peer *peer = peers_.find(ownership_.hosts[user]);
       // Copies must not fill the queue of frames that wait for a session.
       if (peer == nullptr || peer->pending.size() >= pendingFramesMax / 2 || !peer->mayJoin(one->network)) continue;
-      send(*peer, one->network, one->body.data(), one->body.size(), FrameKind::solicitation);
+      send(*peer, one->network, one->body.data(), one->body.size());
     }
   }
 }
 
-void Forwarder::sendToUsers(uint32_t address, uint16_t network, const uint8_t *body, size_t length, FrameKind kind) {
+void Forwarder::sendToUsers(uint32_t address, uint16_t network, const uint8_t *body, size_t length) {
   const std::vector<uint32_t> &users = ownership_.usersOf(address);
   const uint64_t source = loadMac(body + bodyHeaderBytes + 6);
   if (users.size() > 2 && !flooder_.admitsCopies(source, length, users.size(), monotonicMicros())) {
@@ -111,15 +111,14 @@ void Forwarder::sendToUsers(uint32_t address, uint16_t network, const uint8_t *b
   bool isSent = false;
   for (uint32_t user : users) {
     Peer *peer = peers_.find(ownership_.hosts[user]);
-    if (peer != nullptr) send(*peer, network, body, length, kind);
+    if (peer != nullptr) send(*peer, network, body, length);
     isSent = isSent || peer != nullptr;
   }
   if (!isSent) counters_.add(ownership_.mayUse(ownership_.self, address) ? Counter::dropLocal : Counter::dropNoRoute);
 }
 
-void Forwarder::send(Peer &peer, uint16_t network, const uint8_t *body, size_t length, FrameKind kind) {
+void Forwarder::send(Peer &peer, uint16_t network, const uint8_t *body, size_t length) {
   if (peer.current != nullptr && peer.current->peerMtu > 0 && refuseTooBig(peer, network, body, length)) return;
-  if (kind == FrameKind::solicitation) sender_.rememberSolicitation(peer, network, body, length);
   sender_.send(peer, network, body, length);
 }
 

@@ -32,15 +32,15 @@ class Forwarder {
   // `body`: the body header, then the frame (wire.h).
   void forward(uint16_t network, uint8_t *body, size_t length);
   // Sends unanswered solicitations again, to the hosts that may use their targets now.
-  void repeatSolicitations(bool hasTableChanged);
+  void repeatSolicitations(bool hasWayChanged);
   // Renews the rate limit for ICMP errors.
   void beginSecond() { tooBigAnswers_ = 0; }
 
  private:
   Peer *receiverOf(uint16_t network, const uint8_t *frame, const FrameAddresses &addresses) const;
   void forwardGroupFrame(uint16_t network, const uint8_t *body, size_t length, const FrameAddresses &addresses);
-  void sendToUsers(uint32_t address, uint16_t network, const uint8_t *body, size_t length, FrameKind kind);
-  void send(Peer &peer, uint16_t network, const uint8_t *body, size_t length, FrameKind kind);
+  void sendToUsers(uint32_t address, uint16_t network, const uint8_t *body, size_t length);
+  void send(Peer &peer, uint16_t network, const uint8_t *body, size_t length);
   bool sendZeroCopy(uint16_t network, VnetHeader &vnet, size_t length);
   bool refuseTooBig(Peer &peer, uint16_t network, const uint8_t *body, size_t length);
 

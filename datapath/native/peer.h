@@ -156,8 +156,8 @@ struct Peer {
 
   // --- Sender
   PendingFrames pending;
-  // The last ARP request or neighbour solicitation for its addresses, or short flood. It is sent again if the direct path turns out dead.
-  PendingFrame solicitation;
+  // The last short flood. It is sent again if the direct path turns out dead.
+  PendingFrame shortFlood;
   // The hop that the last frame took; 0 when none worked.
   uint32_t hopInUse = 0;
 

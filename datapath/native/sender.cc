@@ -11,7 +11,7 @@
 namespace weave {
 namespace {
 
-constexpr size_t solicitationBytesMax = 128;
+constexpr size_t shortFloodBytesMax = 128;
 
 // Whether the peer's direct path is the preferred one and works.
 bool isZeroCopyPossible(const Peer &peer) {
@@ -42,10 +42,6 @@ void Sender::send(Peer &peer, uint16_t network, const uint8_t *body, size_t leng
   sendUnicast(peer, network, body, length, now_);
 }
 
-void Sender::rememberSolicitation(Peer &peer, uint16_t network, const uint8_t *body, size_t length) {
-  if (length <= solicitationBytesMax && peer.mayJoin(network)) peer.solicitation = {{body, body + length}, false, now_, network};
-}
-
 void Sender::sendFloodFragment(Peer &hop, const uint8_t *content, size_t length, Micros since) {
   if (!hop.mayJoin(load16(content + hopNetworkAt))) return;
   if (hop.current == nullptr) {
@@ -61,9 +57,8 @@ void Sender::sendFloodFragment(Peer &hop, const uint8_t *content, size_t length,
   }
   if (!hop.endpoint.isSet()) return counters_.drop(Counter::dropNoRoute, hop.drops);
   if (hop.isReachedByUdp() && hop.hopInUse != 0) hop.hopInUse = hop.shortId;
-  // It may be an ARP request. The receiver drops the repetition of a flood that did arrive.
-  const bool isPlaceFree = hop.solicitation.flood || now_ - hop.solicitation.since > hop.path.silenceMax() + busyInterval;
-  if (length <= solicitationBytesMax && isPlaceFree) hop.solicitation = {{content, content + length}, true, now_};
+  // It may be an ARP request for an address outside the range. The receiver drops the repetition of a flood that did arrive.
+  if (length <= shortFloodBytesMax) hop.shortFlood = {{content, content + length}, true, now_};
   datagrams_.sendData(hop, content, length);
 }
 

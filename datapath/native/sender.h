@@ -25,8 +25,6 @@ class Sender {
 
   // `body`: the body header, then the frame (wire.h).
   void send(Peer &peer, uint16_t network, const uint8_t *body, size_t length);
-  // Keeps a copy for `DirectPaths`: an idle path may have died unnoticed, and the kernel asks only once a second.
-  void rememberSolicitation(Peer &peer, uint16_t network, const uint8_t *body, size_t length);
   // `content`: hop header and fragment, not sealed yet. `since`: when it came. It takes a relay if the hop's path is dead.
   void sendFloodFragment(Peer &hop, const uint8_t *content, size_t length, Micros since);
   // Sends the frames that wait for the peer, if it has a session now.

@@ -26,11 +26,11 @@ void Solicitations::answered(uint16_t network, uint32_t target, const uint8_t *r
   remove(network, load16(reply + 12), loadMac(reply), target);
 }
 
-std::vector<const Solicitation *> Solicitations::due(bool hasTableChanged) {
+std::vector<const Solicitation *> Solicitations::due(bool hasWayChanged) {
   while (!waiting_.empty() && now_ - waiting_.front().since >= lifetime) waiting_.pop_front();
   std::vector<const Solicitation *> found;
   for (Solicitation &one : waiting_) {
-    if (hasTableChanged || now_ >= one.repeatAt) found.push_back(&one);
+    if (hasWayChanged || now_ >= one.repeatAt) found.push_back(&one);
     if (now_ >= one.repeatAt) one.repeatAt += one.repeatAt - one.since + firstWait;
   }
   return found;

@@ -28,8 +28,8 @@ class Solicitations {
   void add(uint16_t network, uint32_t target, const uint8_t *body, size_t length);
   // `reply`: a frame that resolves `target`.
   void answered(uint16_t network, uint32_t target, const uint8_t *reply);
-  // Those to repeat now: after 100, 300 and 700 ms, and all if a table has changed. Valid until the next call of any method.
-  std::vector<const Solicitation *> due(bool hasTableChanged);
+  // Those to repeat now: after 100, 300 and 700 ms, and all if the way may have changed. Valid until the next call of any method.
+  std::vector<const Solicitation *> due(bool hasWayChanged);
   bool isEmpty() const { return waiting_.empty(); }
 
  private:
