@@ -7,6 +7,7 @@ import type { Cidr } from "../base/address.ts";
 import { attachContainer } from "../host/attach.ts";
 import { ensureBridge, overlayBridge } from "../host/bridge.ts";
 import { placePlugins } from "../host/cni-files.ts";
+import { writeRow } from "../host/endpoint-files.ts";
 import { run } from "../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../host/scratch-namespace.ts";
 import { restorePorts } from "../host/spoof.ts";
@@ -48,7 +49,7 @@ const done = { status: 0, output: undefined };
 async function attach(pod: ScratchNamespace, name: string, last: number): Promise<void> {
   const addresses: readonly Cidr[] = [{ address: 0x0a20_0000 + last, prefixLength: 12 }];
   const request = { netns: pod.path, containerId: "pod", interface: name, addresses, ipv6: [], mtu: 1400 };
-  await attachContainer({ ...request, network: 0 }, [], host.path);
+  writeRow(join(folder, "endpoints"), await attachContainer({ ...request, network: 0 }, [], host.path));
 }
 
 test("DEL takes away the container's interface, and no other", async () => {

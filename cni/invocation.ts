@@ -28,7 +28,7 @@ export interface Invocation {
   readonly config: Fields;
 }
 
-/** Container ids and network names. Longer ones do not fit into the record of an attachment. */
+/** Container ids and network names. The host's record has no longer ids. */
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,127}$/;
 const interfacePattern = /^(?!\.{1,2}$)[^\s/:]{1,15}$/;
 

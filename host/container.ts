@@ -13,7 +13,7 @@ import { run } from "./run.ts";
 export type ContainerRuntime = "netns" | "process" | "podman" | "docker" | "containerd";
 
 export interface Container {
-  /** The id in attachments' records: the runtime's full id, the namespace's name or path, `pid-PID-INODE`. */
+  /** The id in the endpoint table: the runtime's full id, the namespace's name or path, `pid-PID-INODE`. */
   readonly id: string;
   /** The display name, for messages. */
   readonly name: string;

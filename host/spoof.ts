@@ -80,7 +80,7 @@ function declare(netns: string | undefined): Promise<void> {
 const linkLocal6 = { from: "fe80::", to: "febf:ffff:ffff:ffff:ffff:ffff:ffff:ffff" };
 
 function elementsOf(port: string, { mac, addresses, ipv6, allowed }: PortIdentity): PortElements {
-  // A record on an interface may be damaged.
+  // A row of the endpoint table may be damaged.
   const valid = [mac, ...allowed].filter((text) => parseAllowedAddress(text) !== undefined);
   const given = withoutNested(valid).flatMap((text) => parseAllowedAddress(text) ?? []);
   const macs = given.flatMap((one) => (one.kind === "mac" ? one.mac : []));

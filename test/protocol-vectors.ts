@@ -116,7 +116,7 @@ function ringToken(): Uint8Array {
 }
 
 function sharedValue() {
-  const content = contentOf({ name: `${one.key}/names/0`, value: utf8("[]") });
+  const content = contentOf({ name: `${one.key}/endpoints/0`, value: utf8("[]") });
   const record = signRecord(crypto, one, valuesDomain, { epoch: 0, version: 1, content });
   return { signed: toHex(record.bytes), id: record.id };
 }

@@ -1,33 +1,39 @@
-/**
- * Removes a container's interface without the router. It is found by the record on its host end (host/attachment.ts). The kernel
- * removes the container's end with it.
- */
+/** Removes a container's interface without the router. The kernel removes the container's end with the port. */
 #pragma once
 
+#include <dirent.h>
+#include <fcntl.h>
 #include <linux/if_link.h>
 
 #include <string>
 
 #include "../../host/native/netlink.h"
 #include "json.h"
+#include "router.h"
+
+/** The name of the interface's row in the endpoint table (host/endpoint-files.ts), which is that of its port. Empty: there is none. */
+inline std::string portOf(const std::string &container, const std::string &name) {
+  DIR *table = opendir((runDirectory() + "/endpoints").c_str());
+  if (table == nullptr) return "";
+  std::string port;
+  while (const dirent *entry = readdir(table)) {
+    const int file = openat(dirfd(table), entry->d_name, O_RDONLY | O_CLOEXEC);
+    if (file < 0) continue;
+    std::string row;
+    const bool isRead = readAll(file, row, kAnswerBytesMax, 0);
+    close(file);
+    if (isRead && valueOf(row, "containerId") == quoted(container) && valueOf(row, "interface") == quoted(name))
+      port = entry->d_name;
+  }
+  closedir(table);
+  return port;
+}
 
 /** 0 also when there is none, or the kernel's errno. */
 inline int removeInterface(const std::string &container, const std::string &name) {
-  using weave::Message;
-  const std::string record = "{\"c\":" + quoted(container) + ",\"i\":" + quoted(name) + ",";
-  weave::Netlink netlink;
-  ifinfomsg gone{};
-  Message all(RTM_GETLINK, 0, ifinfomsg{});
-  const int error = netlink.list(all, [&](nlmsghdr *message) {
-    const auto *link = static_cast<ifinfomsg *>(NLMSG_DATA(message));
-    size_t left = IFLA_PAYLOAD(message);
-    for (rtattr *one = IFLA_RTA(link); RTA_OK(one, left); one = RTA_NEXT(one, left)) {
-      if (one->rta_type != IFLA_IFALIAS) continue;
-      if (strncmp(static_cast<char *>(RTA_DATA(one)), record.c_str(), record.size()) == 0) gone.ifi_index = link->ifi_index;
-    }
-  });
-  if (error != 0 || gone.ifi_index == 0) return error;
-  Message removal(RTM_DELLINK, 0, gone);
-  const int refused = netlink.send(removal);
-  return refused == ENODEV ? 0 : refused;
+  const std::string port = portOf(container, name);
+  if (port.empty()) return 0;
+  weave::Message removal(RTM_DELLINK, 0, ifinfomsg{});
+  const int error = weave::Netlink().send(removal.add(IFLA_IFNAME, port));
+  return error == ENODEV ? 0 : error;
 }

@@ -94,7 +94,7 @@ int runPlugin(const std::string &name, Variables changed, const std::string &inp
 
 /**
  * DEL without a router, so that containers can always stop. Removes the interface. The router frees the mesh's addresses when it
- * finds the interface missing (features/containers/attach.ts); another IPAM plugin gets a DEL.
+ * finds the interface missing (features/containers/vanished.ts); another IPAM plugin gets a DEL.
  */
 int removeAlone(const std::string &config) {
   const int error = removeInterface(environment("CNI_CONTAINERID"), environment("CNI_IFNAME"));

@@ -70,10 +70,12 @@ struct Answer {
   }
 };
 
-inline std::string socketPath() {
+inline std::string runDirectory() {
   const std::string folder = environment("WEAVE_RUN_DIR");
-  return (folder.empty() ? "/run/weave" : folder) + "/weave.sock";
+  return folder.empty() ? "/run/weave" : folder;
 }
+
+inline std::string socketPath() { return runDirectory() + "/weave.sock"; }
 
 /** Returns false with errno unless a complete answer arrived. */
 inline bool ask(const std::string &route, const std::string &body, Answer &answer) {

@@ -210,7 +210,7 @@ describe("a member", () => {
   it("writes its own names and labels, but no policies and nothing for other hosts", () => {
     const victim = new Victim();
     const { member, send } = victim.connect(hostile);
-    const namesOf = ({ key }: Identity) => [`${key}/names/0`, `${key}/containers`];
+    const namesOf = ({ key }: Identity) => [`${key}/endpoints/0`, `${key}/groups`];
     for (const name of [hostile, other].flatMap(namesOf))
       send(member.broadcast("values", member.value(name, utf8Encode("[]"))));
     for (const name of ["policy/shop/db", "namespace/shop"])

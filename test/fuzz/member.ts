@@ -157,7 +157,7 @@ export class Member {
   #signed(channel: string): Uint8Array {
     const random = this.#random;
     if (channel === "values") {
-      const name = ["policy/n/p", "namespace/n", `${this.#identity.key}/containers`, `${this.#identity.key}/names/0`];
+      const name = ["policy/n/p", "namespace/n", `${this.#identity.key}/endpoints/0`];
       const value = utf8Encode(jsonOf(random, 6)).slice(0, 100_000);
       return this.value(name[randomBelow(random, name.length)] as string, value);
     }

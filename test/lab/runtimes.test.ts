@@ -77,8 +77,8 @@ test("pods on two hosts reach each other, the world beyond and, by a port of the
   );
   const [one, two] = pods;
   // By this the Kubernetes agent knows which pod it is.
-  const record = `"k":"${recordTag(configs[0]!.metadata.uid)}"`;
-  expect(await lab.ok("h1", "ip", "-o", "link", "show", "type", "veth")).toContain(record);
+  const pod = `"pod":"${recordTag(configs[0]!.metadata.uid)}"`;
+  expect(await lab.ok("h1", "sh", "-c", "cat /run/weave/endpoints/*")).toContain(pod);
   expect(one!.addresses).toHaveLength(2);
   for (const address of one!.addresses) {
     expect(await two!.run(`ping -c2 -W5 ${address}`)).toMatchObject({ status: 0 });

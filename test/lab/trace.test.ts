@@ -134,13 +134,12 @@ test("tries each family of a name, but none that the source lacks", async () => 
 });
 
 test("names another host's port that is closed until its labels are known", async () => {
-  // The record of a container that Docker had not yet described when the router ended.
+  // The row of a container that Docker had not yet described when the router ended.
   const containers = await lab.client("h2").call("GET /v1/containers");
   const port =
     containers.find(({ addresses }) => addresses[0]?.startsWith(`${lab.address("h2c1")}/`))?.hostInterface ?? "";
-  const [{ ifalias }] = JSON.parse(await lab.ok("h2", "ip", "-j", "link", "show", port)) as [{ ifalias: string }];
   await lab.lab("kill", "h2");
-  await lab.ok("h2", "ip", "link", "set", port, "alias", ifalias.replace(/}$/, ',"u":1}'));
+  await lab.ok("h2", "sed", "-i", 's/}$/,"isPending":true}/', `/run/weave/endpoints/${port}`);
   // The router starts, and then refuses to attach the container again.
   await expect(lab.lab("start", "h2")).rejects.toThrow("not known yet");
   const isReported = async () =>

@@ -280,7 +280,7 @@ export const mutants: readonly Mutant[] = [
     name: "a restarted router does not read the names that it has stored",
     seed: 5,
     features: true,
-    file: "features/dns/host-names.ts",
+    file: "features/containers/directory.ts",
     find: "this.update(Array.from(this.#deps.values.all(), ([name]) => name));",
     replace: "",
   },

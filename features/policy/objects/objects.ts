@@ -22,7 +22,7 @@ import { readPolicy, type Tolerate } from "./read.ts";
 import { readClusterPolicy } from "./read-cluster-policy.ts";
 
 /**
- * Finds the pod of an interface. In Kubernetes it is the `recordTag` of the pod's uid, which the interface's record has; two pods of a
+ * Finds the pod of an interface. In Kubernetes it is the `recordTag` of the pod's uid, which the interface's row has; two pods of a
  * large cluster may share one. Without Kubernetes it is the whole uid.
  */
 export type PodTag = string;
