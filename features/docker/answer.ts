@@ -5,7 +5,7 @@
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, isFields } from "../../base/fields.ts";
 import { addressSpace, releaseAddress, requestAddress, requestPool } from "./addresses.ts";
-import { createEndpoint, deleteEndpoint, endpointInfo, joinEndpoint } from "./endpoints.ts";
+import { createEndpoint, deleteEndpoint, endpointInfo, joinEndpoint, leaveEndpoint } from "./endpoints.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { createNetwork } from "./network-options.ts";
 
@@ -32,8 +32,7 @@ const answers: Readonly<Record<string, Answer>> = {
   "NetworkDriver.CreateEndpoint": createEndpoint,
   "NetworkDriver.EndpointOperInfo": endpointInfo,
   "NetworkDriver.Join": joinEndpoint,
-  // Docker brings the interface back to the host, and has the endpoint deleted.
-  "NetworkDriver.Leave": nothing,
+  "NetworkDriver.Leave": leaveEndpoint,
   "NetworkDriver.DeleteEndpoint": deleteEndpoint,
   "NetworkDriver.ProgramExternalConnectivity": nothing,
   "NetworkDriver.RevokeExternalConnectivity": nothing,

@@ -13,11 +13,13 @@ import { linkLocalAddress } from "../../host/bridge.ts";
 import { halvesOfDefault } from "../../host/container-route.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { isDockers, ownerBy } from "../containers/owners.ts";
 import { interfacePrefix, isDefault, ownerFor, ownerOf } from "./addresses.ts";
 import { dockerError, unsupported } from "./error.ts";
+import { changeHostsFile } from "./hosts-file.ts";
 import { containerOfEndpoint, type Joining } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { firstRoutes, groupDestinations, reconcileRoutes } from "./network-routes.ts";
@@ -183,14 +185,22 @@ export async function deleteEndpoint(request: Fields, overlay: Overlay): Promise
   return {};
 }
 
-/** Additional fields of an endpoint for `docker network inspect`. */
-export function endpointInfo(request: Fields, overlay: Overlay): object {
+/** Docker brings the interface back to the host, and has the endpoint deleted. */
+export async function leaveEndpoint(request: Fields, overlay: Overlay): Promise<object> {
   const attachment = attachmentOf(request, overlay.endpoints.all());
+  if (attachment !== undefined) await changeHostsFile("restore", attachment);
+  return {};
+}
+
+/** Additional fields of an endpoint for `docker network inspect`. Docker also asks between `Join` and the container's start. */
+export async function endpointInfo(request: Fields, overlay: Overlay): Promise<object> {
+  const attachment = attachmentOf(request, overlay.endpoints.all());
+  if (attachment !== undefined) await changeHostsFile("correct", attachment);
   const addresses = attachment?.addresses.map(formatCidr).join(" ");
   return { Value: attachment === undefined ? {} : { "works.weave.interface": attachment.hostInterface, addresses } };
 }
 
-function attachmentOf(request: Fields, attached: readonly Attachment[]): Attachment | undefined {
+function attachmentOf(request: Fields, attached: readonly EndpointRow[]): EndpointRow | undefined {
   const tag = recordTag(endpointOf(request));
   return attached.find((one) => one.tag === tag && isDockers(ownerBy(one)));
 }

@@ -250,6 +250,17 @@ test("a separate network has IPv6 only if Docker's network or the mesh's asks fo
   await on("h1", "network rm both");
 });
 
+test("/etc/hosts has a container's plain IPv4 address from its start, and loses it with the network", async () => {
+  const on = (line: string) => docker("h1", ...line.split(" "));
+  const script = "cp /etc/hosts /first; exec sleep 1000";
+  await docker("h1", "run", "-d", "--name", "own", "--network", "weave", busyboxImage, "sh", "-c", script);
+  const address = await addressOf("h1", "own", "IPAddress");
+  expect((await on("exec own cat /first")).split(/\s+/)).toContain(address);
+  await on("network disconnect weave own");
+  expect(await on("exec own cat /etc/hosts")).not.toContain(address);
+  await on("rm --force own");
+});
+
 test("the network is back after docker system prune removed it", async () => {
   await docker("h2", "rm", "--force", "two");
   expect(await docker("h2", "system", "prune", "--force")).toMatch(/Deleted Networks:\n(.*\n)*weave$/m);
@@ -292,6 +303,7 @@ test("a container is back on the mesh after its Docker was killed, and nothing i
     (await lab.exec("h1", dockerClient, "exec", "four", "ping", "-c1", "-W1", address)).status === 0;
   await until(reaches, { what: "the container to be back" });
   const four = await addressOf("h1", "four", "IPAddress");
+  expect((await docker("h1", "exec", "four", "cat", "/etc/hosts")).split(/\s+/)).toContain(four);
   await until(async () => (await known("h2", "four")) === four, { what: "its name" });
   const isBack = async () => (await attached()).some(({ name, network }) => name === "five" && network === "apart");
   await until(isBack, { what: "the container of the separate network" });
