@@ -136,6 +136,7 @@ export class Containers implements Feature {
       interface: name,
       network: network.name,
       addressRequests: addressRequestsOf(request.addresses ?? []),
+      ipv6: this.#deps.networks.hasIpv6(network.name) ? undefined : [],
       mtu: request.mtu,
       extras: { allowed: settings.allowed, routes },
       row: { name: displayName(container.name), names, ...usesRoutes, ...(description && { description }) },

@@ -64,7 +64,7 @@ export interface Exposure {
   addresses(): Promise<readonly string[]>;
   /** Restores the host's addresses and translations. A failure is reported, and retried after the next change in the kernel. */
   begin(): Promise<void>;
-  /** Shared values changed, so a network may be gone. */
+  /** Shared values changed, so a network may be gone, or have IPv6. */
   update(): void;
 }
 
@@ -101,6 +101,13 @@ export function exposureOf(deps: ExposureDeps, options: ExposureOptions): Exposu
   let declared: ReadonlyMap<string, readonly string[]> = new Map();
   /** Whether they include IPv6. */
   let hasIpv6 = false;
+  /** The separate networks that had IPv6 then. */
+  let dualStack = "";
+  const dualStackNow = () =>
+    deps.networks
+      .usedHere()
+      .flatMap(({ name }) => (deps.networks.hasIpv6(name) ? name : []))
+      .join();
   let isApplied = false;
 
   /** The separate networks in which this host has a gateway. */
@@ -126,6 +133,7 @@ export function exposureOf(deps: ExposureDeps, options: ExposureOptions): Exposu
   /** Makes these the bridges' addresses. */
   async function declare(wanted: readonly Held[]): Promise<void> {
     hasIpv6 = await forwardsIpv6(options.mtu);
+    dualStack = dualStackNow();
     const before = declared;
     const next = new Map<string, readonly string[]>();
     const here = wanted.filter(({ network }) => deps.networks.here().includes(network));
@@ -286,10 +294,12 @@ export function exposureOf(deps: ExposureDeps, options: ExposureOptions): Exposu
   return {
     name: "exposure",
 
-    update: () =>
+    update() {
+      if (isApplied && dualStack !== dualStackNow()) void inTurn(apply).catch(notBegun);
       void releaseOrphanedGateways().catch(({ message }: Error) =>
         deps.event(event("warn", "gateway-not-released", { reason: message })),
-      ),
+      );
+    },
 
     async expose({ addresses: texts, network: name, from }, signal) {
       assertOrigins(from ?? []);

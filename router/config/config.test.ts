@@ -62,6 +62,8 @@ describe("configuration", () => {
     [["--port", "0"]],
     [["--port", "65536"]],
     [["--mtu=9001"]],
+    [["--ipv6", "--mtu=1279"]],
+    [["--ipv6", "--mode=routed"]],
     [["--ipalloc-range=10.32.0.1/12"]],
     [["--ipalloc-range=10.32.0.0/30"]],
     [["--ipalloc-default-subnet=10.32.1.1/24"]],

@@ -193,6 +193,24 @@ test("a container on two networks reaches both, and leaves one", async () => {
   expect([await pings(both, default2.address), await pings(both, db2.address)]).toEqual([true, false]);
 });
 
+test("containers and exposed hosts have no IPv6 address until their network asks for it", async () => {
+  const ipv6Of = async (member: Member) =>
+    /inet6 (fd[\w:]+)/.exec((await inside(member, "ip -6 address")).stdout)?.[1] ?? "";
+  const hostHasIpv6 = async () => (await lab.ok("h1", "ip", "address", "show", "type", "bridge")).includes("inet6 fd");
+  await lab.ok("h1", "sh", "-ec", "sysctl -w net.ipv6.conf.all.forwarding=1; weave expose --network web");
+  expect([await ipv6Of(web2), await ipv6Of(default2), await hostHasIpv6()]).toEqual(["", "", false]);
+  expect((await weave("h1", "network create weave --ipv6")).stderr).toContain("weave set ipv6=true");
+
+  await lab.ok("h2", "weave", "network", "create", "web", "--ipv6");
+  await attach("h2", ["--network", "web"], web2.namespace);
+  const far = await ipv6Of(web2);
+  await until(hostHasIpv6, { what: "the exposed host's IPv6 address" });
+  expect((await weave("h1", `trace ${web1.address} ${far}`)).stdout).toContain("has no IPv6 address");
+  await attach("h1", ["--network", "web"], web1.namespace);
+  await reaches(web1, far);
+  await lab.ok("h1", "sh", "-ec", "weave hide --network web; sysctl -w net.ipv6.conf.all.forwarding=0");
+});
+
 test("a host with an address in two networks does not route between them", async () => {
   const expose = async (network: string) => (await lab.ok("h2", "weave", "expose", "--network", network)).trim();
   // As Docker does.
