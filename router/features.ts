@@ -7,7 +7,7 @@ import { Containers } from "../features/containers/containers.ts";
 import { Directory } from "../features/containers/directory.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
 import { Entrances } from "../features/containers/entrances.ts";
-import { exposureOf } from "../features/containers/exposure.ts";
+import { Exposure } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers } from "../features/containers/handlers.ts";
 import { HostAddress } from "../features/containers/host-address.ts";
@@ -60,7 +60,7 @@ export function featuresOf(
   );
   const hostAddress = new HostAddress({ ...context, networks, entrances }, !config.isNode);
   const routes = routesFeature(context, { entrances, hostAddress });
-  const exposure = exposureOf({ ...context, networks, entrances, hostAddress }, context);
+  const exposure = new Exposure({ ...context, networks, entrances, hostAddress });
   const ready = async () =>
     readiness(status(), context.clock.now(), {
       bridge: await bridgeTrouble(),
