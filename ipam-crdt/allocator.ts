@@ -365,10 +365,16 @@ function largestBlocks(ranges: readonly Range[]): readonly Cidr[] {
 }
 
 /** How many addresses each peer has given to its containers in `window`, according to the records. */
-export function usedByOwner(replica: Replica, window: Range, isCounted = (_: Ipv4) => true): Map<PeerKey, number> {
+export function usedByOwner(
+  replica: Replica,
+  window: Range,
+  isCounted?: (address: Ipv4) => boolean,
+): Map<PeerKey, number> {
   const counts = new Map<PeerKey, number>();
   for (const [peer, { blocks }] of replica.ring?.usages() ?? []) {
-    const used = blocks.flatMap(usedIn).filter((address) => contains(window, address) && isCounted(address));
+    const used = blocks
+      .flatMap(usedIn)
+      .filter((address) => contains(window, address) && isCounted?.(address) !== false);
     if (used.length > 0) counts.set(peer, used.length);
   }
   return counts;
