@@ -53,8 +53,14 @@ export function withReading<Reading>(metrics: readonly Metric<Reading>[], readin
   return metrics.map((metric) => ({ ...metric, read: () => metric.read(reading) }));
 }
 
-export function whole<Reading>(read: (reading: Reading) => number | null): Read<Reading> {
-  return (reading) => [[read(reading)]];
+/** A gauge with one sample and no labels. Null: there is no sample. */
+export function singleGauge<Reading>(name: string, help: string, read: (reading: Reading) => number | null) {
+  return gauge<Reading>(name, help, [], (reading) => [[read(reading)]]);
+}
+
+/** A counter with one sample and no labels. */
+export function singleCounter<Reading>(name: string, help: string, read: (reading: Reading) => number | null) {
+  return counter<Reading>(name, help, [], (reading) => [[read(reading)]]);
 }
 
 export const dropPrefix = /^drop(?=[A-Z])/;

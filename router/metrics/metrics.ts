@@ -7,7 +7,18 @@
  * counts the rest), likewise for rules of policies; reasons and events come from catalogues.
  */
 
-import { bothWays, counter, dropPrefix, drops, gauge, type Metric, seconds, snake, whole } from "../../base/metric.ts";
+import {
+  bothWays,
+  counter,
+  dropPrefix,
+  drops,
+  gauge,
+  type Metric,
+  seconds,
+  singleCounter,
+  singleGauge,
+  snake,
+} from "../../base/metric.ts";
 import { peerMetrics } from "./peer-metrics.ts";
 import type { Reading } from "./reading.ts";
 import { timeMetrics } from "./times.ts";
@@ -23,104 +34,56 @@ export const metrics: readonly Metric<Reading>[] = [
   gauge("build_info", "Always 1; the version is in the label.", ["version"], ({ status }) => [
     [1, { version: status.router.version }],
   ]),
-  gauge(
-    "ready",
-    "1 if the host is ready, as in weave status --ready.",
-    [],
-    whole(({ ready }) => Number(ready.ready)),
-  ),
+  singleGauge("ready", "1 if the host is ready, as in weave status --ready.", ({ ready }) => Number(ready.ready)),
   gauge("ready_check", "1 if the readiness check passes, 0 if it fails.", ["check"], ({ ready }) =>
     ready.checks.map(({ name, ok }) => [Number(ok), { check: name }]),
   ),
-  gauge(
-    "uptime_seconds",
-    "Time since the router started.",
-    [],
-    whole(({ status }) => status.router.uptimeMs / 1_000),
-  ),
-  gauge(
+  singleGauge("uptime_seconds", "Time since the router started.", ({ status }) => status.router.uptimeMs / 1_000),
+  singleGauge(
     "router_longest_stall_seconds",
     "Longest stall of the router's event loop in the last ten minutes.",
-    [],
-    whole(({ status }) => seconds(status.router.longestStallMs)),
+    ({ status }) => seconds(status.router.longestStallMs),
   ),
-  gauge(
-    "fenced",
-    "1 if another host uses this host's identity.",
-    [],
-    whole(({ status }) => Number(status.router.fenced !== null)),
+  singleGauge("fenced", "1 if another host uses this host's identity.", ({ status }) =>
+    Number(status.router.fenced !== null),
   ),
-  gauge(
-    "warnings",
-    "Number of warnings in weave status.",
-    [],
-    whole(({ status }) => status.router.warnings.length),
-  ),
-  gauge(
-    "encryption_enabled",
-    "1 if the mesh is encrypted.",
-    [],
-    whole(({ status }) => Number(status.router.encryption)),
-  ),
-  gauge(
-    "router_resident_memory_bytes",
-    "Resident memory of the router.",
-    [],
-    whole(({ residentBytes }) => residentBytes),
-  ),
-  counter(
-    "router_cpu_seconds_total",
-    "User and system CPU time of the router.",
-    [],
-    whole(({ cpuSeconds }) => cpuSeconds),
-  ),
+  singleGauge("warnings", "Number of warnings in weave status.", ({ status }) => status.router.warnings.length),
+  singleGauge("encryption_enabled", "1 if the mesh is encrypted.", ({ status }) => Number(status.router.encryption)),
+  singleGauge("router_resident_memory_bytes", "Resident memory of the router.", ({ residentBytes }) => residentBytes),
+  singleCounter("router_cpu_seconds_total", "User and system CPU time of the router.", ({ cpuSeconds }) => cpuSeconds),
   counter("events_total", "Events by name, as in weave report.", ["event"], ({ events }) =>
     Object.entries(events).map(([event, count]) => [count, { event }]),
   ),
   counter("ignored_errors_total", "Errors that needed no handling, by reason.", ["reason"], ({ ignoredErrors }) =>
     Array.from(ignoredErrors, ([reason, count]) => [count, { reason }]),
   ),
-  gauge(
+  singleGauge(
     "targets",
     "Addresses that this host is configured to connect to.",
-    [],
-    whole(({ status }) => status.targets.length),
+    ({ status }) => status.targets.length,
   ),
   gauge("connections", "Control connections by state.", ["state"], ({ status }) =>
     connectionStates.map((state) => [status.connections.filter((one) => one.state === state).length, { state }]),
   ),
-  gauge(
-    "peers",
-    "Known hosts of the mesh, including this one.",
-    [],
-    whole(({ status }) => status.peers.length),
-  ),
-  gauge(
+  singleGauge("peers", "Known hosts of the mesh, including this one.", ({ status }) => status.peers.length),
+  singleGauge(
     "peers_unreachable",
     "Known hosts that cannot be reached over any chain of control connections.",
-    [],
-    whole(({ status }) => status.peers.filter((one) => !one.reachable).length),
+    ({ status }) => status.peers.filter((one) => !one.reachable).length,
   ),
   gauge("ipam_state", "1 for the current state of address management.", ["state"], ({ status }) =>
     ipamStates.map((state) => [Number(status.ipam.state === state), { state }]),
   ),
-  gauge(
+  singleGauge(
     "ipam_owned_addresses",
     "Addresses in this host's share of the range, allocated or free.",
-    [],
-    whole(({ status }) => status.ipam.owners.find((owner) => owner.self)?.addresses ?? 0),
+    ({ status }) => status.ipam.owners.find((owner) => owner.self)?.addresses ?? 0,
   ),
-  gauge(
-    "ipam_allocated_addresses",
-    "Addresses allocated by this host.",
-    [],
-    whole(({ status }) => status.ipam.allocated),
-  ),
-  gauge(
+  singleGauge("ipam_allocated_addresses", "Addresses allocated by this host.", ({ status }) => status.ipam.allocated),
+  singleGauge(
     "ipam_disputed_ranges",
     "Ranges that more than one host claims.",
-    [],
-    whole(({ status }) => status.ipam.disputed.length),
+    ({ status }) => status.ipam.disputed.length,
   ),
   gauge("gossip_quarantined_records", "Invalid records that the router ignores.", ["channel"], ({ status }) =>
     status.gossip.channels.map(({ channel, quarantined }) => [quarantined, { channel }]),
@@ -128,62 +91,43 @@ export const metrics: readonly Metric<Reading>[] = [
   counter("gossip_refused_records_total", "Records refused because of a limit.", ["channel"], ({ status }) =>
     status.gossip.channels.map(({ channel, refused }) => [refused, { channel }]),
   ),
-  gauge(
-    "gossip_queue_bytes",
-    "Bytes of gossip queued for sending to neighbours.",
-    [],
-    whole(({ status }) => sum(status.gossip.neighbours, (one) => one.queueBytes)),
+  singleGauge("gossip_queue_bytes", "Bytes of gossip queued for sending to neighbours.", ({ status }) =>
+    sum(status.gossip.neighbours, (one) => one.queueBytes),
   ),
-  gauge(
+  singleGauge(
     "gossip_slow_neighbours",
     "Neighbours that do not keep up with gossip, counted for each channel.",
-    [],
-    whole(({ status }) => status.gossip.neighbours.filter((one) => one.slow).length),
+    ({ status }) => status.gossip.neighbours.filter((one) => one.slow).length,
   ),
   counter("gossip_events_total", "Gossip events by name.", ["event"], ({ status }) =>
     Object.entries(status.gossip.counters).map(([name, count]) => [count, { event: snake(name) }]),
   ),
-  gauge(
-    "datapath_up",
-    "1 if the datapath process is running.",
-    [],
-    whole(({ status }) => Number(status.datapath.running)),
-  ),
-  gauge(
+  singleGauge("datapath_up", "1 if the datapath process is running.", ({ status }) => Number(status.datapath.running)),
+  singleGauge(
     "datapath_answer_age_seconds",
     "Time since the packet thread last reported. Normally it reports every second.",
-    [],
-    whole(({ status }) => seconds(status.datapath.answeredMs)),
+    ({ status }) => seconds(status.datapath.answeredMs),
   ),
-  counter(
+  singleCounter(
     "datapath_starts_total",
     "Datapath processes that this router started.",
-    [],
-    whole(({ status }) => status.datapath.starts),
+    ({ status }) => status.datapath.starts,
   ),
-  gauge(
-    "datapath_macs",
-    "Entries in the MAC table.",
-    [],
-    whole(({ status }) => status.datapath.macs),
-  ),
-  counter(
+  singleGauge("datapath_macs", "Entries in the MAC table.", ({ status }) => status.datapath.macs),
+  singleCounter(
     "datapath_spoofed_frames_total",
     "Frames from containers dropped because of a forged source address.",
-    [],
-    whole(({ status }) => status.datapath.spoofed),
+    ({ status }) => status.datapath.spoofed,
   ),
-  counter(
+  singleCounter(
     "datapath_stormed_frames_total",
     "Broadcast and multicast frames from containers dropped by the rate limit.",
-    [],
-    whole(({ status }) => status.datapath.stormed),
+    ({ status }) => status.datapath.stormed,
   ),
-  counter(
+  singleCounter(
     "flood_filter_dropped_packets_total",
     "Packets from unknown senders to weave's ports dropped by the flood filter.",
-    [],
-    whole(({ status }) => status.datapath.floodFilter.dropped),
+    ({ status }) => status.datapath.floodFilter.dropped,
   ),
   counter(
     "fast_path_dropped_datagrams_total",
