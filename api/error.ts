@@ -154,6 +154,11 @@ export function apiError(
   return new WeaveError(code, message, facts, cause);
 }
 
+/** API_REQUEST_INVALID. `field`: of the request, or the command's argument. */
+export function invalidField(field: string, message: string): WeaveError {
+  return new WeaveError("API_REQUEST_INVALID", message, { field });
+}
+
 export function problemOf(error: WeaveError, status: number): Problem {
   const title = error.code.toLowerCase().replaceAll("_", " ");
   return {
@@ -183,17 +188,13 @@ export function httpStatusOf(code: string): number {
 }
 
 const statusOfCode: Readonly<Record<string, number>> = {
-  API_REQUEST_INVALID: 400,
-  API_NOT_FOUND: 404,
   API_METHOD_NOT_ALLOWED: 405,
   API_TOO_MANY_REQUESTS: 503,
   API_ROUTER_ENDING: 503,
   API_TIMEOUT: 504,
-  API_INTERNAL: 500,
   MESH_HAS_PASSWORD: 409,
   NOT_AN_ADMIN: 403,
   HOST_IS_ADMIN: 409,
-  HOST_NAME_TAKEN: 409,
   HOST_IS_SELF: 409,
   ADMIN_FULL: 409,
   NETWORK_LIMIT_REACHED: 409,
@@ -205,7 +206,6 @@ const statusOfCode: Readonly<Record<string, number>> = {
   HOST_CONTAINER_IN_HOST_NETWORK: 409,
   HOST_NAMESPACE_INVALID: 404,
   HOST_TOO_MANY_ADDRESSES: 409,
-  HOST_COMMAND_FAILED: 500,
   HOST_NETLINK_REFUSED: 500,
   HOST_NFTABLES_REFUSED: 500,
   HOST_COMMAND_MISSING: 500,

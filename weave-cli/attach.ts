@@ -2,6 +2,7 @@
 
 import { looksLikeAddress, parseAddressRequest } from "../api/address-notation.ts";
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
 import { WeaveError } from "../base/error.ts";
 import { ipOf } from "../base/ip.ts";
 import { linkLocalAddress } from "../host/bridge.ts";
@@ -60,9 +61,7 @@ const given = (values: readonly string[]) => values.filter((text) => text !== ""
 function splitLabel(text: string): readonly [string, string] {
   const at = text.indexOf("=");
   if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
-  throw new WeaveError("API_REQUEST_INVALID", `${text} is not a valid label. Use a form such as --label app=web`, {
-    field: "label",
-  });
+  throw invalidField("label", `${text} is not a valid label. Use a form such as --label app=web`);
 }
 
 /**
@@ -100,5 +99,5 @@ export async function detach(
     network: options.network,
     interface: options.interface,
   });
-  print({ json: options.json ?? false }, detached, (view) => view.released.map(ipOf).join("\n"));
+  print(options, detached, (view) => view.released.map(ipOf).join("\n"));
 }

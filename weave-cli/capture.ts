@@ -1,7 +1,9 @@
 /**
  * `weave capture CONTAINER`: runs tcpdump on the host's end of the container's interface, where packets are not encrypted.
  */
+
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
 import { WeaveError } from "../base/error.ts";
 import { runInForeground } from "../host/run.ts";
 import { assertRoot } from "./error.ts";
@@ -27,13 +29,7 @@ export async function capture([container = "", ...filter]: readonly string[], op
       },
     );
   if (other !== undefined)
-    throw new WeaveError(
-      "API_REQUEST_INVALID",
-      `${container} has several interfaces. Choose one with --interface NAME`,
-      {
-        field: "interface",
-      },
-    );
+    throw invalidField("interface", `${container} has several interfaces. Choose one with --interface NAME`);
   // Write each packet at once, for a reader of the pipe.
   const output = write === undefined ? ["-l"] : ["-U", "-w", write];
   process.exitCode = await runInForeground("tcpdump", ["-n", "-i", found.hostInterface, ...output, ...filter]);

@@ -1,10 +1,11 @@
 /**
  * `weave completion SHELL`: completes commands, flags, hosts and containers. The shell's script calls `weave complete-words`.
  */
+
 import type { Command } from "commander";
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
 import { policyIdOf } from "../api/policy-types.ts";
-import { WeaveError } from "../base/error.ts";
 import { printLines } from "./output.ts";
 
 const scripts = {
@@ -28,8 +29,7 @@ const shells = Object.keys(scripts);
 /** @throws API_REQUEST_INVALID */
 export function completion(shell: string): void {
   const script = (scripts as Readonly<Record<string, string>>)[shell];
-  if (script === undefined)
-    throw new WeaveError("API_REQUEST_INVALID", `unknown shell ${shell}. Use ${shells.join(", ")}`, { field: "shell" });
+  if (script === undefined) throw invalidField("shell", `unknown shell ${shell}. Use ${shells.join(", ")}`);
   printLines(script);
 }
 

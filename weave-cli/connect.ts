@@ -27,7 +27,7 @@ export async function connect(
   const done = await new WeaveClient().call("POST /v1/connect", { targets: peers, replace: options.replace ?? false });
   if (options.replace === true) keepStoredPeers((peer) => peers.includes(peer));
   await awaitFirstAttempts(peers, began);
-  print({ json: options.json ?? false }, done, () => "");
+  print(options, done, () => "");
 }
 
 /** `weave found`. */
@@ -84,7 +84,7 @@ async function forget(peers: readonly string[], options: { readonly json?: boole
   const targets = peers.flatMap((peer) => targetsOf(peer, status));
   const done = await client.call("POST /v1/forget", { targets });
   keepStoredPeers((peer) => !targets.includes(peer));
-  print({ json: options.json ?? false }, done, () => "");
+  print(options, done, () => "");
 }
 
 /** Removes the other peers from weave.conf, or they would return at the next start. @throws SETUP_NOT_POSSIBLE */

@@ -2,8 +2,8 @@
 
 import { Resolver } from "node:dns/promises";
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
 import type { NameRequest, NamesView } from "../api/names.ts";
-import { WeaveError } from "../base/error.ts";
 import { ipOf, isIp } from "../base/ip.ts";
 import { cliError } from "./error.ts";
 import { print } from "./output.ts";
@@ -32,12 +32,9 @@ export async function remove(words: readonly string[], { json = false, name }: N
   print({ json }, answer, ({ removed }) => (removed === 0 ? "this host has no such name" : ""));
 }
 
-export async function approve(name: string, host: string, { json = false }: NameOptions): Promise<void> {
-  print(
-    { json },
-    await new WeaveClient().call("PUT /v1/names/approvals", { name, host }),
-    () => `${host} may add the name ${name}`,
-  );
+export async function approve(name: string, host: string, options: NameOptions): Promise<void> {
+  const answer = await new WeaveClient().call("PUT /v1/names/approvals", { name, host });
+  print(options, answer, () => `${host} may add the name ${name}`);
 }
 
 export async function revoke(name: string, host: string, { json = false }: NameOptions): Promise<void> {
@@ -123,26 +120,14 @@ function requestOf(words: readonly string[], name: string | undefined): NameRequ
   const isOne = (word: string) => isIp(ipOf(word));
   const [addresses, others] = [words.filter(isOne), words.filter((word) => !isOne(word))];
   if (others.length > 1)
-    throw new WeaveError(
-      "API_REQUEST_INVALID",
-      `${others[0]} is not a valid address. Only the last word can be a container`,
-      {
-        field: "container",
-      },
-    );
+    throw invalidField("container", `${others[0]} is not a valid address. Only the last word can be a container`);
   return { container: others[0], name, ...(addresses.length > 0 && { addresses }) };
 }
 
 function splitService(text: string): readonly [string, number] {
   const [, service = "", protocol = "tcp", port] = /^([a-z0-9-]+)(?:\/(tcp|udp|sctp))?=(\d+)$/.exec(text) ?? [];
   if (port !== undefined) return [`_${service}._${protocol}`, Number(port)];
-  throw new WeaveError(
-    "API_REQUEST_INVALID",
-    `${text} is not a valid service. Use a form such as http=8080 or dns/udp=53`,
-    {
-      field: "service",
-    },
-  );
+  throw invalidField("service", `${text} is not a valid service. Use a form such as http=8080 or dns/udp=53`);
 }
 
 /** @throws NAMES_NOT_SERVED */

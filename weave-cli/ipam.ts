@@ -9,7 +9,7 @@ import { labelled, table } from "./render.ts";
 
 export async function explain(about: string, options: { readonly json?: boolean }): Promise<void> {
   const answer = await new WeaveClient().call("GET /v1/ipam/explain", { about });
-  print({ json: options.json ?? false }, answer, explainText);
+  print(options, answer, explainText);
   if (answer.attention) process.exitCode = exitStatuses.failed.status;
 }
 

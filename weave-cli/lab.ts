@@ -1,6 +1,6 @@
 /** `weave lab ...`: the subcommands, which call the functions of lab/. */
 import type { Command } from "commander";
-import { command } from "./commands/command.ts";
+import { type CommandText, command } from "./commands/command.ts";
 import { interruptible } from "./interruption.ts";
 import { labDownOrFail } from "./lab/down.ts";
 import { labExec } from "./lab/exec.ts";
@@ -18,11 +18,10 @@ import { labUp } from "./lab/up.ts";
 import { demonstrate } from "./lab-demo.ts";
 import { labsText, labText, linksText, matrixText } from "./lab-text.ts";
 import { buildMap, linkText } from "./map.ts";
-import { note, print } from "./output.ts";
+import { note, type OutputOptions, print } from "./output.ts";
 
-interface NamedOptions {
+interface NamedOptions extends OutputOptions {
   readonly name: string;
-  readonly json?: boolean;
 }
 
 interface UpOptions extends NamedOptions {
@@ -75,19 +74,17 @@ export function addLab(program: Command): void {
 }
 
 function addLife(lab: Command): void {
-  named(
-    command(lab, {
-      usage: "up",
-      summary: "Create a lab",
-      details:
-        "The first host without a NAT is the admin, and invites the others. Returns when all hosts are connected and all containers have an address.",
-      examples: [
-        ["lab up", "three hosts with a container each"],
-        ["lab up --hosts 3 --topology line", "h1 - h2 - h3: h2 relays traffic"],
-        ["lab up --nat h1=port-restricted,h2=symmetric", "two home networks and a server"],
-      ],
-    }),
-  )
+  labCommand(lab, {
+    usage: "up",
+    summary: "Create a lab",
+    details:
+      "The first host without a NAT is the admin, and invites the others. Returns when all hosts are connected and all containers have an address.",
+    examples: [
+      ["lab up", "three hosts with a container each"],
+      ["lab up --hosts 3 --topology line", "h1 - h2 - h3: h2 relays traffic"],
+      ["lab up --nat h1=port-restricted,h2=symmetric", "two home networks and a server"],
+    ],
+  })
     .option("--hosts <N>", "number of hosts: h1, h2, ...", "3")
     .option("--containers <M>", "containers per host: h1c1, h1c2, ...", "1")
     .option("--topology <SHAPE>", "full, line, ring or star", "full")
@@ -97,7 +94,7 @@ function addLife(lab: Command): void {
     .option("--open", "launch the hosts with --open: no invitations, no encryption")
     .option("--flag <FLAG...>", "flags for weave launch, such as --flag=--mtu=1200")
     .action(async (options: UpOptions) => {
-      const say = progress(options.json);
+      const say = options.json ? () => {} : note;
       const request = {
         name: options.name,
         hosts: Number(options.hosts),
@@ -114,130 +111,110 @@ function addLife(lab: Command): void {
         (signal) => labUp({ ...request, signal }),
         () => say("interrupted: removing the lab"),
       );
-      if (view !== undefined) print(jsonOf(options), view, labText);
+      if (view !== undefined) print(options, view, labText);
     });
-  named(
-    command(lab, {
-      usage: "down",
-      summary: "Remove a lab",
-      examples: [
-        ["lab down", ""],
-        ["lab down --name other", ""],
-      ],
-    }),
-  ).action(async (options: NamedOptions) => {
+  labCommand(lab, {
+    usage: "down",
+    summary: "Remove a lab",
+    examples: [
+      ["lab down", ""],
+      ["lab down --name other", ""],
+    ],
+  }).action(async (options: NamedOptions) => {
     await labDownOrFail(options.name);
-    print(jsonOf(options), { done: true }, () => "");
+    print(options, { done: true }, () => "");
   });
   command(lab, {
     usage: "ls",
     summary: "List labs with their hosts and containers",
     examples: [["lab ls", ""]],
-  }).action(async (options: { json?: boolean }) => print(jsonOf(options), await labList(), labsText));
-  named(
-    command(lab, {
-      usage: "ping",
-      summary: "Ping from every container to every other",
-      examples: [["lab ping", ""]],
-    }),
-  )
+  }).action(async (options: { json?: boolean }) => print(options, await labList(), labsText));
+  labCommand(lab, {
+    usage: "ping",
+    summary: "Ping from every container to every other",
+    examples: [["lab ping", ""]],
+  })
     .option("--ipv6", "over IPv6, in a lab that was started with --flag=--ipv6")
     .action(async (options: NamedOptions & { ipv6?: boolean }) => {
       const results = await pingMatrix(await labShow(options.name), { ipv6: options.ipv6 ?? false });
-      print(jsonOf(options), results, matrixText);
+      print(options, results, matrixText);
       if ((options.ipv6 && results.length === 0) || results.some(({ rttMs }) => rttMs === undefined))
         process.exitCode = 1;
     });
-  named(
-    command(lab, {
-      usage: "map [host]",
-      summary: "Print a link to the map of the mesh",
-      examples: [
-        ["lab map", "as h1 sees the mesh"],
-        ["lab map h2", ""],
-      ],
-    }),
-  ).action(async (host: string | undefined, options: NamedOptions) => {
+  labCommand(lab, {
+    usage: "map [host]",
+    summary: "Print a link to the map of the mesh",
+    examples: [
+      ["lab map", "as h1 sees the mesh"],
+      ["lab map h2", ""],
+    ],
+  }).action(async (host: string | undefined, options: NamedOptions) => {
     await buildMap();
-    print(jsonOf(options), await labMapLink(options.name, host ?? "h1"), linkText);
+    print(options, await labMapLink(options.name, host ?? "h1"), linkText);
   });
-  named(
-    command(lab, {
-      usage: "kill <host>",
-      summary: "Kill a router, its datapath process, or the whole host",
-      examples: [
-        ["lab kill h2", "the router"],
-        ["lab kill h2 --datapath", ""],
-        ["lab kill h2 --host", ""],
-      ],
-    }),
-  )
+  labCommand(lab, {
+    usage: "kill <host>",
+    summary: "Kill a router, its datapath process, or the whole host",
+    examples: [
+      ["lab kill h2", "the router"],
+      ["lab kill h2 --datapath", ""],
+      ["lab kill h2 --host", ""],
+    ],
+  })
     .option("--datapath", "kill the datapath process")
     .option("--host", "kill everything on the host")
     .action(async (host: string, options: NamedOptions & { datapath?: boolean; host?: boolean }) => {
       const victim: Victim = options.host ? "host" : options.datapath ? "datapath" : "router";
       const killed = await labKill(options.name, host, victim);
-      print(jsonOf(options), { host, victim, killed }, () => "");
+      print(options, { host, victim, killed }, () => "");
     });
-  named(
-    command(lab, {
-      usage: "start <host>",
-      summary: "Start a host again after lab kill",
-      examples: [["lab start h2", ""]],
-    }),
-  ).action(async (host: string, options: NamedOptions) => {
+  labCommand(lab, {
+    usage: "start <host>",
+    summary: "Start a host again after lab kill",
+    examples: [["lab start h2", ""]],
+  }).action(async (host: string, options: NamedOptions) => {
     await labStart(options.name, host);
-    print(jsonOf(options), { host, started: true }, () => "");
+    print(options, { host, started: true }, () => "");
   });
 }
 
 function addRoam(lab: Command): void {
-  named(
-    command(lab, {
-      usage: "roam <host>",
-      summary: "Move a running host to another underlay address",
-      details:
-        "All connections to the old address break, as for a laptop in a new network. If the host is behind a NAT, the NAT gets a new address and loses its mappings.",
-      examples: [
-        ["lab roam h1", "from 10.99.0.1 to 10.99.1.1"],
-        ["lab roam h1 --gap 3s", "without a network for 3 seconds in between"],
-        ["lab roam h1 --to ipv6", "to a network without IPv4"],
-      ],
-    }),
-  )
+  labCommand(lab, {
+    usage: "roam <host>",
+    summary: "Move a running host to another underlay address",
+    details:
+      "All connections to the old address break, as for a laptop in a new network. If the host is behind a NAT, the NAT gets a new address and loses its mappings.",
+    examples: [
+      ["lab roam h1", "from 10.99.0.1 to 10.99.1.1"],
+      ["lab roam h1 --gap 3s", "without a network for 3 seconds in between"],
+      ["lab roam h1 --to ipv6", "to a network without IPv4"],
+    ],
+  })
     .option("--to <FAMILY>", `address families in the new network: ${families.join(", ")} (default: as before)`)
     .option("--gap <DURATION>", "how long the host has no network", "0")
     .action(async (host: string, options: NamedOptions & { to?: string; gap: string }) => {
       const family = options.to === undefined ? {} : { family: parseFamily(options.to) };
       const move = await labRoam(options.name, host, { ...family, gapMs: parseDurationUs(options.gap) / 1_000 });
-      print(jsonOf(options), move, ({ from, to }) => `${host} moved from ${from} to ${to}`);
+      print(options, move, ({ from, to }) => `${host} moved from ${from} to ${to}`);
     });
 }
 
 function addLinks(lab: Command): void {
-  const link = (
-    usage: string,
-    summary: string,
-    examples: readonly (readonly [string, string])[],
-    details?: string,
-  ): Command =>
-    named(command(lab, { usage, summary, examples, ...(details !== undefined && { details }) })).option(
-      "--one-way",
-      "only packets from the first host to the second",
-    );
-  link("cut <from> <to>", "Drop all packets between two hosts", [
+  const link = (text: CommandText, change: (choice: LinkChoice, value: string) => Promise<void>) =>
+    labCommand(lab, text)
+      .option("--one-way", "only packets from the first host to the second")
+      .action(async function (this: Command) {
+        const [from = "", to = "", value = ""] = this.args;
+        const options = this.opts<LinkOptions>();
+        await change({ lab: options.name, from, to, oneWay: options.oneWay ?? false }, value);
+        print(options, { done: true }, () => "");
+      });
+  const cuts = [
     ["lab cut h1 h2", ""],
     ["lab cut h1 h2 --one-way", ""],
-  ]).action(async (from: string, to: string, options: LinkOptions) => {
-    await labCut(choiceOf(from, to, options));
-    print(jsonOf(options), { done: true }, () => "");
-  });
-  link("heal <from> <to>", "Undo lab cut", [["lab heal h1 h2", ""]]).action(
-    async (from: string, to: string, options: LinkOptions) => {
-      await labHeal(choiceOf(from, to, options));
-      print(jsonOf(options), { done: true }, () => "");
-    },
-  );
+  ] as const;
+  link({ usage: "cut <from> <to>", summary: "Drop all packets between two hosts", examples: cuts }, labCut);
+  link({ usage: "heal <from> <to>", summary: "Undo lab cut", examples: [["lab heal h1 h2", ""]] }, labHeal);
   const effects: readonly (readonly [string, string, string, (text: string) => Partial<LineRule>])[] = [
     ["loss", "Drop some of the packets between two hosts", "5%", (text) => ({ lossPpm: parsePercentPpm(text) })],
     [
@@ -263,33 +240,26 @@ function addLinks(lab: Command): void {
     ["mtu", "Drop packets above a size between two hosts", "1400", (text) => ({ mtu: parseMtu(text) })],
   ];
   for (const [name, summary, example, ruleOf] of effects) {
-    link(`${name} <from> <to> <value>`, summary, [[`lab ${name} h1 h2 ${example}`, ""]], "VALUE 0 undoes it.").action(
-      async (from: string, to: string, value: string, options: LinkOptions) => {
-        await labSetLine(choiceOf(from, to, options), ruleOf(value));
-        print(jsonOf(options), { done: true }, () => "");
-      },
-    );
+    const examples = [[`lab ${name} h1 h2 ${example}`, ""]] as const;
+    const text = { usage: `${name} <from> <to> <value>`, summary, details: "VALUE 0 undoes it.", examples };
+    link(text, (choice, value) => labSetLine(choice, ruleOf(value)));
   }
-  named(
-    command(lab, {
-      usage: "links",
-      summary: "List changed links with their counters",
-      examples: [["lab links", ""]],
-    }),
-  ).action(async (options: NamedOptions) => print(jsonOf(options), await labLinks(options.name), linksText));
+  labCommand(lab, {
+    usage: "links",
+    summary: "List changed links with their counters",
+    examples: [["lab links", ""]],
+  }).action(async (options: NamedOptions) => print(options, await labLinks(options.name), linksText));
 }
 
 function addExec(lab: Command): void {
-  named(
-    command(lab, {
-      usage: "exec <member> <words...>",
-      summary: "Run a program in a host or a container of the lab",
-      examples: [
-        ["lab exec h1 -- weave status", ""],
-        ["lab exec h1c1 -- ip address", "in a container"],
-      ],
-    }),
-  )
+  labCommand(lab, {
+    usage: "exec <member> <words...>",
+    summary: "Run a program in a host or a container of the lab",
+    examples: [
+      ["lab exec h1 -- weave status", ""],
+      ["lab exec h1c1 -- ip address", "in a container"],
+    ],
+  })
     .passThroughOptions()
     .action(async (member: string, words: string[], options: NamedOptions) => {
       const [program = "", ...args] = words[0] === "--" ? words.slice(1) : words;
@@ -297,19 +267,7 @@ function addExec(lab: Command): void {
     });
 }
 
-function named(command: Command): Command {
-  return command.option("--name <NAME>", "the lab's name", labNameDefault);
-}
-
-function choiceOf(from: string, to: string, options: LinkOptions): LinkChoice {
-  return { lab: options.name, from, to, oneWay: options.oneWay ?? false };
-}
-
-function jsonOf(options: { readonly json?: boolean }): { readonly json: boolean } {
-  return { json: options.json ?? false };
-}
-
-/** Progress goes to standard error; there is none with `--json`. */
-export function progress(json: boolean | undefined): (text: string) => void {
-  return json ? () => {} : note;
+/** A subcommand that acts on one lab. */
+function labCommand(lab: Command, text: CommandText): Command {
+  return command(lab, text).option("--name <NAME>", "the lab's name", labNameDefault);
 }

@@ -4,23 +4,19 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { WeaveClient } from "../api/client.ts";
 import { parseConfigFile } from "../api/config-file.ts";
-import { apiError } from "../api/error.ts";
+import { apiError, invalidField } from "../api/error.ts";
 import { configFile } from "../api/launch-options.ts";
 import { type MembersView, type MemberView, usesMax } from "../api/members.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
 import type { StatusView } from "../api/status.ts";
-import { WeaveError } from "../base/error.ts";
+import type { WeaveError } from "../base/error.ts";
 import { warnOfClocks } from "./doctor/clock.ts";
-import { note, print } from "./output.ts";
+import { note, type OutputOptions, print } from "./output.ts";
 import { duration, table } from "./render.ts";
 import { readSettings, storeSettings, withChanges } from "./stored-settings.ts";
 
-interface Json {
-  readonly json?: boolean;
-}
-
-export interface InviteOptions extends Json {
+export interface InviteOptions extends OutputOptions {
   readonly uses: string;
   readonly network?: readonly string[];
   /** A duration. */
@@ -71,12 +67,10 @@ weave: warning: the token has no public IPv4 address, only ${invited.addresses.j
 /** @throws API_REQUEST_INVALID */
 function usesOf(text: string): number {
   if (/^[1-9]\d*$/.test(text) && Number(text) <= usesMax) return Number(text);
-  throw new WeaveError("API_REQUEST_INVALID", `--uses ${text} is not valid. Use a number from 1 to ${usesMax}`, {
-    field: "uses",
-  });
+  throw invalidField("uses", `--uses ${text} is not valid. Use a number from 1 to ${usesMax}`);
 }
 
-interface PhraseOptions extends Json {
+interface PhraseOptions extends OutputOptions {
   readonly phraseFile?: string;
 }
 
@@ -284,11 +278,5 @@ function secondsOf(text: string, field: string): number {
   const [, count, unit = ""] = /^(\d{1,5})([mhd])$/.exec(text) ?? [];
   const seconds = Number(count) * (units[unit] ?? 0);
   if (seconds >= 60 && seconds <= 366 * 86_400) return seconds;
-  throw new WeaveError(
-    "API_REQUEST_INVALID",
-    `--${field} ${text} is not valid. Use 1m to 366d, for example 30m or 12h`,
-    {
-      field,
-    },
-  );
+  throw invalidField(field, `--${field} ${text} is not valid. Use 1m to 366d, for example 30m or 12h`);
 }

@@ -9,7 +9,7 @@ import { sourceStack } from "../host/source-stack.ts";
 import { exitStatuses, exitStatusOf } from "./exit-code.ts";
 
 export interface OutputOptions {
-  readonly json: boolean;
+  readonly json?: boolean;
 }
 
 const clearScreen = "\x1b[H\x1b[J";

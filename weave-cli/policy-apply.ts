@@ -22,11 +22,8 @@ export async function apply(paths: readonly string[], { json = false }: { readon
   const manifests = paths.flatMap(filesAt).flatMap(([file, text]) => manifestsIn(file, text));
   if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");
   try {
-    print(
-      { json },
-      await new WeaveClient().call("POST /v1/policy/objects", { manifests: manifests.map(({ value }) => value) }),
-      appliedText,
-    );
+    const request = { manifests: manifests.map(({ value }) => value) };
+    print({ json }, await new WeaveClient().call("POST /v1/policy/objects", request), appliedText);
   } catch (error) {
     const { code, message, facts } = error as WeaveError;
     const manifest = code === "POLICY_INVALID" ? manifests[Number(facts["manifest"])] : undefined;

@@ -1,25 +1,21 @@
 /** `weave policy ls`, `show` and `explain`. */
 
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
 import type { PolicyView } from "../api/policy.ts";
 import { type Protocol, policyIdOf } from "../api/policy-types.ts";
-import { WeaveError } from "../base/error.ts";
 import { isIp } from "../base/ip.ts";
 import { cliError } from "./error.ts";
 import { exitStatuses } from "./exit-code.ts";
-import { print } from "./output.ts";
+import { type OutputOptions, print } from "./output.ts";
 import { openingsText, verdictText } from "./policy-explain-text.ts";
 import { policiesText, policyText } from "./policy-text.ts";
 
-interface PolicyOptions {
-  readonly json?: boolean;
-}
-
-export async function list({ json = false }: PolicyOptions): Promise<void> {
+export async function list({ json = false }: OutputOptions): Promise<void> {
   print({ json }, await new WeaveClient().call("GET /v1/policy"), policiesText);
 }
 
-export async function show(name: string, { json = false }: PolicyOptions): Promise<void> {
+export async function show(name: string, { json = false }: OutputOptions): Promise<void> {
   const { policies } = await new WeaveClient().call("GET /v1/policy");
   print({ json }, policyNamed(policies, name), policyText);
 }
@@ -28,7 +24,7 @@ export async function show(name: string, { json = false }: PolicyOptions): Promi
 export async function explain(
   from: string,
   target: string,
-  { json = false, protocol: given }: PolicyOptions & { readonly protocol?: string },
+  { json = false, protocol: given }: OutputOptions & { readonly protocol?: string },
 ): Promise<void> {
   const { to, port } = parseTarget(target);
   const protocol = given?.toUpperCase() as Protocol | undefined;
@@ -70,11 +66,5 @@ export function parseTarget(text: string): { readonly to: string; readonly port:
   const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
   const to = bracketed ?? plain;
   if (to !== undefined) return { to, port: port === undefined ? undefined : Number(port) };
-  throw new WeaveError(
-    "API_REQUEST_INVALID",
-    `${text} is not a valid end. Use NAME, ADDRESS, NAME:PORT or [ADDRESS]:PORT`,
-    {
-      field: "to",
-    },
-  );
+  throw invalidField("to", `${text} is not a valid end. Use NAME, ADDRESS, NAME:PORT or [ADDRESS]:PORT`);
 }

@@ -1,9 +1,10 @@
 /** `weave status [VIEW]`. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
 import { whyNotReady } from "../api/readiness.ts";
 import type { ReadyView, StatusView } from "../api/status.ts";
-import { WeaveError } from "../base/error.ts";
 import { cliError } from "./error.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { type Summary, summaryText } from "./hosts-text.ts";
@@ -38,13 +39,7 @@ export async function status(view: string | undefined, options: StatusOptions): 
   if (view === "dns") return (await import("./dns.ts")).list(options);
   if (view === "multicast") return print(output, await client.call("GET /v1/multicast"), multicastText);
   if (!isPart(view)) {
-    throw new WeaveError(
-      "API_REQUEST_INVALID",
-      `unknown view ${view}. Use multicast, ${Object.keys(renderers).join(", ")}`,
-      {
-        field: "view",
-      },
-    );
+    throw invalidField("view", `unknown view ${view}. Use multicast, ${Object.keys(renderers).join(", ")}`);
   }
   const whole = await client.call("GET /v1/status");
   if (output.json) print(output, whole[view], () => "");
@@ -75,9 +70,7 @@ async function showReady({ json = false, wait = "0" }: StatusOptions): Promise<v
 async function awaitReady(wait: string): Promise<ReadyView> {
   const seconds = /^\d{1,4}$/.test(wait) ? Number(wait) : Number.NaN;
   if (!(seconds <= waitSecondsMax))
-    throw new WeaveError("API_REQUEST_INVALID", `--wait must be a whole number of seconds, at most ${waitSecondsMax}`, {
-      field: "wait",
-    });
+    throw invalidField("wait", `--wait must be a whole number of seconds, at most ${waitSecondsMax}`);
   const client = new WeaveClient({ timeoutMs: 5_000 });
   const deadline = performance.now() + 1_000 * seconds;
   for (;;) {

@@ -26,7 +26,7 @@ export async function stop(options: { readonly json?: boolean; readonly uninstal
     if (options.uninstall === true) await leaveDocker();
   }
   const startsAtBoot = await isRouterUnit("enabled");
-  print({ json: options.json ?? false }, { wasRunning, startsAtBoot }, () =>
+  print(options, { wasRunning, startsAtBoot }, () =>
     [
       wasRunning ? "stopped the router; weave launch starts it again" : "the router was not running",
       startsAtBoot ? "it starts again at boot. To prevent that: systemctl disable weave" : "it does not start at boot",

@@ -1,10 +1,11 @@
 /** `weave top`: the traffic with each host, most first. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
 import { hostLabels } from "../api/host-label.ts";
 import { type HostPath, pathText, pathTo } from "../api/host-path.ts";
 import type { DatapathPeerView, DatapathView } from "../api/status.ts";
-import { WeaveError } from "../base/error.ts";
 import { printNext } from "./output.ts";
 import { rate, roundTrip, table } from "./render.ts";
 
@@ -29,8 +30,7 @@ const everyMs = 1_000;
 /** Prints a table every second, `count` times or until Ctrl-C. */
 export async function top({ json = false, count }: TopOptions): Promise<void> {
   const wanted = count === undefined ? Number.POSITIVE_INFINITY : Number(count);
-  if (!(wanted >= 1))
-    throw new WeaveError("API_REQUEST_INVALID", "--count must be a number above 0", { field: "count" });
+  if (!(wanted >= 1)) throw invalidField("count", "--count must be a number above 0");
   const client = new WeaveClient();
   let before = await read(client);
   for (let shown = 0; shown < wanted && process.stdout.writable; shown++) {

@@ -6,7 +6,7 @@ import { print } from "./output.ts";
 
 export async function version(options: { readonly json?: boolean }): Promise<void> {
   const router = await routerVersion();
-  print({ json: options.json ?? false }, { command, router }, (both) =>
+  print(options, { command, router }, (both) =>
     [`weave command ${both.command}`, `weave router ${both.router ?? "not running"}`].join("\n"),
   );
 }

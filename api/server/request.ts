@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
 import { type Fields, isFields, mustBe } from "../../base/fields.ts";
-import { apiError } from "../error.ts";
+import { apiError, invalidField } from "../error.ts";
 import type { Route } from "../routes.ts";
 
 const bodyBytesMax = 64 * 1024;
@@ -57,8 +57,7 @@ function fieldsOfQuery(schema: object, url: string): Fields {
   const query = new URLSearchParams(url.split("?", 2)[1]);
   const { entries } = schema as { readonly entries: Readonly<Record<string, Field>> };
   const unknown = [...query.keys()].find((name) => !Object.hasOwn(entries, name));
-  if (unknown !== undefined)
-    throw apiError("API_REQUEST_INVALID", `${unknown} is not a field of this request`, { field: unknown });
+  if (unknown !== undefined) throw invalidField(unknown, `${unknown} is not a field of this request`);
   const fields: Record<string, unknown> = {};
   for (const [name, field] of Object.entries(entries)) {
     const texts = query.getAll(name);
@@ -96,7 +95,7 @@ function parseBody(text: string): Fields {
     throw apiError("API_REQUEST_INVALID", `the body is not valid JSON: ${(error as Error).message}`);
   }
   if (isFields(value)) return value;
-  throw apiError("API_REQUEST_INVALID", "the body must be a JSON object", { field: "the body" });
+  throw invalidField("the body", "the body must be a JSON object");
 }
 
 /** A request's fields as the schema has them, and no others. @throws API_REQUEST_INVALID with the first field that is wrong */
@@ -106,7 +105,7 @@ export function readRequest(schema: v.GenericSchema, fields: unknown): unknown {
   const [issue] = result.issues;
   const field = v.getDotPath(issue) ?? "the body";
   const problem = issue.input === undefined ? "is missing" : mustBe(issue.message, issue.input);
-  throw apiError("API_REQUEST_INVALID", `${field} ${problem}`, { field });
+  throw invalidField(field, `${field} ${problem}`);
 }
 
 /** For schemas without a message of their own. */

@@ -1,6 +1,6 @@
 /** The API's handlers for members. */
 
-import { apiError } from "../../api/error.ts";
+import { apiError, invalidField } from "../../api/error.ts";
 import { hostLabels } from "../../api/host-label.ts";
 import type { MembersView, MemberView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
@@ -57,11 +57,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     "POST /v1/members/invitations": async ({ uses, seconds, addresses, networks, ephemeralSeconds }) => {
       const wrong = addresses.find((address) => parseTarget(address, 1) === undefined);
       if (wrong !== undefined)
-        throw apiError(
-          "API_REQUEST_INVALID",
-          `${wrong} is not a valid address. Use HOST, HOST:PORT or tls://NAME:PORT`,
-          { field: "addresses" },
-        );
+        throw invalidField("addresses", `${wrong} is not a valid address. Use HOST, HOST:PORT or tls://NAME:PORT`);
       const granted = [...new Set(networks)].map((name) => grantOf(parts.network(name)));
       const terms = { networks: granted.length > 0 ? granted : undefined, ephemeralSeconds };
       const secret = random.bytes(tokenSecretBytes);

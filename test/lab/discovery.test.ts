@@ -2,11 +2,13 @@
  * Real programs find each other between three hosts behind NATs: avahi (mDNS) and Cyclone DDS, which ROS 2 uses. The same
  * programs run in a second network, and neither network hears the other.
  */
+
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { labNetns } from "../../weave-cli/lab/exec.ts";
+import { netnsOfName } from "../../host/netns.ts";
+import { containerNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 import { unpacked } from "./unpacked.ts";
 
@@ -41,7 +43,7 @@ beforeAll(async () => {
   await writeFile(join(folder, "passwd"), "root:x:0:0::/:\navahi:x:0:0::/:\n");
   await writeFile(join(folder, "group"), "root:x:0:\navahi:x:0:\n");
   for (const host of hosts) {
-    const path = await labNetns(lab.name, `${host}c2`);
+    const path = netnsOfName(containerNamed(await readLab(lab.name), `${host}c2`).container.netns);
     await lab.ok(host, "weave", "detach", path);
     if (host === "h2") await lab.ok(host, "weave", "network", "create", "robots");
     await until(async () => (await lab.ok(host, "weave", "network", "ls")).includes("robots"), {

@@ -1,9 +1,11 @@
 /** Multicast finds its listeners behind a host that relays no unicast, and behind a policy that allows nothing. */
+
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { labNetns } from "../../weave-cli/lab/exec.ts";
+import { netnsOfName } from "../../host/netns.ts";
+import { containerNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { awaitUnheard, listen, startStream } from "./multicast-programs.ts";
 
@@ -29,7 +31,16 @@ test("to a container that may neither open nor accept connections", async () => 
   const folder = await mkdtemp(join(tmpdir(), "weave-multicast-"));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   await writeFile(join(folder, "closed.yaml"), closed);
-  await lab.ok("h2", "weave", "attach", "--label", "app=db", "--namespace", "shop", await labNetns(lab.name, "h2c1"));
+  await lab.ok(
+    "h2",
+    "weave",
+    "attach",
+    "--label",
+    "app=db",
+    "--namespace",
+    "shop",
+    netnsOfName(containerNamed(await readLab(lab.name), "h2c1").container.netns),
+  );
   await lab.ok("h1", "weave", "policy", "apply", folder);
   await until(async () => (await lab.exec("h2c1", "ping", "-c1", "-W1", lab.address("h1c1"))).status === 1, {
     what: "the policy to hold",

@@ -2,15 +2,17 @@
  * The lab's own ground, without routers: hosts, links, lines, programs inside, power cuts, and that nothing is left
  * behind, on real namespaces. Lines are judged by counting single datagrams, never by speed.
  */
+
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { readdir, readFile, rm, stat } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { netnsOfName } from "../../host/netns.ts";
 import { buildLab, type LabRequest } from "../../weave-cli/lab/build.ts";
 import { labDown } from "../../weave-cli/lab/down.ts";
-import { labExec, labNetns, labRun } from "../../weave-cli/lab/exec.ts";
+import { labExec, labRun } from "../../weave-cli/lab/exec.ts";
 import { suspendLine } from "../../weave-cli/lab/line.ts";
-import { labCut, labHeal, labHealAll, labLinks, labSetLine } from "../../weave-cli/lab/link.ts";
+import { labCut, labHeal, labLinks, labSetLine } from "../../weave-cli/lab/link.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
 import { isAlive, processesIn, recordOf } from "../../weave-cli/lab/process.ts";
 import { hostNamed, type Lab, labFolder, readHolder } from "../../weave-cli/lab/state.ts";
@@ -138,7 +140,7 @@ describe("cut and heal", () => {
     ]);
     expect(await reaches("h2", 1)).toBe(false);
     expect(await arrivals("h2", 1, 5, 100)).toEqual([0, 1, 2, 3, 4]);
-    await labHealAll(name);
+    await labHeal(link("h1", "h2"));
     expect(await labLinks(name)).toEqual([]);
   });
 });
@@ -246,7 +248,7 @@ describe("power", () => {
     await labSetLine(link("h1", "h2"), {});
     expect(await reaches("h1", 2)).toBe(false);
     expect(await reaches("h1", 3)).toBe(true);
-    await labHealAll(name);
+    await labSetLine(link("h1", "h2"), { lossPpm: 0 });
     expect(await reaches("h1", 2)).toBe(true);
   });
 });
@@ -279,7 +281,7 @@ describe("what is left behind", () => {
     process.kill(holder!.pid, "SIGKILL");
     await rm(`${labFolder(other)}/lab.json`);
     await rm(`${labFolder(other)}/h2/holder.json`);
-    const inode = (await stat(await labNetns(name, "h1"))).ino;
+    const inode = (await stat(netnsOfName(hostNamed(lab, "h1").netns))).ino;
     expect((await processesIn(new Set([inode]), [])).length).toBeGreaterThan(0);
     expect(await labDown(other)).toBe(true);
     expect(await traces()).toEqual([]);

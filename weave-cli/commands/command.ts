@@ -43,6 +43,11 @@ export function command(parent: Command, text: CommandText): Command {
   return made;
 }
 
+/** An action whose code is loaded when the command is called, so that other commands start fast. It gets the arguments, then the options. */
+export function lazily<Words extends unknown[]>(load: () => Promise<(...words: Words) => unknown>) {
+  return async (...words: Words) => void (await (await load())(...words));
+}
+
 /** Parses an option that may be given several times, with one value each. */
 export function repeated(value: string, before: readonly string[] = []): readonly string[] {
   return [...before, value];

@@ -1,11 +1,6 @@
 /** Commands that connect containers, or the host itself, to the mesh. */
 import type { Command } from "commander";
-import type { AttachOptions } from "../attach.ts";
-import { command, repeated } from "./command.ts";
-
-interface Json {
-  readonly json?: boolean;
-}
+import { command, lazily, repeated } from "./command.ts";
 
 const addressHelp =
   "ADDRESS is 10.2.1.3/24 (exactly this address), net:10.2.1.0/24 (a free address in this subnet) or net:default (a free address in the network's subnet). Without ADDRESS it is net:default.";
@@ -38,7 +33,7 @@ export function addCommands(program: Command): void {
     .option("--namespace <NAME>", "namespace for network policies (default: the Compose project, or default)")
     .option("--name <NAME>", "DNS name, such as db or db.weave.internal (default: the container's name)")
     .option("--without-dns", "do not add a DNS name")
-    .action(async (words: string[], options: AttachOptions) => (await import("../attach.ts")).attach(words, options));
+    .action(lazily(async () => (await import("../attach.ts")).attach));
 
   command(program, {
     usage: "detach <container>",
@@ -51,9 +46,7 @@ export function addCommands(program: Command): void {
   })
     .option("--interface <NAME>", "only this interface")
     .option("--network <NAME>", "only from this network")
-    .action(async (container: string, options: Json & { interface?: string; network?: string }) =>
-      (await import("../attach.ts")).detach(container, options),
-    );
+    .action(lazily(async () => (await import("../attach.ts")).detach));
 
   command(program, {
     usage: "ps [containers...]",
@@ -65,7 +58,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("-a, --all", "list the containers of all hosts. Exit status 1: the list is incomplete")
-    .action(async (containers: string[], options: Json) => (await import("../ps.ts")).ps(containers, options));
+    .action(lazily(async () => (await import("../ps.ts")).ps));
 
   command(program, {
     usage: "expose [addresses...]",
@@ -81,9 +74,7 @@ export function addCommands(program: Command): void {
     .option("--name <NAME>", "DNS name on the mesh (default: the host's name)")
     .option("--network <NAME>", "the network (default: weave)")
     .option("--from <ORIGIN>", "let an interface or a network connect to containers; may be repeated", repeated)
-    .action(async (addresses: string[], options: Json & { name?: string; network?: string; from?: string[] }) =>
-      (await import("../expose.ts")).expose(addresses, options),
-    );
+    .action(lazily(async () => (await import("../expose.ts")).expose));
 
   command(program, {
     usage: "hide [addresses...]",
@@ -92,7 +83,5 @@ export function addCommands(program: Command): void {
     examples: [["hide", ""]],
   })
     .option("--network <NAME>", "only from this network")
-    .action(async (addresses: string[], options: Json & { network?: string }) =>
-      (await import("../expose.ts")).hide(addresses, options),
-    );
+    .action(lazily(async () => (await import("../expose.ts")).hide));
 }

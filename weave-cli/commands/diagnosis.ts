@@ -1,18 +1,8 @@
 /** Commands that show the state of the host and the mesh, and change nothing. */
 
 import { type Command, Option } from "commander";
-import type { CaptureOptions } from "../capture.ts";
 import { diagnoses } from "../doctor/diagnoses.ts";
-import type { FlowsOptions } from "../flows.ts";
-import type { LogsOptions } from "../logs.ts";
-import type { StatusOptions } from "../status.ts";
-import type { TopOptions } from "../top.ts";
-import type { TraceOptions } from "../trace/trace.ts";
-import { command } from "./command.ts";
-
-interface Json {
-  readonly json?: boolean;
-}
+import { command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Status and diagnosis:");
@@ -42,9 +32,7 @@ export function addCommands(program: Command): void {
   })
     .option("--ready", "only check whether packets pass. Exit status 0: yes; 1: no; 7: no router runs")
     .option("--wait <SECONDS>", "like --ready, but wait for it")
-    .action(async (view: string | undefined, options: StatusOptions) =>
-      (await import("../status.ts")).status(view, options),
-    );
+    .action(lazily(async () => (await import("../status.ts")).status));
 
   command(program, {
     usage: "doctor",
@@ -58,7 +46,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("-v, --verbose", "also list the checks that passed")
-    .action(async (options: Json) => (await import("../doctor/doctor.ts")).doctor(options));
+    .action(lazily(async () => (await import("../doctor/doctor.ts")).doctor));
 
   command(program, {
     usage: "trace <ends...>",
@@ -74,7 +62,7 @@ export function addCommands(program: Command): void {
   })
     .usage("[options] [FROM] TO[:PORT]")
     .addOption(new Option("--protocol <PROTOCOL>", "protocol of the connection").choices(["tcp", "udp"]).default("tcp"))
-    .action(async (ends: string[], options: TraceOptions) => (await import("../trace/trace.ts")).trace(ends, options));
+    .action(lazily(async () => (await import("../trace/trace.ts")).trace));
 
   command(program, {
     usage: "ipam <address|host>",
@@ -85,7 +73,7 @@ export function addCommands(program: Command): void {
       ["ipam 10.32.0.5", ""],
       ["ipam host3", ""],
     ],
-  }).action(async (about: string, options: Json) => (await import("../ipam.ts")).explain(about, options));
+  }).action(lazily(async () => (await import("../ipam.ts")).explain));
 
   command(program, {
     usage: "flows [ends...]",
@@ -98,7 +86,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("-f, --follow", "repeat every two seconds")
-    .action(async (ends: string[], options: FlowsOptions) => (await import("../flows.ts")).flows(ends, options));
+    .action(lazily(async () => (await import("../flows.ts")).flows));
 
   command(program, {
     usage: "top",
@@ -109,7 +97,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("-n, --count <N>", "stop after N tables")
-    .action(async (options: TopOptions) => (await import("../top.ts")).top(options));
+    .action(lazily(async () => (await import("../top.ts")).top));
 
   command(program, {
     usage: "map",
@@ -117,7 +105,7 @@ export function addCommands(program: Command): void {
     details:
       "Prints a link for a browser on this host. It works once, within five minutes. For a browser on another machine, first run `ssh -N -L 6785:127.0.0.1:6785 HOST` there.",
     examples: [["map", ""]],
-  }).action(async (options: Json) => (await import("../map.ts")).map(options));
+  }).action(lazily(async () => (await import("../map.ts")).map));
 
   command(program, {
     usage: "events [names...]",
@@ -128,7 +116,7 @@ export function addCommands(program: Command): void {
       ["events", ""],
       ["events connection path", ""],
     ],
-  }).action(async (names: string[], options: Json) => (await import("../events.ts")).events(names, options));
+  }).action(lazily(async () => (await import("../events.ts")).events));
 
   command(program, {
     usage: "logs",
@@ -149,7 +137,7 @@ export function addCommands(program: Command): void {
         "error",
       ]),
     )
-    .action(async (options: LogsOptions) => (await import("../logs.ts")).logs(options));
+    .action(lazily(async () => (await import("../logs.ts")).logs));
 
   command(program, {
     usage: "capture <words...>",
@@ -164,9 +152,7 @@ export function addCommands(program: Command): void {
     .usage("[options] CONTAINER [FILTER...]")
     .option("-w, --write <FILE>", "write a pcap file; use - for standard output")
     .option("--interface <NAME>", "the container's interface, if it has several")
-    .action(async (words: string[], options: CaptureOptions) =>
-      (await import("../capture.ts")).capture(words, options),
-    );
+    .action(lazily(async () => (await import("../capture.ts")).capture));
 
   command(program, {
     usage: "report [file]",
@@ -177,5 +163,5 @@ export function addCommands(program: Command): void {
       ["report", "weave-HOST-TIME.tar.gz"],
       ["report --json | jq .status.peers", ""],
     ],
-  }).action(async (file: string | undefined, options: Json) => (await import("../report.ts")).report(file, options));
+  }).action(lazily(async () => (await import("../report.ts")).report));
 }

@@ -1,7 +1,6 @@
 /** Commands for the mesh's DNS. */
 import type { Command } from "commander";
-import type { LookupOptions, NameOptions } from "../dns.ts";
-import { command, repeated } from "./command.ts";
+import { command, lazily, repeated } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const dns = command(program, {
@@ -18,7 +17,7 @@ export function addCommands(program: Command): void {
     usage: "ls",
     summary: "List the names of all hosts, and the approvals",
     examples: [["dns ls", ""]],
-  }).action(async (options: NameOptions) => (await import("../dns.ts")).list(options));
+  }).action(lazily(async () => (await import("../dns.ts")).list));
 
   command(dns, {
     usage: "add [words...]",
@@ -35,7 +34,7 @@ export function addCommands(program: Command): void {
     .usage("[options] [ADDRESS...] [CONTAINER]")
     .option("--name <NAME>", "the name, such as db or db.weave.internal")
     .option("--service <NAME=PORT>", "a service and its port, such as http=8080 or dns/udp=53; repeatable", repeated)
-    .action(async (words: string[], options: NameOptions) => (await import("../dns.ts")).add(words, options));
+    .action(lazily(async () => (await import("../dns.ts")).add));
 
   command(dns, {
     usage: "rm [words...]",
@@ -49,7 +48,7 @@ export function addCommands(program: Command): void {
   })
     .usage("[options] [ADDRESS...] [CONTAINER]")
     .option("--name <NAME>", "only this name")
-    .action(async (words: string[], options: NameOptions) => (await import("../dns.ts")).remove(words, options));
+    .action(lazily(async () => (await import("../dns.ts")).remove));
 
   command(dns, {
     usage: "approve <name> <host>",
@@ -61,18 +60,14 @@ export function addCommands(program: Command): void {
       ["dns approve xmpp.meet.jitsi server", "a container's alias outside the mesh's domain"],
       ["dns approve printer office", "then, on office: weave dns add 192.0.2.7 --name printer"],
     ],
-  }).action(async (name: string, host: string, options: NameOptions) =>
-    (await import("../dns.ts")).approve(name, host, options),
-  );
+  }).action(lazily(async () => (await import("../dns.ts")).approve));
 
   command(dns, {
     usage: "revoke <name> <host>",
     summary: "Withdraw the approval of a name",
     details: "Run it on an admin. All hosts then ignore the wildcard, or the name's addresses outside the mesh.",
     examples: [["dns revoke printer office", ""]],
-  }).action(async (name: string, host: string, options: NameOptions) =>
-    (await import("../dns.ts")).revoke(name, host, options),
-  );
+  }).action(lazily(async () => (await import("../dns.ts")).revoke));
 
   command(dns, {
     usage: "lookup <name>",
@@ -84,5 +79,5 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--network <NAME>", "list the name's addresses on this network, and ask no DNS server")
-    .action(async (name: string, options: LookupOptions) => (await import("../dns.ts")).lookup(name, options));
+    .action(lazily(async () => (await import("../dns.ts")).lookup));
 }

@@ -1,7 +1,6 @@
 /** `weave host ...`. */
 import { type Command, Option } from "commander";
-import type { EjectOptions } from "../members.ts";
-import { command } from "./command.ts";
+import { command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const host = command(program, {
@@ -19,7 +18,7 @@ export function addCommands(program: Command): void {
     summary: "List hosts with their ids and roles, and invitations",
     details: "weave status shows how this host reaches them.",
     examples: [["host ls", ""]],
-  }).action(async (options: { json?: boolean }) => (await import("../host.ts")).list(options));
+  }).action(lazily(async () => (await import("../host.ts")).list));
 
   command(host, {
     usage: "rename <host> <name>",
@@ -27,9 +26,7 @@ export function addCommands(program: Command): void {
     details:
       "HOST is a name, or an id from weave host ls. Run it on an admin. All hosts show the new name, and a DNS name that weave expose gave the host follows it.",
     examples: [["host rename ubuntu-2 office", ""]],
-  }).action(async (peer: string, name: string, options: { json?: boolean }) =>
-    (await import("../host.ts")).rename(peer, name, options),
-  );
+  }).action(lazily(async () => (await import("../host.ts")).rename));
 
   command(host, {
     usage: "rm <hosts...>",
@@ -55,5 +52,5 @@ export function addCommands(program: Command): void {
       ]),
     )
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
-    .action(async (hosts: string[], options: EjectOptions) => (await import("../host.ts")).remove(hosts, options));
+    .action(lazily(async () => (await import("../host.ts")).remove));
 }

@@ -2,14 +2,8 @@
 
 import type { Command } from "commander";
 import { defaultCniFolders } from "../../api/defaults.ts";
-import type { KubeControllerOptions } from "../../kube/controller/command.ts";
 import { printLines } from "../output.ts";
-import type { SetupCniOptions } from "../setup-cni.ts";
-import { command } from "./command.ts";
-
-interface Json {
-  readonly json?: boolean;
-}
+import { command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Installation:");
@@ -27,7 +21,7 @@ export function addCommands(program: Command): void {
     .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir)
     .option("--wait <SECONDS>", "how long to wait for the router", "60")
     .option("--remove", "remove the configuration and the plugins")
-    .action(async (options: SetupCniOptions) => (await import("../setup-cni.ts")).setupCni(options));
+    .action(lazily(async () => (await import("../setup-cni.ts")).setupCni));
 
   command(program, {
     usage: "kube-controller",
@@ -43,9 +37,7 @@ export function addCommands(program: Command): void {
       "/etc/weave-admin/secret",
     )
     .option("--reclaim-after <SECONDS>", "eject a router SECONDS after its Node object was deleted", "300")
-    .action(async (options: KubeControllerOptions) =>
-      (await import("../../kube/controller/command.ts")).kubeController(options),
-    );
+    .action(lazily(async () => (await import("../../kube/controller/command.ts")).kubeController));
 
   command(program, {
     usage: "completion <shell>",
@@ -54,7 +46,7 @@ export function addCommands(program: Command): void {
       ["completion bash > /etc/bash_completion.d/weave", ""],
       ["completion fish > ~/.config/fish/completions/weave.fish", ""],
     ],
-  }).action(async (shell: string) => (await import("../completion.ts")).completion(shell));
+  }).action(lazily(async () => (await import("../completion.ts")).completion));
 
   command(program, {
     usage: "man [folder]",
@@ -66,7 +58,7 @@ export function addCommands(program: Command): void {
     usage: "version",
     summary: "Print the versions of the command and the router",
     examples: [["version", ""]],
-  }).action(async (options: Json) => (await import("../version.ts")).version(options));
+  }).action(lazily(async () => (await import("../version.ts")).version));
 
   // Called by the completion scripts.
   program.command("complete-words [words...]", { hidden: true }).action(async (words: string[]) => {

@@ -1,7 +1,6 @@
 /** Commands that connect a LAN to the mesh. */
 import type { Command } from "commander";
-import type { LanOptions } from "../lan.ts";
-import { command } from "./command.ts";
+import { command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const lan = command(program, {
@@ -28,7 +27,7 @@ export function addCommands(program: Command): void {
         ["unusable", "the interface is missing, or the host uses it; the router tries again"],
       ],
     },
-  }).action(async (options: LanOptions) => (await import("../lan.ts")).list(options));
+  }).action(lazily(async () => (await import("../lan.ts")).list));
 
   command(lan, {
     usage: "add <port>",
@@ -43,11 +42,11 @@ export function addCommands(program: Command): void {
   })
     .option("--network <NAME>", "the network (default: weave)")
     .option("--share-dhcp", "let DHCP, DHCPv6 and router advertisements pass this port")
-    .action(async (port: string, options: LanOptions) => (await import("../lan.ts")).add(port, options));
+    .action(lazily(async () => (await import("../lan.ts")).add));
 
   command(lan, {
     usage: "rm <port>",
     summary: "Disconnect a LAN and restore its port",
     examples: [["lan rm eth1", ""]],
-  }).action(async (port: string, options: { json?: boolean }) => (await import("../lan.ts")).remove(port, options));
+  }).action(lazily(async () => (await import("../lan.ts")).remove));
 }

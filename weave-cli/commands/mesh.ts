@@ -2,14 +2,8 @@
 
 import { type Command, Option } from "commander";
 import { defaultInvitation } from "../../api/defaults.ts";
-import type { InviteOptions, RecoverOptions } from "../members.ts";
-import type { SetOptions } from "../set.ts";
-import { command, repeated } from "./command.ts";
+import { command, lazily, repeated } from "./command.ts";
 import { addLaunchFlags } from "./launch-flags.ts";
-
-interface Json {
-  readonly json?: boolean;
-}
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Mesh:");
@@ -25,7 +19,7 @@ export function addCommands(program: Command): void {
     ],
   });
   addLaunchFlags(launch, ["name", "ipalloc-range", "port", "password-file", "open", "foreground"]).action(
-    async (peers: string[], options: Record<string, unknown>) => (await import("../launch.ts")).launch(peers, options),
+    lazily(async () => (await import("../launch.ts")).launch),
   );
 
   const join = command(program, {
@@ -69,7 +63,7 @@ export function addCommands(program: Command): void {
       repeated,
     )
     .option("--cancel <ID>", "cancel an invitation instead")
-    .action(async (options: InviteOptions) => (await import("../members.ts")).invite(options));
+    .action(lazily(async () => (await import("../members.ts")).invite));
 
   command(program, {
     usage: "recover",
@@ -94,7 +88,7 @@ export function addCommands(program: Command): void {
       ]),
     )
     .option("--phrase-file <FILE>", "read the phrase from FILE")
-    .action(async (options: RecoverOptions) => (await import("../members.ts")).recover(options));
+    .action(lazily(async () => (await import("../members.ts")).recover));
 
   command(program, {
     usage: "set [settings...]",
@@ -108,7 +102,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--default", "return the named options to their defaults")
-    .action(async (settings: string[], options: SetOptions) => (await import("../set.ts")).set(settings, options));
+    .action(lazily(async () => (await import("../set.ts")).set));
 
   command(program, {
     usage: "stop",
@@ -118,7 +112,7 @@ export function addCommands(program: Command): void {
     examples: [["stop", ""]],
   })
     .addOption(new Option("--uninstall", "for the scripts of packages: also remove Docker's networks").hideHelp())
-    .action(async (options: Json) => (await import("../stop.ts")).stop(options));
+    .action(lazily(async () => (await import("../stop.ts")).stop));
 
   command(program, {
     usage: "connect <peers...>",
@@ -134,9 +128,7 @@ export function addCommands(program: Command): void {
   })
     .option("--replace", "stop trying all hosts that are not listed")
     .addOption(new Option("--remove", "stop trying these hosts; established connections stay").conflicts("replace"))
-    .action(async (peers: string[], options: Json & { replace?: boolean; remove?: boolean }) =>
-      (await import("../connect.ts")).connect(peers, options),
-    );
+    .action(lazily(async () => (await import("../connect.ts")).connect));
 
   command(program, {
     usage: "found",
@@ -144,7 +136,7 @@ export function addCommands(program: Command): void {
     details:
       "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect.",
     examples: [["found", ""]],
-  }).action(async (options: Json) => (await import("../connect.ts")).found(options));
+  }).action(lazily(async () => (await import("../connect.ts")).found));
 
   command(program, {
     usage: "reset",
@@ -157,5 +149,5 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--force", "reset although the host has containers, is an admin, or cannot hand over its addresses")
-    .action(async (options: Json & { force?: boolean }) => (await import("../reset.ts")).reset(options));
+    .action(lazily(async () => (await import("../reset.ts")).reset));
 }

@@ -1,10 +1,6 @@
 /** `weave network ...`. */
 import type { Command } from "commander";
-import { command } from "./command.ts";
-
-interface Json {
-  readonly json?: boolean;
-}
+import { command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Networks, names and rules:");
@@ -29,20 +25,18 @@ export function addCommands(program: Command): void {
   })
     .option("--subnet <CIDR>", "a part of the mesh's range for its addresses (default: a free part)")
     .option("--ipv6", "give its containers an IPv6 address too, from their next start")
-    .action(async (name: string, options: Json & { subnet?: string; ipv6?: boolean }) =>
-      (await import("../network.ts")).create(name, options),
-    );
+    .action(lazily(async () => (await import("../network.ts")).create));
 
   command(network, {
     usage: "ls",
     summary: "List the networks and the hosts that use them",
     examples: [["network ls", ""]],
-  }).action(async (options: Json) => (await import("../network.ts")).list(options));
+  }).action(lazily(async () => (await import("../network.ts")).list));
 
   command(network, {
     usage: "rm <name>",
     summary: "Remove a network from the whole mesh",
     details: "Run it on any host. It fails while a reachable host uses the network.",
     examples: [["network rm db", ""]],
-  }).action(async (name: string, options: Json) => (await import("../network.ts")).remove(name, options));
+  }).action(lazily(async () => (await import("../network.ts")).remove));
 }

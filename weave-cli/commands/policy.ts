@@ -1,10 +1,6 @@
 /** `weave policy ...`. */
 import { type Command, Option } from "commander";
-import { command } from "./command.ts";
-
-interface Json {
-  readonly json?: boolean;
-}
+import { command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const policy = command(program, {
@@ -27,7 +23,7 @@ export function addCommands(program: Command): void {
       ["policy apply policies/", "all manifests in a folder"],
       ["policy apply deny-all.yaml", ""],
     ],
-  }).action(async (paths: string[], options: Json) => (await import("../policy-apply.ts")).apply(paths, options));
+  }).action(lazily(async () => (await import("../policy-apply.ts")).apply));
 
   command(policy, {
     usage: "rm <policy>",
@@ -39,16 +35,14 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--cluster", "remove the ClusterNetworkPolicy with this name")
-    .action(async (name: string, options: Json & { readonly cluster?: boolean }) =>
-      (await import("../policy-apply.ts")).withdraw(name, options),
-    );
+    .action(lazily(async () => (await import("../policy-apply.ts")).withdraw));
 
   command(policy, {
     usage: "ls",
     summary: "List policies with their containers and connections",
     details: "Containers and connections are those of this host.",
     examples: [["policy ls", ""]],
-  }).action(async (options: Json) => (await import("../policy.ts")).list(options));
+  }).action(lazily(async () => (await import("../policy.ts")).list));
 
   command(policy, {
     usage: "show <policy>",
@@ -58,7 +52,7 @@ export function addCommands(program: Command): void {
       ["policy show shop/db", ""],
       ["policy show db", "if only one namespace has it"],
     ],
-  }).action(async (name: string, options: Json) => (await import("../policy.ts")).show(name, options));
+  }).action(lazily(async () => (await import("../policy.ts")).show));
 
   command(policy, {
     usage: "explain <from> <to[:port]>",
@@ -79,7 +73,5 @@ export function addCommands(program: Command): void {
         "sctp",
       ]),
     )
-    .action(async (from: string, to: string, options: Json & { protocol?: string }) =>
-      (await import("../policy.ts")).explain(from, to, options),
-    );
+    .action(lazily(async () => (await import("../policy.ts")).explain));
 }

@@ -1,10 +1,6 @@
 /** `weave route ...`. */
 import type { Command } from "commander";
-import { command } from "./command.ts";
-
-interface Json {
-  readonly json?: boolean;
-}
+import { command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const route = command(program, {
@@ -29,13 +25,13 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--two-way", "do not masquerade, and let machines of the network connect to containers")
-    .action(async (network: string, options: Json) => (await import("../route.ts")).add(network, options));
+    .action(lazily(async () => (await import("../route.ts")).add));
 
   command(route, {
     usage: "rm <network>",
     summary: "Remove a route that this host added",
     examples: [["route rm 192.168.5.0/24", ""]],
-  }).action(async (network: string, options: Json) => (await import("../route.ts")).remove(network, options));
+  }).action(lazily(async () => (await import("../route.ts")).remove));
 
   command(route, {
     usage: "ls",
@@ -52,7 +48,7 @@ export function addCommands(program: Command): void {
     examples: [["route ls", ""]],
   })
     .option("--bird", "print this host's routes for the BGP daemon bird")
-    .action(async (options: Json) => (await import("../route.ts")).list(options));
+    .action(lazily(async () => (await import("../route.ts")).list));
 
   command(route, {
     usage: "approve <network> <host>",
@@ -60,16 +56,12 @@ export function addCommands(program: Command): void {
     details:
       "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.",
     examples: [["route approve 192.168.5.0/24 office", ""]],
-  }).action(async (network: string, host: string, options: Json) =>
-    (await import("../route.ts")).approve(network, host, options),
-  );
+  }).action(lazily(async () => (await import("../route.ts")).approve));
 
   command(route, {
     usage: "revoke <network> <host>",
     summary: "Withdraw the approval of a route",
     details: "Run it on an admin. It also removes the route of a host that is gone.",
     examples: [["route revoke 192.168.5.0/24 office", ""]],
-  }).action(async (network: string, host: string, options: Json) =>
-    (await import("../route.ts")).revoke(network, host, options),
-  );
+  }).action(lazily(async () => (await import("../route.ts")).revoke));
 }

@@ -2,6 +2,7 @@
  * `weave doctor`: checks this host and, if a router runs, the mesh. Each finding has a reason and a remedy. Exit status
  * 0: no problem found; 1: at least one failure or warning.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
@@ -23,6 +24,7 @@ import { type Cidr, parseCidr, parseHostPort } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { routerProgram } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
+import { atMost } from "../../host/turns.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
@@ -81,7 +83,7 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
   const all = [...configuration.findings, ...host, ...others, ...hints];
   const count = (level: FindingLevel) => all.filter((finding) => finding.level === level).length;
   const view: DoctorView = { findings: causesFirst(all), failures: count("fail"), warnings: count("warn") };
-  print({ json: options.json ?? false }, view, () => doctorText(view, options.verbose ?? false));
+  print(options, view, () => doctorText(view, options.verbose ?? false));
   if (view.failures + view.warnings > 0) process.exitCode = exitStatuses.failed.status;
 }
 
@@ -223,15 +225,13 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
     path === "none" && reachable.has(id) && !withoutDatapath.has(id) && !connected.includes(id) ? id : [],
   );
   const names = [...connected, ...pathless].slice(0, probedMax);
-  const probes: TraceView[] = [];
-  const worker = async () => {
-    for (let name = names.shift(); name !== undefined; name = names.shift()) {
-      const probe = await probed(client, name).catch(() => undefined);
-      // The host may have left in the meantime.
-      if (probe !== undefined && !(probe.reachable && pathless.includes(name))) probes.push(probe);
-    }
+  const inTurn = atMost(probesAtOnce);
+  const probeOf = async (name: string) => {
+    const probe = await inTurn(() => probed(client, name)).catch(() => undefined);
+    // The host may have left in the meantime.
+    return probe !== undefined && !(probe.reachable && pathless.includes(name)) ? [probe] : [];
   };
-  await Promise.all(Array.from({ length: probesAtOnce }, worker));
+  const probes = (await Promise.all(names.map(probeOf))).flat();
   const [ready, router] = await Promise.all([client.call("GET /v1/ready"), client.call("GET /v1/version")]);
   return {
     status: await client.call("GET /v1/status"),

@@ -10,6 +10,7 @@ import { parseIpv4 } from "../../base/address.ts";
 import { familyOf } from "../../base/ip.ts";
 import { run } from "../../host/run.ts";
 import { readSysctl } from "../../host/sysctl.ts";
+import { atMost } from "../../host/turns.ts";
 import { lossMax, type WayFacts } from "./ways.ts";
 
 export interface Way {
@@ -39,21 +40,18 @@ export async function probeWays(
   ways: readonly Way[],
   { packetBytes, seenAt }: { readonly packetBytes: number; readonly seenAt: readonly string[] },
 ): Promise<readonly WayFacts[]> {
-  const waiting = [...ways];
-  const found: WayFacts[] = [];
-  const worker = async () => {
-    for (let way = waiting.shift(); way !== undefined; way = waiting.shift()) {
-      const { name, address, port, isConnected, cannotDialUs, isCutOff } = way;
-      const [lost, mtu, dialled, droppedOn] = await Promise.all([
-        way.lost > lossMax ? lossTo(address) : 0,
-        largestTo(address, packetBytes),
-        port === undefined ? undefined : dial(address, port, way.roundTripMs),
-        isCutOff ? dropsFrom(address, seenAt) : undefined,
-      ]);
-      found.push({ name, mtu: mtu ?? way.mtu, isConnected, dialled, cannotDialUs, droppedOn, lost });
-    }
+  const probe = async (way: Way): Promise<WayFacts> => {
+    const { name, address, port, isConnected, cannotDialUs, isCutOff } = way;
+    const [lost, mtu, dialled, droppedOn] = await Promise.all([
+      way.lost > lossMax ? lossTo(address) : 0,
+      largestTo(address, packetBytes),
+      port === undefined ? undefined : dial(address, port, way.roundTripMs),
+      isCutOff ? dropsFrom(address, seenAt) : undefined,
+    ]);
+    return { name, mtu: mtu ?? way.mtu, isConnected, dialled, cannotDialUs, droppedOn, lost };
   };
-  await Promise.all(Array.from({ length: atOnce }, worker));
+  const inTurn = atMost(atOnce);
+  const found = await Promise.all(ways.map((way) => inTurn(() => probe(way))));
   return found.toSorted((one, other) => one.name.localeCompare(other.name));
 }
 

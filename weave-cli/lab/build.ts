@@ -7,9 +7,8 @@ import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { atOnce } from "./at-once.ts";
 import { clearLab, labDown } from "./down.ts";
-import { labError } from "./error.ts";
+import { invalidArgument, labError } from "./error.ts";
 import { launcherOf, passwordFile, programsFolder } from "./host-process.ts";
-import type { NatKind } from "./nat.ts";
 import {
   checkLabName,
   containersMax,
@@ -21,8 +20,6 @@ import {
   labFolder,
   labNames,
   nameFlag,
-  type Topology,
-  type Underlay,
   underlays,
   writeLab,
 } from "./state.ts";
@@ -30,28 +27,12 @@ import { takeTurn } from "./turn.ts";
 import { isDialable, makeSwitch } from "./underlay.ts";
 import { makeMountPoints, powerOn } from "./virtual-host.ts";
 
-export interface LabRequest {
-  readonly name: string;
-  readonly hosts: number;
-  /** On each host. */
-  readonly containers: number;
-  readonly topology: Topology;
-  readonly underlay?: Underlay;
-  /** The NAT between each host and the underlay; default: none. */
-  readonly nats?: Readonly<Record<string, NatKind>>;
-  /** How long a NAT keeps a mapping that is not used; 120 when absent. */
-  readonly natTimeoutSeconds?: number;
-  readonly encrypt: boolean;
-  readonly password?: boolean;
-  /** Further flags of `weave launch` on every host. */
-  readonly launchFlags?: readonly string[];
-  /** By host: the path of the `weave` that it runs, when it is not this one. */
-  readonly launchers?: Readonly<Record<string, string>>;
-}
+/** The fields of a lab that its user chooses. */
+export type LabRequest = Omit<Lab, "places" | "createdAt">;
 
 /** A lab that fails to build is removed. @throws LAB_INVALID_ARGUMENT, LAB_NOT_ROOT, LAB_EXISTS, HOST_COMMAND_FAILED */
 export async function buildLab(request: LabRequest): Promise<Lab> {
-  const lab: Lab = { version: 1, launchFlags: [], launchers: {}, ...request, createdAt: Date.now() };
+  const lab: Lab = { ...request, createdAt: Date.now() };
   check(lab);
   await register(lab);
   try {
@@ -110,31 +91,17 @@ function check(lab: Lab): void {
   bounded(lab.hosts, 1, hostsMax, "hosts");
   bounded(lab.containers, 0, containersMax, "containers");
   if (lab.underlay !== undefined && !underlays.includes(lab.underlay)) {
-    throw labError("LAB_INVALID_ARGUMENT", `an underlay is ${underlays.join(" or ")}, not ${lab.underlay}`, {
-      text: lab.underlay,
-    });
+    throw invalidArgument(lab.underlay, `an underlay is ${underlays.join(" or ")}, not ${lab.underlay}`);
   }
   for (const name of Object.keys(lab.nats ?? {})) {
     if (hostNamed(lab, name).nat !== "none" && lab.underlay === "ipv6") {
-      throw labError(
-        "LAB_INVALID_ARGUMENT",
-        `${name} cannot be behind a NAT: those are for IPv4, which this lab lacks`,
-        {
-          text: name,
-        },
-      );
+      throw invalidArgument(name, `${name} cannot be behind a NAT: those are for IPv4, which this lab lacks`);
     }
   }
   const apart = hostsNotJoined(lab).map((host) => host.name);
   if (apart.length > 0) {
     const why = "of two hosts behind NATs neither can dial the other";
-    throw labError(
-      "LAB_INVALID_ARGUMENT",
-      `h1 and ${apart.join(", ")} would never connect: ${why}; leave one without`,
-      {
-        text: apart.join(" "),
-      },
-    );
+    throw invalidArgument(apart.join(" "), `h1 and ${apart.join(", ")} would never connect: ${why}; leave one without`);
   }
   if (lab.natTimeoutSeconds !== undefined) bounded(lab.natTimeoutSeconds, 1, 86_400, "seconds of NAT timeout");
   if (process.geteuid?.() !== 0) throw labError("LAB_NOT_ROOT", "a lab makes network namespaces: run it as root");
@@ -151,5 +118,5 @@ function hostsNotJoined(lab: Lab): readonly LabHost[] {
 
 function bounded(value: number, min: number, max: number, what: string): void {
   if (Number.isInteger(value) && value >= min && value <= max) return;
-  throw labError("LAB_INVALID_ARGUMENT", `a lab has ${min} to ${max} ${what}, not ${value}`, { text: String(value) });
+  throw invalidArgument(String(value), `a lab has ${min} to ${max} ${what}, not ${value}`);
 }

@@ -50,10 +50,4 @@ async function holdersOf(name: string): Promise<readonly ProcessRecord[]> {
   return holders.filter((holder) => holder !== undefined);
 }
 
-async function filesIn(folder: string): Promise<readonly string[]> {
-  try {
-    return await readdir(folder);
-  } catch {
-    return [];
-  }
-}
+const filesIn = (folder: string) => readdir(folder).catch(() => []);

@@ -23,6 +23,11 @@ export type LabErrorCode =
   /** A lab needs root. */
   | "LAB_NOT_ROOT";
 
-export function labError(code: LabErrorCode, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
-  return new WeaveError(code, message, facts, cause);
+export function labError(code: LabErrorCode, message: string, facts: Facts = {}): WeaveError {
+  return new WeaveError(code, message, facts);
+}
+
+/** LAB_INVALID_ARGUMENT. `text`: the argument as the user gave it. */
+export function invalidArgument(text: string, message: string): WeaveError {
+  return labError("LAB_INVALID_ARGUMENT", message, { text });
 }

@@ -7,7 +7,6 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { netnsOfName } from "../../host/netns.ts";
 import { type RunResult, run, runInForeground } from "../../host/run.ts";
 import { hostEnvironment } from "./host-process.ts";
 import { containerNamed, hostNamed, labFolder, readLab } from "./state.ts";
@@ -64,12 +63,4 @@ export async function entryInto(
   // since util-linux 2.38.
   const args = [...entry, "--", "env", `--chdir=${process.cwd()}`, "--", request.command, ...request.args];
   return { args, environment: hostEnvironment(lab, host) };
-}
-
-/** The path of a container's namespace, for programs that enter it themselves. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN */
-export async function labNetns(lab: string, member: string): Promise<string> {
-  const known = await readLab(lab);
-  return netnsOfName(
-    member.includes("c") ? containerNamed(known, member).container.netns : hostNamed(known, member).netns,
-  );
 }

@@ -20,7 +20,7 @@ import { entryTo } from "./virtual-host.ts";
 
 /** The `weave` that a host runs: this one, unless the lab names another. */
 export function launcherOf(lab: Lab, host: LabHost): string {
-  return lab.launchers[host.name] ?? join(installation, "weave");
+  return lab.launchers?.[host.name] ?? join(installation, "weave");
 }
 
 /** First on the path inside the host; the product's folder itself holds other things too. */
@@ -53,7 +53,7 @@ export function launchArguments(lab: Lab, host: LabHost): readonly string[] {
     "--foreground",
     `--name=${host.name}`,
     ...membershipFlags(lab, host, isFounder),
-    ...lab.launchFlags,
+    ...(lab.launchFlags ?? []),
     // The founder of a mesh has no host to connect to.
     ...(isFounder ? [] : neighbours.map((neighbour) => neighbour.address)),
   ];

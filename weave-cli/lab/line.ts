@@ -8,8 +8,10 @@
  * A sender's segmentation would hide what a small MTU or a loss does to single packets, so the cables at a line take no
  * segments: `gso_max_segs 1` makes the kernel cut them before.
  */
+
 import { connect } from "node:net";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { deleteLink } from "../../host/netlink/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
@@ -18,7 +20,7 @@ import { runInBackground } from "../../host/run.ts";
 import { labError } from "./error.ts";
 import { ipBatch } from "./ip-batch.ts";
 import { isAlive, killAndWait, type ProcessRecord, recordOf } from "./process.ts";
-import { hostNamed, type Lab, type LabHost, readJson, switchNetns, writeJson } from "./state.ts";
+import { hostNamed, hostsOf, type Lab, type LabHost, readJson, switchNetns, writeJson } from "./state.ts";
 import { farPort, switchBridge, underlayInterface, underlayMtu } from "./underlay.ts";
 
 /** The impairments of one direction of one pair. Zero: none. */
@@ -35,7 +37,7 @@ export interface LineRule {
   readonly mtu: number;
 }
 
-export const idleRule: LineRule = {
+const idleRule: LineRule = {
   delayUs: 0,
   lossPpm: 0,
   reorderPpm: 0,
@@ -165,39 +167,29 @@ async function converse(lab: Lab, host: LabHost, request: string): Promise<strin
 }
 
 function exchange(path: string, request: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    let answer = "";
-    const socket = connect(path, () => socket.write(request));
-    socket.setTimeout(2_000, () => socket.destroy(new Error("no answer within 2 s")));
-    socket.setEncoding("utf8");
-    socket.on("data", (chunk: string) => {
-      answer += chunk;
-    });
-    socket.on("error", reject);
-    socket.on("close", () => resolve(answer));
-  });
+  const socket = connect(path, () => socket.write(request));
+  socket.setTimeout(2_000, () => socket.destroy(new Error("no answer within 2 s")));
+  return text(socket);
 }
 
 function parseCounts(lab: Lab, answer: string): readonly LineCount[] {
-  const hosts = Array.from({ length: lab.hosts }, (_, i) => hostNamed(lab, `h${i + 1}`));
+  const hosts = hostsOf(lab);
   return answer.split("\n").flatMap((line) => {
     const [kind, direction, mac, ...words] = line.split(" ");
     const peer = hosts.find((host) => host.mac === mac);
     if (kind !== "rule" || peer === undefined) return [];
     const count = (name: string) => Number(words[words.indexOf(name) + 1]);
-    return [
-      {
-        direction: direction === "out" ? ("out" as const) : ("in" as const),
-        peer: peer.name,
-        frames: count("frames"),
-        passed: count("passed"),
-        lost: count("lost"),
-        reordered: count("reordered"),
-        duplicated: count("duplicated"),
-        mtu: count("mtu"),
-        queue: count("queue"),
-      },
-    ];
+    return {
+      direction: direction === "out" ? "out" : "in",
+      peer: peer.name,
+      frames: count("frames"),
+      passed: count("passed"),
+      lost: count("lost"),
+      reordered: count("reordered"),
+      duplicated: count("duplicated"),
+      mtu: count("mtu"),
+      queue: count("queue"),
+    };
   });
 }
 

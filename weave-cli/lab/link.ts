@@ -2,8 +2,8 @@
  * Faults on the underlay between two hosts: cutting and healing it, and impairments by a line. Both directions unless
  * `oneWay`, which means from the first to the second only.
  */
-import { labError } from "./error.ts";
-import { changeRule, countsOf, idleRule, type LineCount, type LineRule, rulesOf } from "./line.ts";
+import { invalidArgument, labError } from "./error.ts";
+import { changeRule, countsOf, type LineCount, type LineRule, rulesOf } from "./line.ts";
 import { hostNamed, hostsOf, type Lab, type LabHost, readLab } from "./state.ts";
 import { changePairs, isLinked, readPairs } from "./underlay.ts";
 
@@ -70,23 +70,11 @@ export async function labLinks(name: string): Promise<readonly LinkView[]> {
   return [...views.values()];
 }
 
-/** Takes all effects of lines away, and all cuts. @throws LAB_UNKNOWN, LAB_LINE_FAILED */
-export async function labHealAll(name: string): Promise<void> {
-  const lab = await readLab(name);
-  await changePairs(lab, "cut", "delete", await readPairs(lab, "cut"));
-  for (const host of hostsOf(lab)) {
-    for (const key of Object.keys(await rulesOf(host))) {
-      const [direction, peer = ""] = key.split(" ");
-      await changeRule(lab, host, direction === "out" ? "out" : "in", hostNamed(lab, peer), idleRule);
-    }
-  }
-}
-
 async function chosen(choice: LinkChoice): Promise<{ lab: Lab; pairs: readonly (readonly [LabHost, LabHost])[] }> {
   const lab = await readLab(choice.lab);
   const [from, to] = [hostNamed(lab, choice.from), hostNamed(lab, choice.to)];
   if (from.number === to.number) {
-    throw labError("LAB_INVALID_ARGUMENT", `a link has two ends, and ${from.name} is one`, { text: to.name });
+    throw invalidArgument(to.name, `a link has two ends, and ${from.name} is one`);
   }
   if (!isLinked(lab, from.number, to.number)) {
     throw labError("LAB_LINK_ABSENT", `the ${lab.topology} of lab ${lab.name} has no link ${from.name} - ${to.name}`, {

@@ -1,6 +1,6 @@
 /** Lists the labs and their contents, from their files and from the routers that answer. */
 
-import { stat } from "node:fs/promises";
+import { existsSync } from "node:fs";
 import { ipOf } from "../../base/ip.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { clientOf } from "./host-process.ts";
@@ -65,10 +65,7 @@ async function describeHost(host: LabHost): Promise<LabHostView> {
   const containers = await Promise.all(
     host.containers.map(async (container): Promise<LabContainerView> => {
       const own = (attached ?? []).filter((view) => view.id === container.netns);
-      const exists = await stat(netnsOfName(container.netns)).then(
-        () => true,
-        () => false,
-      );
+      const exists = existsSync(netnsOfName(container.netns));
       const texts = (list: readonly string[]) => list.map(ipOf);
       return {
         name: container.name,

@@ -3,6 +3,7 @@
  * process in the host's network listens on the machine's (a socket stays where it was made) and forwards connections.
  * It ends with the host.
  */
+import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
 import { join } from "node:path";
@@ -35,11 +36,8 @@ export async function labMapLink(lab: string, member: string): Promise<MapLinkVi
 }
 
 async function openDoor(host: LabHost, mapPort: string): Promise<Door> {
-  const server = createServer();
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(0, "127.0.0.1", resolve);
-  });
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
   const { port } = server.address() as AddressInfo;
   const pid = await runInBackground(
     process.execPath,

@@ -2,7 +2,7 @@
  * The kinds of NAT that a host of a lab can be behind, and how each behaves in the terms of RFC 4787: which external
  * port an internal one gets (mapping), and which senders can then reach it (filtering). Pure.
  */
-import { labError } from "./error.ts";
+import { invalidArgument } from "./error.ts";
 
 export const natKinds = [
   "none",
@@ -60,14 +60,10 @@ export function parseNats(text: string): Readonly<Record<string, NatKind>> {
   for (const part of text.split(",")) {
     const [host = "", kind = "", ...rest] = part.split("=");
     if (host === "" || kind === "" || rest.length > 0) {
-      throw labError("LAB_INVALID_ARGUMENT", `${JSON.stringify(part)} is not HOST=KIND, such as h1=full-cone`, {
-        text: part,
-      });
+      throw invalidArgument(part, `${JSON.stringify(part)} is not HOST=KIND, such as h1=full-cone`);
     }
     if (host in nats) {
-      throw labError("LAB_INVALID_ARGUMENT", `${host} is named twice, and is behind one NAT (or a double one)`, {
-        text,
-      });
+      throw invalidArgument(text, `${host} is named twice, and is behind one NAT (or a double one)`);
     }
     nats[host] = natKind(kind);
   }
@@ -77,9 +73,5 @@ export function parseNats(text: string): Readonly<Record<string, NatKind>> {
 function natKind(text: string): NatKind {
   const kind = natKinds.find((known) => known === text);
   if (kind !== undefined) return kind;
-  throw labError(
-    "LAB_INVALID_ARGUMENT",
-    `${JSON.stringify(text)} is not a kind of NAT; the kinds are ${natKinds.join(", ")}`,
-    { text },
-  );
+  throw invalidArgument(text, `${JSON.stringify(text)} is not a kind of NAT; the kinds are ${natKinds.join(", ")}`);
 }

@@ -2,8 +2,10 @@
  * Sends a ping from every container of a lab to every other, over the overlay. Only a few run at a time, so that the
  * result does not depend on the machine's processors.
  */
+
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
+import { atMost } from "../../host/turns.ts";
 import type { LabView } from "./list.ts";
 
 export interface PingResult {
@@ -33,17 +35,13 @@ export async function pingMatrix(lab: LabView, options: PingOptions = {}): Promi
       return from.name === to.name || address === undefined ? [] : [{ from, to, address }];
     }),
   );
-  const results: PingResult[] = [];
-  let next = 0;
-  const worker = async () => {
-    for (let index = next++; index < pairs.length; index = next++) {
-      const { from, to, address } = pairs[index] as (typeof pairs)[number];
-      const rttMs = await ping(netnsOfName(from.netns), address, options.waitMs ?? defaultWaitMs);
-      results[index] = { from: from.name, to: to.name, rttMs };
-    }
-  };
-  await Promise.all(Array.from({ length: pingsAtOnce }, worker));
-  return results;
+  const inTurn = atMost(pingsAtOnce);
+  return Promise.all(
+    pairs.map(async ({ from, to, address }) => {
+      const rttMs = await inTurn(() => ping(netnsOfName(from.netns), address, options.waitMs ?? defaultWaitMs));
+      return { from: from.name, to: to.name, rttMs };
+    }),
+  );
 }
 
 /** One ping; the round trip in milliseconds, undefined when no answer came. */

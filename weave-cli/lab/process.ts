@@ -68,18 +68,11 @@ export async function processesIn(
 
 /** The words of its command line; empty when it is gone. */
 export async function commandLineOf(pid: number): Promise<readonly string[]> {
-  try {
-    return (await readFile(`/proc/${pid}/cmdline`, "utf8")).split("\0").filter((word) => word !== "");
-  } catch {
-    return [];
-  }
+  const line = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "");
+  return line.split("\0").filter((word) => word !== "");
 }
 
 /** `net:[4026531840]`. */
 async function namespaceOf(pid: number, kind: "net" | "mnt"): Promise<string | undefined> {
-  try {
-    return await readlink(`/proc/${pid}/ns/${kind}`);
-  } catch {
-    return undefined;
-  }
+  return readlink(`/proc/${pid}/ns/${kind}`).catch(() => undefined);
 }

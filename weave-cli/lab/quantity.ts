@@ -1,5 +1,5 @@
 /** Parses percentages, durations and rates as users type them. Errors show the accepted form. */
-import { labError } from "./error.ts";
+import { invalidArgument } from "./error.ts";
 
 /** `5%`, `0.1%` or `5` (percent), in parts per million. @throws LAB_INVALID_ARGUMENT */
 export function parsePercentPpm(text: string): number {
@@ -42,5 +42,5 @@ function number(text: string, pattern: RegExp): number | undefined {
 }
 
 function invalid(text: string, wanted: string): Error {
-  return labError("LAB_INVALID_ARGUMENT", `${JSON.stringify(text)} is not ${wanted}`, { text });
+  return invalidArgument(text, `${JSON.stringify(text)} is not ${wanted}`);
 }

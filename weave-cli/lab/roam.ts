@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
 import { writeHostNames } from "./build.ts";
-import { labError } from "./error.ts";
+import { invalidArgument } from "./error.ts";
 import { ipBatch } from "./ip-batch.ts";
 import { renewMappings } from "./nat-router.ts";
 import { type Family, hostNamed, type Lab, type LabHost, movesMax, readLab, writeLab } from "./state.ts";
@@ -59,7 +59,7 @@ const withoutAddresses = `address flush dev ${underlayInterface} scope global`;
 /** The lab with the host at its next place. @throws LAB_INVALID_ARGUMENT */
 function moved(lab: Lab, host: LabHost, wanted: Family | undefined): Lab {
   const family = wanted ?? lab.places?.[host.name]?.family ?? lab.underlay ?? "both";
-  const refuse = (why: string) => labError("LAB_INVALID_ARGUMENT", why, { text: host.name });
+  const refuse = (why: string) => invalidArgument(host.name, why);
   if (host.moves === movesMax) throw refuse(`${host.name} has moved ${movesMax} times, and there is no address left`);
   if (host.nat !== "none" && wanted !== undefined && wanted !== "ipv4") {
     throw refuse(`${host.name} is behind a NAT and has IPv4 alone; it can only move --to ipv4`);

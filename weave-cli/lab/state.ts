@@ -17,7 +17,7 @@
  */
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { labError } from "./error.ts";
+import { invalidArgument, labError } from "./error.ts";
 import type { NatKind } from "./nat.ts";
 import type { ProcessRecord } from "./process.ts";
 
@@ -39,7 +39,6 @@ export interface Place {
 }
 
 export interface Lab {
-  readonly version: 1;
   readonly name: string;
   /** How many; they are called h1, h2, … */
   readonly hosts: number;
@@ -50,7 +49,7 @@ export interface Lab {
   readonly underlay?: Underlay;
   /** By host; absent: none. */
   readonly nats?: Readonly<Record<string, NatKind>>;
-  /** How long the NATs keep a mapping that is not used. */
+  /** How long the NATs keep a mapping that is not used; 120 when absent. */
   readonly natTimeoutSeconds?: number;
   /** By host; absent for a host that never moved. */
   readonly places?: Readonly<Record<string, Place>>;
@@ -59,9 +58,9 @@ export interface Lab {
   /** Hosts join with a password, not with an invitation. */
   readonly password?: boolean;
   /** Further flags of `weave launch`, the same on every host. */
-  readonly launchFlags: readonly string[];
+  readonly launchFlags?: readonly string[];
   /** By host: the `weave` that it runs, when it is not this one. */
-  readonly launchers: Readonly<Record<string, string>>;
+  readonly launchers?: Readonly<Record<string, string>>;
   /** Milliseconds since 1970, for listings. */
   readonly createdAt: number;
 }
@@ -93,7 +92,6 @@ export interface LabHost {
 export interface LabContainer {
   /** `h1c1`. */
   readonly name: string;
-  readonly host: string;
   /** The namespace's name under /run/netns. */
   readonly netns: string;
 }
@@ -109,7 +107,7 @@ const namePattern = /^[a-z0-9][a-z0-9-]{0,23}$/;
 export function parseFamily(text: string): Family {
   const family = families.find((known) => known === text);
   if (family !== undefined) return family;
-  throw labError("LAB_INVALID_ARGUMENT", `a host has ${families.join(", ")}, not ${JSON.stringify(text)}`, { text });
+  throw invalidArgument(text, `a host has ${families.join(", ")}, not ${JSON.stringify(text)}`);
 }
 
 export function labFolder(name: string): string {
@@ -119,9 +117,7 @@ export function labFolder(name: string): string {
 /** @throws LAB_INVALID_ARGUMENT */
 export function checkLabName(name: string): void {
   if (namePattern.test(name)) return;
-  throw labError("LAB_INVALID_ARGUMENT", `a lab's name is 1 to 24 of a-z, 0-9 and -, not ${JSON.stringify(name)}`, {
-    text: name,
-  });
+  throw invalidArgument(name, `a lab's name is 1 to 24 of a-z, 0-9 and -, not ${JSON.stringify(name)}`);
 }
 
 /** @throws LAB_UNKNOWN */
@@ -147,12 +143,8 @@ export function nameFlag(name: string): string {
 
 /** Names of all labs that have left anything on this machine. */
 export async function labNames(): Promise<readonly string[]> {
-  try {
-    const entries = await readdir(labsFolder, { withFileTypes: true });
-    return entries.filter((entry) => entry.isDirectory()).map((entry) => entry.name);
-  } catch {
-    return [];
-  }
+  const entries = await readdir(labsFolder, { withFileTypes: true }).catch(() => []);
+  return entries.filter((entry) => entry.isDirectory()).map((entry) => entry.name);
 }
 
 export async function writeLab(lab: Lab): Promise<void> {
@@ -254,7 +246,6 @@ function hostNumber(lab: Lab, number: number): LabHost {
     folder: join(labFolder(lab.name), name),
     containers: Array.from({ length: lab.containers }, (_, i) => ({
       name: `${name}c${i + 1}`,
-      host: name,
       netns: `${prefix}${name}c${i + 1}`,
     })),
   };

@@ -19,8 +19,6 @@ import { isDialable, isLinked } from "./underlay.ts";
 export interface LabUpOptions extends LabRequest {
   /** One short sentence for each thing that is done. */
   readonly onProgress?: (text: string) => void;
-  /** Keeps a lab that fails to start, for debugging. */
-  readonly keepFailed?: boolean;
   /** For the whole start. Default: 60 s, plus 5 s for each host. */
   readonly timeoutMs?: number;
   /** Gives up when it is aborted; the lab has been taken down when the promise rejects, with the signal's reason. */
@@ -29,7 +27,7 @@ export interface LabUpOptions extends LabRequest {
 
 /** @throws the errors of `buildLab` and of an attach; LAB_NOT_READY; the signal's reason */
 export async function labUp(options: LabUpOptions): Promise<LabView> {
-  const { onProgress = () => {}, keepFailed = false, timeoutMs, signal, ...request } = options;
+  const { onProgress = () => {}, timeoutMs, signal, ...request } = options;
   const deadline = performance.now() + (timeoutMs ?? 60_000 + 5_000 * request.hosts);
   signal?.throwIfAborted();
   onProgress(`making ${request.hosts} hosts (${request.topology})`);
@@ -53,7 +51,7 @@ export async function labUp(options: LabUpOptions): Promise<LabView> {
     }
     return await describeLab(lab);
   } catch (error) {
-    if (!keepFailed || signal?.aborted === true) await labDown(lab.name);
+    await labDown(lab.name);
     throw error;
   }
 }

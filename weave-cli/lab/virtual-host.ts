@@ -7,8 +7,8 @@
  * A host that is powered down has no namespaces: whatever a reboot would clear is gone, its state directory is not.
  */
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { existsSync, statSync } from "node:fs";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
@@ -47,7 +47,7 @@ export async function powerOn(lab: Lab, host: LabHost): Promise<void> {
   await plugIn(lab, host);
   if (host.nat !== "none") await connectNat(lab, host);
   // As an operator sets it for a mesh that routes.
-  if (lab.launchFlags.includes("--mode=routed"))
+  if (lab.launchFlags?.includes("--mode=routed"))
     await writeSysctls({ "net/ipv4/ip_forward": "1" }, netnsOfName(host.netns));
   const holder = await startHolder(host);
   await mountOwnPlaces(lab, host, holder);
@@ -71,14 +71,7 @@ export async function powerOff(lab: Lab, host: LabHost): Promise<void> {
 
 /** Kills whatever runs in these network namespaces, or in the mount namespaces of the holders, and removes them. */
 export async function clearNamespaces(names: readonly string[], holders: readonly ProcessRecord[]): Promise<void> {
-  const inodes = new Set<number>();
-  for (const name of names) {
-    const inode = await stat(netnsOfName(name)).then(
-      (file) => file.ino,
-      () => undefined,
-    );
-    if (inode !== undefined) inodes.add(inode);
-  }
+  const inodes = new Set(names.flatMap((name) => statSync(netnsOfName(name), { throwIfNoEntry: false })?.ino ?? []));
   // A dying process may start another one, which the next round finds.
   for (let round = 0; round < 10; round++) {
     const victims = await processesIn(inodes, holders);
