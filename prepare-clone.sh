@@ -101,7 +101,7 @@ install_debian() {
 }
 
 # An installation would start and enable the daemons of these packages.
-unpacked_packages='avahi-daemon avahi-utils bird2 miniupnpd-nftables libnginx-mod-stream squid ufw'
+unpacked_packages='avahi-daemon avahi-utils bird2 miniupnpd-nftables libnginx-mod-stream redis-server redis-tools squid ufw'
 
 # Unpacks them into build/debian, and installs only their libraries.
 unpack_debian() {

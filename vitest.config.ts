@@ -23,7 +23,7 @@ const labsAlone = labFiles("faults join map-large reach restart strangers");
 /** Only `./test/run --full`: soaks, rarer setups, and labs of what the simulator or another lab also tests. */
 const labsNightly = labFiles(`
   addresses bgp compose-files datapath-nat dialled docker-options failover fast-path-meshes faults finding-again
-  flood-filter https idle-paths interrupt kill-under-load lan-failover line members-away members-ejection
+  flood-filter https idle-paths interrupt kill-under-load lan-failover last-address line members-away members-ejection
   members-kernel-path members-replacement multicast odd-links podman port-mapping public-host refused
   range-overlap routed-tunnels runtime-table-rest slow-control small-hosts sparse two-releases vm-pod
 `);

@@ -9,6 +9,7 @@ import { familyOf, ipOf } from "../base/ip.ts";
 import type { Joining } from "../features/containers/attach.ts";
 import type { DualAddress } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
+import { displayName } from "../features/containers/row-writer.ts";
 import { type Attachment, recordTag } from "../host/attachment.ts";
 import { filterBridgedFrames } from "../host/bridged-frames.ts";
 import { bridgeOf } from "../host/network-devices.ts";
@@ -182,6 +183,9 @@ function joiningOf(
     withoutIpv4: network.ipFamily === "IPv6",
     routes: routes.map(({ dst, gw, mtu }) => ({ destination: dst, gateway: gw, mtu })),
   };
+  // podman passes its container's name in the same argument as Kubernetes, but no namespace.
+  const isPod = given.has("K8S_POD_NAMESPACE") || given.has("K8S_POD_UID");
+  const known = isPod ? undefined : given.get("K8S_POD_NAME");
   return {
     id: containerId,
     netns,
@@ -191,7 +195,12 @@ function joiningOf(
     ipv6: network.ipFamily === "IPv4" ? [] : ipv6,
     mtu: network.mtu,
     extras,
-    row: { tag: recordTag(networkName), pod: podTag(given.get("K8S_POD_UID")), masquerade: network.ipMasq },
+    row: {
+      ...(known && { name: displayName(known) }),
+      tag: recordTag(networkName),
+      pod: podTag(given.get("K8S_POD_UID")),
+      masquerade: network.ipMasq,
+    },
     labelled: network.wanted.labels && {
       namespace: given.get("K8S_POD_NAMESPACE") ?? "default",
       name: given.get("K8S_POD_NAME") ?? containerId.slice(0, 12),

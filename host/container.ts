@@ -5,7 +5,7 @@
  * `containerd:web`, `pid:42`, `netns:web`). Cost: that of the runtimes' programs, 50 to 100 ms each.
  */
 import { existsSync } from "node:fs";
-import { askDocker } from "./docker.ts";
+import { askDocker, dockerPid, listDockerContainers } from "./docker.ts";
 import { hostError } from "./error.ts";
 import { namedNamespaces, netnsIdentity, netnsIdentityIfAny, netnsOfProcess, ownNetnsIdentity } from "./netns.ts";
 import { run } from "./run.ts";
@@ -66,6 +66,15 @@ export async function resolveContainer(text: string): Promise<Container> {
     container: text,
     runtime: stopped.runtime,
   });
+}
+
+/** The ids of a runtime's containers, also of stopped ones. Empty unless it is Docker or podman. Undefined: it does not answer. */
+export async function containerIdsOf(runtime: ContainerRuntime | undefined): Promise<readonly string[] | undefined> {
+  if (runtime === "docker")
+    return dockerPid() === undefined ? undefined : (await listDockerContainers({}))?.map(({ Id }) => String(Id));
+  if (runtime !== "podman" || !isOnPath("podman")) return [];
+  const { status, stdout } = await run("podman", ["ps", "--all", "--quiet", "--no-trunc"], { acceptStatus: [0, 125] });
+  return status === 0 ? stdout.split("\n").filter((id) => id !== "") : undefined;
 }
 
 /** A container as a runtime reports it. No namespace means that it does not run. */

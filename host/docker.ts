@@ -44,6 +44,15 @@ export async function askDocker(path: string, question: DockerQuestion = {}): Pr
   });
 }
 
+/** Also stopped ones. Docker waits for no container. Undefined: it does not answer. */
+export async function listDockerContainers(filters: object, timeoutMs = 5_000): Promise<readonly Fields[] | undefined> {
+  const answer = await askDocker(`/containers/json?all=1&filters=${encodeURIComponent(JSON.stringify(filters))}`, {
+    timeoutMs,
+  });
+  const listed = answer?.status === 200 ? parsed(answer.text) : undefined;
+  return Array.isArray(listed) ? listed.filter(isFields) : undefined;
+}
+
 /**
  * The process id of this host's dockerd; undefined: none runs. A Docker in another network namespace belongs to another host,
  * although its files are visible: the machine's, to a host of a lab.

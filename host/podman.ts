@@ -1,6 +1,7 @@
 /** Asks this host's podman, which has no daemon, by its command. */
 import { WeaveError } from "../base/error.ts";
-import { isFields, textAt } from "../base/fields.ts";
+import { fieldsAt, isFields, textAt } from "../base/fields.ts";
+import type { Container } from "./container.ts";
 import { run, runResident } from "./run.ts";
 
 /** A container has started or ended, or its health check has run. */
@@ -17,6 +18,15 @@ export function mayBeKnownToPodman(id: string): Promise<boolean> {
     ({ status }) => status === 0,
     (error: unknown) => !(error instanceof WeaveError && error.code === "HOST_COMMAND_MISSING"),
   );
+}
+
+/** From the log of events, which does not wait either. Undefined: the container is older than an hour, or podman has no log. */
+export async function createdInPodman(id: string): Promise<Pick<Container, "labels" | "image"> | undefined> {
+  const filters = ["--filter=event=create", `--filter=container=${id}`];
+  const { stdout } = await run("podman", ["events", "--stream=false", "--since=1h", "--format=json", ...filters]);
+  const fields: unknown = JSON.parse(stdout || "null");
+  if (!isFields(fields)) return undefined;
+  return { labels: fieldsAt(fields, "Attributes") as Container["labels"], image: textAt(fields, "Image") };
 }
 
 /** A pod is healthy if each of its containers that has a health check runs and passes it. */

@@ -7,13 +7,15 @@ import { version } from "../../api/version.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, textAt, wrong } from "../../base/fields.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { checkedAddress } from "../../features/containers/dns-name.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
-import { isDockers, isKept } from "../../features/containers/owners.ts";
+import { lesseeOn } from "../../features/containers/stored-containers.ts";
+import { defaultNetworkName } from "../../features/networks/network.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { mayBeKnownToPodman } from "../../host/podman.ts";
+import { createdInPodman, mayBeKnownToPodman } from "../../host/podman.ts";
 import { namespaceOf } from "../namespace.ts";
 import { inputOf, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupported } from "./call.ts";
 import { type PodmanContainers, podmanTag, speedUpArp } from "./containers.ts";
@@ -73,7 +75,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     );
   // Also here: the network may have been removed from the mesh since podman stored it.
   const subnet = await overlay.ensureNetwork(network.name, network.subnet, signal);
-  const addressRequests = await addressRequestsFor(overlay, subnet, setup.ipv4);
+  const addressRequests = addressRequestsFor(subnet, setup.ipv4);
   const gateways = network.isInternal ? {} : await gatewaysOf(overlay, network.name, subnet);
   const hasIpv6 = network.hasIpv6 || overlay.networks.hasIpv6(network.name);
   const routes = [
@@ -87,6 +89,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     netns,
     network: network.name,
     addressRequests,
+    lessee: await lesseeOfStarting(overlay, setup).catch(() => void ignoreError("wrong-labels-are-reported-later")),
     ipv6: hasIpv6 ? undefined : [],
     extras: { mac, routes },
     // Unhealthy until its port is open.
@@ -113,6 +116,18 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
   };
 }
 
+/** As in `Joining`. Undefined: the container has no lease, or podman does not report its labels yet. */
+async function lesseeOfStarting(
+  { containers: { stored }, networks }: Overlay,
+  setup: Setup,
+): Promise<string | undefined> {
+  const [id, [name = ""]] = [setup.owner.container, setup.names];
+  if (!stored.mayHaveLease({ id, name })) return undefined;
+  const created = stored.get(id) ? {} : await createdInPodman(id);
+  const lessee = created && (await stored.lesseeFor({ id, name, runtime: "podman", ...created }));
+  return lessee && lesseeOn(networks.get(setup.network.name ?? defaultNetworkName).number, lessee);
+}
+
 /** The host's own addresses in the subnet, without prefix length. The host masquerades traffic that leaves the mesh. */
 async function gatewaysOf(
   overlay: Overlay,
@@ -127,19 +142,10 @@ async function gatewaysOf(
   return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
 }
 
-async function addressRequestsFor(
-  overlay: Overlay,
-  subnet: Cidr,
-  wanted: readonly Ipv4[],
-): Promise<readonly AddressRequest[]> {
+function addressRequestsFor(subnet: Cidr, wanted: readonly Ipv4[]): readonly AddressRequest[] {
   if (wanted.length === 0) return [{ kind: "subnet", subnet }];
   const outside = wanted.find((address) => !cidrContains(subnet, address));
   if (outside !== undefined) throw wrong("--ip", formatIpv4(outside), `in the network's subnet ${formatCidr(subnet)}`);
-  // After a power failure Quadlet starts a new container, whose address the old one would hold for another minute.
-  // The holder's runtime does not matter, unless it holds addresses without an interface.
-  for (const { owner, addresses } of overlay.held())
-    if (!isKept(owner) && !isDockers(owner) && addresses.some(({ address }) => wanted.includes(address)))
-      await overlay.containers.releaseIfGone(owner);
   return wanted.map((address) => ({ kind: "exact", address: { address, prefixLength: subnet.prefixLength } }));
 }
 

@@ -21,31 +21,36 @@ export function addressRequestsOf(texts: readonly string[]): readonly AddressReq
   });
 }
 
-/** Returns the owner's addresses for a request. A repeated request gets the same ones. */
+/** Returns the owner's addresses for a request. A repeated request gets the same ones. `lessee`: from `lesseeOn`. */
 export async function granted(
   request: RequestIpam,
   owner: AddressOwner,
   requested: AddressRequest,
   signal: AbortSignal | undefined,
+  lessee?: string,
 ): Promise<readonly Cidr[]> {
   if (requested.kind === "exact") {
     await request({ kind: "claim", owner, address: requested.address }, undefined, signal);
     return [requested.address];
   }
   const subnet = requested.kind === "subnet" ? requested.subnet : undefined;
-  return (await request({ kind: "allocate", owner, subnet }, undefined, signal)).addresses;
+  return (await request({ kind: "allocate", owner, subnet, lessee }, undefined, signal)).addresses;
 }
 
 /** Makes each request. If one fails, releases the earlier addresses, except those that were held `before`. */
 export async function addressesFor(
   request: RequestIpam,
-  { owner, before }: { readonly owner: AddressOwner; readonly before: readonly Cidr[] },
+  {
+    owner,
+    before,
+    lessee,
+  }: { readonly owner: AddressOwner; readonly before: readonly Cidr[]; readonly lessee: string | undefined },
   addressRequests: readonly AddressRequest[],
   signal: AbortSignal | undefined,
 ): Promise<readonly Cidr[]> {
   const taken: Cidr[] = [];
   try {
-    for (const requested of addressRequests) taken.push(...(await granted(request, owner, requested, signal)));
+    for (const requested of addressRequests) taken.push(...(await granted(request, owner, requested, signal, lessee)));
     return distinct(taken);
   } catch (error) {
     await giveBack(

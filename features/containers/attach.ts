@@ -10,7 +10,7 @@ import type { LabelChange } from "../../api/policy-types.ts";
 import type { Cidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { type AttachExtras, attachContainer, detachContainers } from "../../host/attach.ts";
-import { identityOf, isRuntimeId } from "../../host/attachment.ts";
+import { identityOf } from "../../host/attachment.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
 import { atMost, queuesByName } from "../../host/turns.ts";
@@ -20,7 +20,6 @@ import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressesFor, distinct, giveBack, heldBy } from "./address-requests.ts";
 import { type Adoption, claimBorne } from "./adoption.ts";
 import { assertOwnMacs, macFor } from "./container-mac.ts";
-import { forgetDescription } from "./descriptions.ts";
 import { type EndpointRow, factsOf } from "./endpoint-row.ts";
 import { type AddressOwner, portOf } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, placeOf, requestIn } from "./placement.ts";
@@ -41,6 +40,8 @@ export interface Joining {
   /** The name of a network that exists; the default network when absent. */
   readonly network?: string | undefined;
   readonly addressRequests: readonly AddressRequest[];
+  /** From `lesseeOn`: its leased addresses come first. Only for a pending row, whose labels are not known yet. */
+  readonly lessee?: string | undefined;
   /** With prefix length. Default: the mesh's IPv6 addresses for its IPv4 addresses. */
   readonly ipv6?: readonly string[] | undefined;
   /** The router's when absent. */
@@ -84,7 +85,7 @@ export class Attacher {
     else for (const requested of addressRequests) assertOutsideOthers(network, requested, networks.usedHere());
     await claimBorne(this.#deps, owner, existing?.addresses ?? [], signal);
     const before = await heldBy(request, owner);
-    const wanted = await addressesFor(request, { owner, before }, addressRequests, signal);
+    const wanted = await addressesFor(request, { owner, before, lessee: joining.lessee }, addressRequests, signal);
     try {
       assertAwaited(signal);
       const row = await this.#plug(network, joining, distinct([...(existing?.addresses ?? []), ...wanted]), signal);
@@ -137,15 +138,13 @@ export class Attacher {
 
   /** Removes interfaces and their rows, with one change of each feature's rules. Call it in their turns, like the next two methods. */
   async unplugAll(owners: readonly AddressOwner[]): Promise<void> {
-    const { adoption, writer, store } = this.#deps;
+    const { adoption, writer } = this.#deps;
     for (const owner of owners) adoption.forget(owner);
     const gone = owners.map((owner) => ({ containerId: owner.container, interface: owner.interface }));
     await this.#inKernel(() => detachContainers(gone));
     const wasClosed = owners.some((owner) => writer.table.get(portOf(owner))?.isPending);
     writer.table.remove(owners.map(portOf));
     if (wasClosed) await writer.reconcileClosedPorts();
-    // Only a runtime's id means the same container later.
-    for (const { container } of owners) if (!isRuntimeId(container)) forgetDescription(store, container);
   }
 
   /** The addresses stay the owner's. A missing interface is not an error. */

@@ -1,7 +1,8 @@
 /** The containers of this host: the operations of the API and of the runtimes' plugins, which all end in the endpoint table. */
+import type { AddressRequest } from "../../api/address-notation.ts";
 import type { AttachedView, AttachRequest, ContainerView, DetachedView } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
-import { formatCidr } from "../../base/address.ts";
+import { type Cidr, formatCidr } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Container, resolveContainer } from "../../host/container.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
@@ -9,8 +10,8 @@ import type { Task } from "../../host/periodic.ts";
 import { queuesByName } from "../../host/turns.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import type { Network } from "../networks/network.ts";
-import { addressRequestsOf } from "./address-requests.ts";
+import { defaultNetworkName, type Network } from "../networks/network.ts";
+import { addressRequestsOf, granted } from "./address-requests.ts";
 import { type Adoption, adoptionOf } from "./adoption.ts";
 import { Attacher, type Joining } from "./attach.ts";
 import { changesOf, interfaceToChange, networkMeant } from "./attach-request.ts";
@@ -20,23 +21,16 @@ import { ContainerNames, withName, withNames } from "./container-names.ts";
 import { routesOf } from "./container-routes.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
 import { type Described, DescribedInterfaces } from "./described-interfaces.ts";
-import {
-  changeOfLabels,
-  describe,
-  forgetDescription,
-  labelledIn,
-  type Reported,
-  settingsIn,
-  storeDescription,
-} from "./descriptions.ts";
+import { changeOfLabels, labelledIn, type Reported, settingsIn } from "./descriptions.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { EndpointTable } from "./endpoint-table.ts";
 import { routingWarnings } from "./floating.ts";
 import type { HostRecord } from "./host-record.ts";
 import { type AddressOwner, hostOwner, hostsPrefix, isHostExposed, ownerBy, portOf } from "./owners.ts";
 import { interfaceFor } from "./placement.ts";
-import { displayName, RowWriter } from "./row-writer.ts";
+import { displayName, RowWriter, withLabels } from "./row-writer.ts";
 import type { Settings } from "./settings.ts";
+import { lesseeOf, lesseeOn, StoredContainers } from "./stored-containers.ts";
 import type { StoredNames } from "./stored-names.ts";
 import { VanishedContainers } from "./vanished.ts";
 
@@ -59,8 +53,10 @@ export class Containers implements Feature {
       run: async ({ interfaces }) => (interfaces ? this.#vanished.reconcileRows() : undefined),
     },
     { everyMs: sweepEveryMs, run: () => this.#sweep() },
+    { everyMs: sweepEveryMs, run: () => this.stored.reconcile() },
   ];
   readonly names: ContainerNames;
+  readonly stored: StoredContainers;
   readonly #deps: ContainersDeps;
   readonly #table: EndpointTable;
   readonly #writer: RowWriter;
@@ -79,15 +75,13 @@ export class Containers implements Feature {
     this.names = new ContainerNames(domain, this.#writer, deps.storedNames);
     this.#adoption = adoptionOf(deps);
     this.#attacher = new Attacher({ ...deps, writer: this.#writer, adoption: this.#adoption });
-    this.#described = new DescribedInterfaces(deps, this.#writer, this.names);
+    this.stored = new StoredContainers(deps, deps.table);
+    this.#described = new DescribedInterfaces(deps, this.#writer, this.names, this.stored);
     this.#vanished = new VanishedContainers({ ...deps, attacher: this.#attacher });
   }
 
   async begin(): Promise<void> {
-    const rows = this.#table.all();
-    this.#adoption.reconcile(rows);
-    // The store may be an older copy.
-    for (const { description } of rows) if (description) storeDescription(this.#deps.store, description, rows);
+    this.#adoption.reconcile(this.#table.all());
     await this.#writer.reconcileClosedPorts();
     await this.#vanished.reconcileRows();
   }
@@ -112,10 +106,9 @@ export class Containers implements Feature {
 
   /** Makes an interface of `weave attach`, or changes one. */
   async #attachInterface(container: Container, network: Network, request: AttachRequest, signal?: AbortSignal) {
-    const { store } = this.#deps;
     const { id, netns } = container;
     const changes = changesOf(request);
-    const description = container.labels && (await describe(store, this.#table, container, changes));
+    const description = container.labels && (await this.stored.describe(container, changes));
     const settings = description ? settingsIn(description) : changes;
     const labelled = description
       ? labelledIn(description)
@@ -142,9 +135,7 @@ export class Containers implements Feature {
       row: { name: displayName(container.name), names, ...usesRoutes, ...(description && { description }) },
       labelled,
     };
-    const row = await this.join(joining, signal);
-    if (description) storeDescription(store, description, this.#table.all());
-    return { row, warnings };
+    return { row: await this.join(joining, signal), warnings };
   }
 
   /** The names of `--name` add to those that the interface has. Without it the container gets its own, and those of its labels. */
@@ -161,9 +152,34 @@ export class Containers implements Feature {
     return { names, warnings: [warning] };
   }
 
-  /** For callers that know the container's id and namespace. */
-  join(joining: Joining, signal?: AbortSignal): Promise<EndpointRow> {
-    return this.#attacher.join(joining, signal);
+  /** For callers that know the container's id and namespace. A container whose row has a name gets a lease. */
+  async join(joining: Joining, signal?: AbortSignal): Promise<EndpointRow> {
+    const { id, row: { name } = {}, network = defaultNetworkName } = joining;
+    const facts = name === undefined ? undefined : { ...this.#table.ofContainer({ containerId: id })[0], name };
+    const own = facts && lesseeOf({ ...facts, ...withLabels(facts, joining.labelled) });
+    const lessee = own === undefined ? joining.lessee : lesseeOn(this.#deps.networks.get(network).number, own);
+    await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, lessee);
+    const row = await this.#attacher.join({ ...joining, lessee }, signal);
+    if (own !== undefined) await this.stored.keep(row);
+    return row;
+  }
+
+  /** Addresses without an interface. `lessee`: as in `Joining`. */
+  async allocate(
+    owner: AddressOwner,
+    requested: AddressRequest,
+    signal: AbortSignal,
+    lessee?: string,
+  ): Promise<readonly Cidr[]> {
+    await this.#makeRoom(owner, [requested], lessee);
+    return granted(this.#deps.request, owner, requested, signal, lessee);
+  }
+
+  #makeRoom(owner: AddressOwner, requests: readonly AddressRequest[], lessee: string | undefined): Promise<void> {
+    const wanted = requests.flatMap((one) =>
+      one.kind === "exact" ? one.address.address : this.stored.leasedTo(lessee),
+    );
+    return this.#vanished.makeRoom(owner, wanted);
   }
 
   /**
@@ -193,7 +209,7 @@ export class Containers implements Feature {
 
   /** `weave detach`. @throws CONTAINER_UNKNOWN, DETACH_REFUSED, EXPOSE_REFUSED, NETWORK_UNKNOWN */
   async detach(text: string, interfaceName: string | undefined, networkName?: string): Promise<DetachedView> {
-    const { networks, ipam, store } = this.#deps;
+    const { networks, ipam } = this.#deps;
     const network = networkName === undefined ? undefined : networks.get(networkName);
     const id = text.startsWith(hostsPrefix) ? text : await idMeant(text, this.#table.all(), ipam());
     if (id.startsWith(hostsPrefix)) {
@@ -213,7 +229,7 @@ export class Containers implements Feature {
       const names = new Set(owners.map((owner) => owner.interface));
       if (names.size === 0) throw notAttached(text, interfaceName, networkName);
       for (const name of names) await this.#attacher.remove({ container: id, interface: name });
-      if (this.#table.ofContainer({ containerId: id }).length === 0) forgetDescription(store, id);
+      if (this.#table.ofContainer({ containerId: id }).length === 0) this.stored.removed(id);
       const released = owned.flatMap(({ addresses }) => addresses.map(formatCidr));
       return { id, interface: [...names].join(","), released };
     });
@@ -232,11 +248,6 @@ export class Containers implements Feature {
   /** The same, and the addresses stay the owner's. */
   unplug(owner: AddressOwner): Promise<void> {
     return this.#attacher.inTurn(owner.container, () => this.#attacher.unplug(owner));
-  }
-
-  /** Releases the addresses of a container that has no interface any more. */
-  releaseIfGone(owner: AddressOwner): Promise<void> {
-    return this.#vanished.releaseIfGone(owner);
   }
 
   /** The rows by name, and then the addresses that are held without one. */

@@ -12,20 +12,13 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type ContainerNames, withNames } from "./container-names.ts";
 import { destinationsOf, routesNeedDefaultNetwork } from "./container-routes.ts";
-import {
-  allDescriptions,
-  describe,
-  descriptionOf,
-  labelledIn,
-  type Reported,
-  settingsIn,
-  storeDescription,
-} from "./descriptions.ts";
+import { labelledIn, type Reported, settingsIn } from "./descriptions.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
 import { type AddressOwner, isDockers, ownerBy, portOf } from "./owners.ts";
 import { placeOf } from "./placement.ts";
 import { displayName, type RowWriter, withLabels } from "./row-writer.ts";
 import { type Settings, settingLabels } from "./settings.ts";
+import type { StoredContainers } from "./stored-containers.ts";
 
 export interface Described {
   readonly row: EndpointRow;
@@ -40,8 +33,10 @@ export class DescribedInterfaces {
   readonly #deps: FeatureContext;
   readonly #writer: RowWriter;
   readonly #names: ContainerNames;
+  readonly #stored: StoredContainers;
 
-  constructor(deps: FeatureContext, writer: RowWriter, names: ContainerNames) {
+  constructor(deps: FeatureContext, writer: RowWriter, names: ContainerNames, stored: StoredContainers) {
+    this.#stored = stored;
     this.#deps = deps;
     this.#writer = writer;
     this.#names = names;
@@ -49,7 +44,9 @@ export class DescribedInterfaces {
 
   /** For a container that Docker starts although its labels are unknown: it may be any of those that have routes. */
   holdRoutes(port: string): Promise<void> {
-    const routes = allDescriptions(this.#deps.store).flatMap((one) => settingsIn(one).routes ?? []);
+    const routes = this.#stored
+      .existing()
+      .flatMap(({ description }) => (description && settingsIn(description).routes) ?? []);
     return this.#changeClosed(port, { heldRoutes: [...new Set(routes.flatMap(destinationsOf))] });
   }
 
@@ -69,7 +66,7 @@ export class DescribedInterfaces {
         this.#report(before, `container ${container.name} ${state}: ${(error as Error).message}`);
       // `holdRoutes` blocked the routes of all stored descriptions, because this container could have been any of them.
       // It has no stored description, so it is none of them, and the other containers must not stay blocked.
-      if (descriptionOf(this.#deps.store, { containerId: container.id }) === undefined)
+      if (this.#stored.get(container.id) === undefined)
         await this.#changeClosed(before.hostInterface, { heldRoutes: undefined });
       throw error;
     }
@@ -80,9 +77,8 @@ export class DescribedInterfaces {
     container: Reported | Container,
     changes: Settings | undefined,
   ): Promise<Described> {
-    const [{ store }, { table }] = [this.#deps, this.#writer];
     const port = before.hostInterface;
-    const description = await describe(store, table, container, changes);
+    const description = await this.#stored.describe(container, changes);
     const { allowed = before.allowed, routes = [], names = [] } = settingsIn(description);
     const destinations = before.network === defaultNetwork ? routes.flatMap(destinationsOf) : [];
     const hasRoutes = routes.length > 0;
@@ -103,9 +99,10 @@ export class DescribedInterfaces {
       allowed,
       usesRoutes: destinations.length > 0,
     };
+    this.#stored.assertMayUseAddresses({ ...before, ...described });
     const undo = await this.#writer.enforce(before, described);
     try {
-      storeDescription(store, description, table.all());
+      await this.#stored.keep({ ...before, ...described });
       const isOnWeave = isRunning ? await this.#route(before, container, destinations) : true;
       if (allowed?.join() !== before.allowed?.join()) await reconcileAllowed({ ...before, allowed });
       const row = await this.#open(before, aliases);

@@ -9,7 +9,6 @@ import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
-import { granted } from "./address-requests.ts";
 import type { Containers } from "./containers.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { EndpointTable } from "./endpoint-table.ts";
@@ -23,7 +22,7 @@ export interface DualAddress {
 }
 
 export interface Overlay {
-  readonly containers: Omit<Containers, keyof Feature | "attach" | "detach" | "list">;
+  readonly containers: Omit<Containers, keyof Feature | "attach" | "allocate" | "detach" | "list">;
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly networks: Networks;
   /** The default MTU of containers' interfaces. */
@@ -44,8 +43,8 @@ export interface Overlay {
   isRouted(): boolean;
   /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
   gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<DualAddress>;
-  /** Addresses without an interface. Repeats give the same. */
-  allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal): Promise<DualAddress>;
+  /** Addresses without an interface. Repeats give the same. `lessee`: as in `Joining`. */
+  allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, lessee?: string): Promise<DualAddress>;
   release(owner: AddressOwner): Promise<void>;
   held(): readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
   /** Opens other programs' firewalls for containers' frames now, instead of within seconds. */
@@ -78,8 +77,8 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     },
     isRouted: () => parts.ipam().mode === "routed",
     gateway: (requested, masquerade, network) => exposure.gateway(requested, masquerade, network),
-    async allocate(owner, requested, signal) {
-      const [first] = await granted(request, owner, requested, signal);
+    async allocate(...given) {
+      const [first] = await containers.allocate(...given);
       await parts.entrances.apply();
       const ipv4 = first as Cidr;
       const prefix = parts.ipam().ipv6Prefix;

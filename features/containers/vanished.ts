@@ -1,7 +1,8 @@
 /**
- * Notices containers that ended without a detach. Their rows go within seconds, and their addresses after `goneAfterMs`, unless another
- * owner keeps them (`isKept`).
+ * Notices containers that ended without a detach. Their rows go within seconds, and their addresses after `goneAfterMs` or when
+ * another container wants them, unless another owner keeps them (`isKept`).
  */
+import type { Ipv4 } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { isWaiting, listPorts } from "../../host/attachment.ts";
@@ -10,14 +11,14 @@ import { sharedTurns } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Attacher } from "./attach.ts";
 import type { EndpointTable } from "./endpoint-table.ts";
-import { type AddressOwner, isKept, ownerBy, portOf } from "./owners.ts";
+import { type AddressOwner, isDockers, isKept, ownerBy, portOf } from "./owners.ts";
 
 type Deps = Pick<FeatureContext, "ipam" | "clock" | "request" | "event"> & {
   readonly table: EndpointTable;
   readonly attacher: Pick<Attacher, "inTurn" | "unplugAll">;
 };
 
-/** A container that restarts within this time gets its address back. */
+/** Docker asks for an address before the container has the interface. */
 export const goneAfterMs: Millis = 60_000;
 /** Each release is a request, and the router accepts 1,024 at a time. */
 const releasesAtOnce = 256;
@@ -26,6 +27,8 @@ export class VanishedContainers {
   readonly #deps: Deps;
   /** By port. */
   #missingSince: ReadonlyMap<string, Millis> = new Map();
+  /** The holders of addresses at the launch. Docker releases later ones itself. */
+  readonly #older: ReadonlySet<string>;
   /** Each waits for `#unplugDue` in its container's turn. */
   readonly #due: AddressOwner[] = [];
   /** One run for many, because a change of the rules takes time for each container. The networks' own sweep prunes. */
@@ -35,6 +38,7 @@ export class VanishedContainers {
 
   constructor(deps: Deps) {
     this.#deps = deps;
+    this.#older = new Set(deps.ipam().allocations.map(({ owner }) => owner.container));
   }
 
   /** Makes the table agree with the kernel's interfaces. */
@@ -62,11 +66,21 @@ export class VanishedContainers {
     const since = new Map(missing.map(portOf).map((port) => [port, this.#missingSince.get(port) ?? now]));
     this.#missingSince = since;
     const due = missing.filter((owner) => now - (since.get(portOf(owner)) ?? now) >= goneAfterMs);
-    while (due.length > 0) await Promise.all(due.splice(0, releasesAtOnce).map((owner) => this.releaseIfGone(owner)));
+    while (due.length > 0) await Promise.all(due.splice(0, releasesAtOnce).map((owner) => this.#releaseIfGone(owner)));
+  }
+
+  /** Releases these addresses now if their holders are gone, as after a power failure. Call it outside of all turns. */
+  async makeRoom(claimant: AddressOwner, wanted: readonly Ipv4[]): Promise<void> {
+    for (const address of wanted) {
+      const { holding } = this.#deps.ipam().explainAddress(address);
+      if (holding.kind !== "here" || holding.owner.container === claimant.container || isKept(holding.owner)) continue;
+      if (!isDockers(holding.owner) || this.#older.has(holding.owner.container))
+        await this.#releaseIfGone(holding.owner);
+    }
   }
 
   /** Releases the addresses now, unless the container has the interface. */
-  releaseIfGone(owner: AddressOwner): Promise<void> {
+  #releaseIfGone(owner: AddressOwner): Promise<void> {
     return this.#deps.attacher.inTurn(owner.container, async () => {
       const port = await getLink(portOf(owner));
       if (port !== undefined && !isWaiting(port)) return;

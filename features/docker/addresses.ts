@@ -1,6 +1,6 @@
 /**
  * Docker's address plugin (libnetwork's remote IPAM driver): a pool is a subnet of the mesh's range, on all hosts the
- * same, and each host allocates from its own part. Docker's requests name no container, so an owner is made up, under
+ * same, and each host allocates from its own part. Docker's requests have no container's id, so an owner is made up, under
  * which the container's interface is recorded later. Networks with `--ipam-driver null` do not use it.
  *
  * A pool's id is its subnet, or with `--ip-range` the subnet, a comma and that range. Without `--subnet` the mesh's network decides,
@@ -20,12 +20,15 @@ import { dockersPrefix, isDockers } from "../containers/owners.ts";
 import { dockerError, unsupported } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { separateSubnets } from "./network-routes.ts";
+import { lesseeOfStarting } from "./starting.ts";
 
 /** The name of our address space in Docker. */
 export const addressSpace = "weave";
 /** Docker appends a number. Images expect their neighbours on `eth0`, so the way out by docker_gwbridge is `eth1` (decision 0115). */
 export const interfacePrefix = "eth";
 const gatewayKey = "com.docker.network.gateway";
+/** Since Docker 29. */
+const nameKey = "com.docker.network.endpoint.name";
 const ipv6Pools = "ipv6:";
 
 export function requestPool(request: Fields, overlay: DockerOverlay): object {
@@ -85,13 +88,16 @@ function outside(subnet: Cidr, range: Cidr): Error {
 export async function requestAddress(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
   const id = textAt(request, "PoolID") ?? "";
   const text = textAt(request, "Address");
+  const options = fieldsAt(request, "Options");
   // `--gateway`. Docker only displays it.
-  if (textAt(fieldsAt(request, "Options"), "RequestAddressType") === gatewayKey)
+  if (textAt(options, "RequestAddressType") === gatewayKey)
     return { Address: `${text}/${text?.includes(":") ? 128 : 32}` };
   if (id.startsWith(ipv6Pools)) return { Address: requestIpv6Address(id, text, overlay) };
   const { pool, part } = await subnetsOf(id, overlay, signal);
   const owner = ownerFor(randomBytes(6).toString("hex"));
-  const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal);
+  const network = separateNetworkOf(pool, overlay);
+  const lessee = text === undefined ? await lesseeOfStarting(overlay, network, textAt(options, nameKey)) : undefined;
+  const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal, lessee);
   const given = { address: ipv4.address, prefixLength: pool.prefixLength };
   if (ipv6 !== undefined) overlay.latest.ipv6.set(ipv6Pools + id, ipv6For(given, overlay));
   // The prefix of `weave` would overlap the routes of separate networks (network-routes.ts).
@@ -136,10 +142,14 @@ async function subnetsOf(
   return { pool, part };
 }
 
+function separateNetworkOf(pool: Cidr, overlay: Overlay): string | undefined {
+  return overlay.networks.separate().find(({ subnet }) => formatCidr(subnet) === formatCidr(pool))?.name;
+}
+
 /** Before the first address is taken: the mesh creates no network in a subnet that has addresses in use. */
 async function ensureNetworkOf(pool: Cidr, overlay: DockerOverlay, signal: AbortSignal): Promise<void> {
   const isPool = (subnet: Cidr | undefined) => subnet !== undefined && formatCidr(subnet) === formatCidr(pool);
-  if (isPool(overlay.subnet()) || overlay.networks.separate().some(({ subnet }) => isPool(subnet))) return;
+  if (isPool(overlay.subnet()) || separateNetworkOf(pool, overlay) !== undefined) return;
   const network = (await overlay.dockerNetworks.read()).find(({ subnet }) => isPool(subnet));
   await overlay.ensureNetwork(network?.name, pool, signal);
 }

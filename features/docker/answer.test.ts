@@ -16,7 +16,7 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
     mtu: 1_400,
     ipv6Prefix: () => Uint8Array.of(0xfd, ...new Uint8Array(11)),
     latest: { ipv6: new Map() },
-    networks: { separate: () => [{ name: "db", subnet: parseCidr("10.46.16.0/20") }] },
+    networks: { get: () => ({ number: 0 }), separate: () => [{ name: "db", subnet: parseCidr("10.46.16.0/20") }] },
     dockerNetworks: { names: () => [] },
     isRouted: () => isRouted,
     held: () => held,
@@ -30,7 +30,8 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
         held.findIndex((one) => one.owner === owner),
         1,
       ),
-    attachments: async () => [],
+    endpoints: { all: () => [] },
+    containers: { stored: { hasIdleLease: () => false } },
   } as unknown as DockerOverlay;
 }
 

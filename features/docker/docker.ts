@@ -2,7 +2,7 @@
 
 import { apiError } from "../../api/error.ts";
 import { isRuntimeId } from "../../host/attachment.ts";
-import { askDocker, dockerPid } from "../../host/docker.ts";
+import { dockerPid, listDockerContainers } from "../../host/docker.ts";
 import { isDockers } from "../containers/owners.ts";
 import { answerDocker } from "./answer.ts";
 import type { DockerOverlay } from "./network-names.ts";
@@ -25,11 +25,6 @@ const dockerMsMax = 2_000;
 export async function includesDockers(ids: readonly string[]): Promise<boolean> {
   if (ids.some((container) => isDockers({ container }))) return true;
   if (!ids.some(isRuntimeId) || dockerPid() === undefined) return false;
-  return (await listContainers())?.some(({ Id }) => ids.includes(Id)) ?? true;
-}
-
-/** The running containers. Undefined: Docker does not answer. */
-async function listContainers(): Promise<readonly { readonly Id: string }[] | undefined> {
-  const answer = await askDocker("/containers/json", { timeoutMs: dockerMsMax });
-  return answer?.status === 200 ? (JSON.parse(answer.text) as readonly { readonly Id: string }[]) : undefined;
+  const running = await listDockerContainers({ status: ["running", "paused"] }, dockerMsMax);
+  return running?.some(({ Id }) => ids.includes(String(Id))) ?? true;
 }

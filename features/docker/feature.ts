@@ -6,7 +6,6 @@ import { event as eventOf } from "../../base/machine.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { listLinks } from "../../host/netlink/link.ts";
 import { slowNeighbourSettings, writeSysctls } from "../../host/sysctl.ts";
-import { forgetDescription } from "../containers/descriptions.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -49,7 +48,6 @@ export function dockerFeature(
               return false;
             },
           ),
-      forget: (id) => forgetDescription(store, id),
       allowForwarding,
       event,
     },

@@ -36,15 +36,13 @@ export interface DockerOptions {
 export interface DockerDeps {
   readonly names: ResolverDeps;
   readonly endpoints: EndpointsView;
-  readonly containers: Pick<Containers, "note">;
+  readonly containers: Pick<Containers, "note" | "stored">;
   /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
   subnet(): string | undefined;
   /** Creates a separate network of the mesh, unless it exists. */
   createNetwork(name: string, subnet: Cidr | undefined): Promise<unknown>;
   /** Applies the labels of the running container with this id, and opens its port. False: that failed, and was reported. */
   describe(attachment: Attachment, id: string): Promise<boolean>;
-  /** Docker has removed the container. */
-  forget(id: string): void;
   /** Adapts our rules in Docker's firewall to its networks. */
   allowForwarding(): Promise<void>;
   event(event: EventOutput): void;
@@ -167,7 +165,7 @@ export class HostDocker {
       const { container } = fieldsAt(actor, "Attributes");
       if (happened["Action"] === "create" || happened["Action"] === "destroy") {
         if (happened["Type"] === "container" && happened["Action"] === "destroy")
-          this.#deps.forget(String(actor["ID"]));
+          this.#deps.containers.stored.removed(String(actor["ID"]));
         if (happened["Type"] !== "network") return;
         if (happened["Action"] === "destroy") this.#network.doubt();
         await this.#networkChanged(actor["ID"]);

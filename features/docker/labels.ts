@@ -2,8 +2,8 @@
  * Finds the container of an endpoint while it starts. Docker tells its plugins nothing about containers, and answers no question
  * about one that is starting. Its lists of endpoints and of containers do not wait, however (decision 0079).
  */
-import { fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
-import { askDocker } from "../../host/docker.ts";
+import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
+import { askDocker, listDockerContainers } from "../../host/docker.ts";
 import type { Reported } from "../containers/descriptions.ts";
 
 /** A Docker that starts restarts its containers before its API answers. Each of them waits this long. */
@@ -35,13 +35,12 @@ export async function containerOfEndpoint(
 
 /** Undefined: Docker does not answer in time. */
 export async function containerNamed(name: string, timeoutMs = startingMs): Promise<Joining | undefined> {
-  const filters = encodeURIComponent(JSON.stringify({ name: [name] }));
   const [listed, known] = await Promise.all([
-    ask(`/containers/json?all=1&filters=${filters}`, timeoutMs),
+    listDockerContainers({ name: [name] }, timeoutMs),
     ask("/networks", timeoutMs),
   ]);
-  if (!Array.isArray(listed) || !Array.isArray(known)) return undefined;
-  const found = listed.filter(isFields).find((one) => listAt(one, "Names").includes(`/${name}`));
+  if (!Array.isArray(known)) return undefined;
+  const found = listed?.find((one) => reportedOf(one).name === name);
   if (found === undefined) return undefined;
   const joined = Object.keys(fieldsAt(fieldsAt(found, "NetworkSettings"), "Networks"));
   const networks = known
@@ -49,15 +48,25 @@ export async function containerNamed(name: string, timeoutMs = startingMs): Prom
     .filter((one) => joined.some((key) => key === one["Name"] || key === one["Id"]));
   const mode = textAt(fieldsAt(found, "HostConfig"), "NetworkMode")?.replace(/^default$/, "bridge");
   return {
-    id: String(found["Id"]),
-    name,
-    runtime: "docker",
-    labels: fieldsAt(found, "Labels") as Reported["labels"],
-    image: textAt(found, "ImageID"),
+    ...reportedOf(found),
     isInternal: networks.length > 0 && networks.every((one) => one["Internal"] === true),
     wayOut: textAt(networks.find((one) => one["Driver"] !== "weave" && one["Internal"] !== true) ?? {}, "Name"),
     isOnWeave: networks.some((one) => one["Name"] === "weave"),
     isGuest: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),
+  };
+}
+
+/** `listed`: from `listDockerContainers`. Its further names are those of `--link`, such as `/proxy/web`. */
+export function reportedOf(listed: Fields): Reported {
+  const name = listAt(listed, "Names")
+    .map(String)
+    .find((one) => one.lastIndexOf("/") === 0);
+  return {
+    id: String(listed["Id"]),
+    name: name?.slice(1) ?? "",
+    runtime: "docker",
+    labels: fieldsAt(listed, "Labels") as Reported["labels"],
+    image: textAt(listed, "ImageID"),
   };
 }
 

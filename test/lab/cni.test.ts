@@ -132,6 +132,31 @@ describe("what a runtime asks for", () => {
     }
   });
 
+  test("a container with a known name gets its last address again, unless its labels differ or it is a pod", async () => {
+    const { path: netns } = await newPod();
+    let count = 0;
+    const addressOf = async (args: string, value: string) => {
+      const config = network({ args: { cni: { labels: [{ key: "app", value }] } } });
+      const of = { container: `again-${count++}`, netns, config, environment: { CNI_ARGS: `IgnoreUnknown=1;${args}` } };
+      const { output } = await call({ command: "ADD", ...of });
+      await call({ command: "DEL", ...of });
+      return output?.ips?.[0]?.address;
+    };
+    const first = await addressOf("K8S_POD_NAME=again", "a");
+    expect(await addressOf("K8S_POD_NAME=again", "b")).not.toBe(first);
+    expect(await addressOf("K8S_POD_NAME=again", "a")).toBe(first);
+    const pod = "K8S_POD_NAME=db-0;K8S_POD_NAMESPACE=shop";
+    expect(await addressOf(pod, "a")).not.toBe(await addressOf(pod, "a"));
+
+    const attached = async (label: string) => {
+      const address = await lab.ok("h1", "weave", "attach", "--label", label, netns);
+      await lab.ok("h1", "weave", "detach", netns);
+      return address;
+    };
+    const own = await attached("app=a");
+    expect([await attached("app=a"), await attached("app=b")].map((one) => one === own)).toEqual([true, false]);
+  });
+
   test("labels for policies come by convention", async () => {
     const labels = [{ key: "app", value: "web" }];
     const of = { container: "labelled", netns: (await newPod()).path };

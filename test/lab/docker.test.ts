@@ -10,7 +10,7 @@ import type { ContainerView } from "../../api/containers.ts";
 import { processesOf } from "../../weave-cli/lab/host-process.ts";
 import { labStart } from "../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
-import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
+import { dockerClient, dockerRelease, endContainers, startDocker } from "./docker-host.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 import { busyboxImage, makeBusyboxImage } from "./podman-host.ts";
 
@@ -261,6 +261,38 @@ test("/etc/hosts has a container's plain IPv4 address from its start, and loses 
   await on("rm --force own");
 });
 
+test("a container gets its last address again, and a container with other labels or another name does not", async () => {
+  const on = (line: string) => docker("h1", ...line.split(" "));
+  const address = (name: string) => on(`inspect -f {{range.NetworkSettings.Networks}}{{.IPAddress}}{{end}} ${name}`);
+  const run = async (name: string, flags: string) =>
+    address(await on(`run -d --name ${name} ${flags} ${busyboxImage}`));
+  await on("network create -d weave --ipam-driver null plain");
+  const [kept, plain] = [await run("kept", "--network weave -l app=a"), await run("plain", "--network plain")];
+  await on("kill kept plain");
+  expect(await run("other", "--network weave -l app=a")).not.toBe(kept);
+  await on("kill other");
+  for (const name of ["kept", "plain"]) await on(`start ${name}`);
+  expect([await address("kept"), await address("plain")]).toEqual([kept, plain]);
+  await on("rm -f kept plain");
+  expect(await run("kept", "--network weave -l app=b")).not.toBe(kept);
+  await on("rm -f kept");
+  expect(await run("kept", "--network weave -l app=a")).toBe(kept);
+
+  // A copy holds the lock of the stopped container, so it seems to be the one that connects.
+  await Promise.all([on("kill kept"), run("late", "--network bridge")]);
+  const slowly = `head -c1 >/dev/null; echo locked; timeout 60 cat ${folder}/gate`;
+  const copy = lab.start("h1", "sh", "-c", `mkfifo ${folder}/gate; ${dockerClient} cp kept:/bin - | (${slowly})`);
+  await copy.printed("locked");
+  const { status, stderr } = await lab.exec("h1", dockerClient, "network", "connect", "weave", "late");
+  expect(stderr).toMatch(dockerRelease < 29 ? /was meant for another container than late/ : /^$/);
+  if (status !== 0) await on("network connect weave late");
+  expect(await addressOf("h1", "late", "IPAddress")).not.toBe(kept);
+  await writeFile(join(folder, "gate"), "");
+  await copy.ended;
+  await on("rm -f kept other late");
+  await on("network rm plain");
+});
+
 test("the network is back after docker system prune removed it", async () => {
   await docker("h2", "rm", "--force", "two");
   expect(await docker("h2", "system", "prune", "--force")).toMatch(/Deleted Networks:\n(.*\n)*weave$/m);
@@ -295,6 +327,7 @@ test("a container is back on the mesh after its Docker was killed, and nothing i
   // Docker starts it before its API can report the network's name.
   await docker("h1", "network", "create", "--driver", "weave", "--ipam-driver", "weave", "apart");
   await docker("h1", "run", "--detach", "--name", "five", "--network", "apart", "--restart", "always", busyboxImage);
+  const before = await addressOf("h1", "four", "IPAddress");
   await lab.ok("h1", "sh", "-c", "kill -KILL $(cat /run/docker.pid)");
   await daemons[0]?.ended;
   daemons = [await startDocker(lab, "h1", folder), ...daemons.slice(1)];
@@ -304,6 +337,7 @@ test("a container is back on the mesh after its Docker was killed, and nothing i
   await until(reaches, { what: "the container to be back" });
   const four = await addressOf("h1", "four", "IPAddress");
   expect((await docker("h1", "exec", "four", "cat", "/etc/hosts")).split(/\s+/)).toContain(four);
+  if (dockerRelease >= 29) expect(four).toBe(before);
   await until(async () => (await known("h2", "four")) === four, { what: "its name" });
   const isBack = async () => (await attached()).some(({ name, network }) => name === "five" && network === "apart");
   await until(isBack, { what: "the container of the separate network" });

@@ -114,6 +114,20 @@ test("a port that was closed when the router ended opens after its restart", asy
   expect(await inside("stranger", get(address))).toBe("failed");
 });
 
+test("a container gets its last address again, and so does its successor if it has the same labels", async () => {
+  const addressAfter = async (started: Promise<unknown>) => {
+    await started;
+    await prints("again", get("web"), "hello");
+    return addressOf("again");
+  };
+  const first = await addressAfter(start("again", "--label app=a"));
+  expect(await addressAfter(shell("podman restart -t0 again"))).toBe(first);
+  const replace = (label: string) => shell("podman rm -f -t0 again").then(() => start("again", `--label ${label}`));
+  expect(await addressAfter(replace("app=b"))).not.toBe(first);
+  expect(await addressAfter(replace("app=a"))).toBe(first);
+  await shell("podman rm -f -t0 again");
+});
+
 test("a pod has its labels, and the health of its containers", async () => {
   expect(await followsEvents()).toBe(false);
   await start("spare", "--network-alias pool");

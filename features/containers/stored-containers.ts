@@ -1,0 +1,210 @@
+/**
+ * This host stores a container until an hour after its removal: its description, and its right to its last
+ * addresses (decision 0113). The allocator has these addresses under the container's *lessee*, a digest of its name and labels.
+ */
+import { createHash } from "node:crypto";
+import { apiError } from "../../api/error.ts";
+import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { jsonIn } from "../../base/fields.ts";
+import type { Millis } from "../../base/time.ts";
+import { identityOf, isRuntimeId } from "../../host/attachment.ts";
+import { containerIdsOf } from "../../host/container.ts";
+import { restMs } from "../../ipam-crdt/assigned-addresses.ts";
+import type { FeatureContext } from "../feature.ts";
+import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
+import type { ContainerFacts, EndpointRow } from "./endpoint-row.ts";
+import type { EndpointTable } from "./endpoint-table.ts";
+import { displayName, withLabels } from "./row-writer.ts";
+import type { Settings } from "./settings.ts";
+
+export interface StoredContainer {
+  readonly name: string;
+  readonly lessee: string;
+  /** Only for a runtime's id, because other ids do not mean the same container later. */
+  readonly description?: Description | undefined;
+  /** The Unix time at which its removal was noticed. */
+  readonly removedAtMs?: number | undefined;
+}
+
+const keyPrefix = "containers/";
+export const keptAfterRemovalMs: Millis = 3_600_000;
+/** Each is a request, and the router accepts 1,024 at a time. */
+const endedAtOnce = 256;
+
+/** Containers with the same one have the same permissions, so one may get the other's address without a rest. */
+export function lesseeOf({ name, labelled }: ContainerFacts): string {
+  const labels = Object.entries(labelled?.labels ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return createHash("sha256")
+    .update(JSON.stringify([name, labelled?.namespace, labels]))
+    .digest("base64url");
+}
+
+/** The lessee as the allocator knows it. */
+export const lesseeOn = (network: number, lessee: string): string => `${network}/${lessee}`;
+const withoutNetwork = (lessee: string) => lessee.slice(lessee.indexOf("/") + 1);
+
+export class StoredContainers {
+  readonly #deps: Pick<FeatureContext, "store" | "ipam" | "request" | "clock">;
+  readonly #table: EndpointTable;
+  /** By `identityOf`. */
+  readonly #all = new Map<string, StoredContainer>();
+  /** By port, since when `assertMayUseAddresses` refuses it. */
+  readonly #refusedSince = new Map<string, Millis>();
+
+  constructor(deps: Pick<FeatureContext, "store" | "ipam" | "request" | "clock">, table: EndpointTable) {
+    this.#deps = deps;
+    this.#table = table;
+    for (const key of deps.store.keys(keyPrefix)) {
+      const stored = jsonIn(deps.store.get(key)) as StoredContainer | undefined;
+      if (stored !== undefined) this.#all.set(key.slice(keyPrefix.length), stored);
+    }
+  }
+
+  get(id: string): StoredContainer | undefined {
+    return this.#all.get(identityOf({ containerId: id }));
+  }
+
+  /** In the last minute an address went to another container than its lessee. */
+  get hasRefused(): boolean {
+    return this.#refusedSince.size > 0;
+  }
+
+  /** Those that run or are stopped. */
+  existing(): readonly StoredContainer[] {
+    return [...this.#all.values()].filter(({ removedAtMs }) => removedAtMs === undefined);
+  }
+
+  /** The container's description with these changes, or a new one. Does not store it. @throws as `describe` */
+  describe(container: Reported, changes?: Settings): Promise<Description> {
+    const [running] = this.#table.ofContainer({ containerId: container.id });
+    return describe(running?.description ?? this.get(container.id)?.description, container, changes);
+  }
+
+  /** Whether an address of the network with this number waits for its lessee. */
+  hasIdleLease(network: number): boolean {
+    const inside = this.#table.all().filter(({ waits }) => !waits);
+    const used = new Set(inside.flatMap(({ addresses }) => addresses.map(({ address }) => address)));
+    return [...this.#deps.ipam().leases].some(
+      ([address, one]) => one.startsWith(lesseeOn(network, "")) && !used.has(address),
+    );
+  }
+
+  /** Whether a container that starts may have a lease: its own, or that of a predecessor. */
+  mayHaveLease({ id, name }: Pick<Reported, "id" | "name">): boolean {
+    return this.get(id) !== undefined || [...this.#all.values()].some((one) => one.name === name);
+  }
+
+  /** For a container that starts. Its runtime's labels count only if it is new. @throws as `describe` */
+  async lesseeFor(container: Reported): Promise<string> {
+    const facts = { name: displayName(container.name) };
+    const known = this.get(container.id)?.lessee;
+    return known ?? lesseeOf({ ...facts, ...withLabels(facts, labelledIn(await this.describe(container))) });
+  }
+
+  /** The addresses that are leased to a value of `lesseeOn`. */
+  leasedTo(lessee: string | undefined): readonly Ipv4[] {
+    return [...this.#deps.ipam().leases].flatMap(([address, present]) => (present === lessee ? address : []));
+  }
+
+  /**
+   * Call it before a container gets its labels. A pending row got its address before they were known, and other hosts may still give
+   * that address the permissions of another container.
+   * @throws NETWORK_REFUSED until the address has rested
+   */
+  assertMayUseAddresses(described: EndpointRow): void {
+    const { ipam, clock } = this.#deps;
+    const own = [lesseeOf(described), this.#all.get(identityOf(described))?.lessee];
+    const { leases } = ipam();
+    const isForeign = (lessee: string | undefined) => lessee !== undefined && !own.includes(withoutNetwork(lessee));
+    const pending = this.#rowsWith(described).filter(({ isPending }) => isPending);
+    const foreign = pending.flatMap((row) => row.addresses).find(({ address }) => isForeign(leases.get(address)));
+    if (foreign === undefined) return;
+    const since = this.#refusedSince.get(described.hostInterface) ?? clock.now();
+    this.#refusedSince.set(described.hostInterface, since);
+    if (clock.now() - since >= restMs) return;
+    const text = `the address ${formatIpv4(foreign.address)} was meant for another container than ${described.name}. Start it again, or wait a minute if it runs`;
+    throw apiError("NETWORK_REFUSED", text, { container: described.name });
+  }
+
+  /** Stores the container of a row whose labels are known, and leases its addresses to it. Writes only a change. @throws STORE_FULL */
+  async keep(row: EndpointRow): Promise<void> {
+    // Kubernetes has the labels of a pod, and never starts it again.
+    if (row.pod !== undefined) return;
+    const description = isRuntimeId(row.description?.id ?? "") ? row.description : undefined;
+    const stored = { name: row.name, lessee: lesseeOf(row), description };
+    this.#write([[identityOf(row), stored]]);
+    const { leases } = this.#deps.ipam();
+    for (const [lessee, rows] of Map.groupBy(this.#rowsWith(row), (one) => lesseeOn(one.network, stored.lessee))) {
+      const addresses = rows.flatMap((one) => one.addresses.map(({ address }) => address));
+      if (addresses.some((address) => leases.get(address) !== lessee))
+        await this.#deps.request({ kind: "lease", lessee, addresses });
+    }
+  }
+
+  /** The row, which may be newer than the table, and the container's other rows. */
+  #rowsWith(row: EndpointRow): readonly EndpointRow[] {
+    return [row, ...this.#table.ofContainer(row).filter(({ hostInterface }) => hostInterface !== row.hostInterface)];
+  }
+
+  /** Its runtime has removed the container, or `weave detach` its last interface. Its settings end now, and its lease later. */
+  removed(id: string): void {
+    const stored = this.get(id);
+    if (stored === undefined) return;
+    this.#write([[identityOf({ containerId: id }), { ...stored, description: undefined, removedAtMs: Date.now() }]]);
+  }
+
+  /** Notices the removals that no runtime reported, and ends what has expired. */
+  async reconcile(): Promise<void> {
+    const rows = this.#table.all();
+    // The store may be an older copy.
+    for (const { hostInterface: port } of rows) {
+      const row = this.#table.get(port);
+      if (row?.description && this.#rowsWith(row).every(({ isPending }) => !isPending)) await this.keep(row);
+    }
+    for (const [port, since] of this.#refusedSince)
+      if (!this.#table.get(port)?.isPending && this.#deps.clock.now() - since >= restMs)
+        this.#refusedSince.delete(port);
+    const running = new Set(rows.map(identityOf));
+    const idle = [...this.#all].filter(([identity]) => !running.has(identity));
+    const now = Date.now();
+    const removed = await removedOf(idle.filter(([, { removedAtMs }]) => removedAtMs === undefined));
+    const expired = idle.filter(([, { removedAtMs = now }]) => Math.abs(now - removedAtMs) >= keptAfterRemovalMs);
+    // A container may have started meanwhile.
+    const isIdle = ([identity, stored]: Entry) =>
+      this.#all.get(identity) === stored && this.#table.ofContainer({ containerId: identity }).length === 0;
+    this.#write([
+      ...removed.filter(isIdle).map(([identity, stored]) => [identity, { ...stored, removedAtMs: now }] as const),
+      ...expired.filter(isIdle).map(([identity]) => [identity, undefined] as const),
+    ]);
+    const lessees = new Set(Array.from(this.#all.values(), ({ lessee }) => lessee));
+    const ended = new Set([...this.#deps.ipam().leases.values()].filter((one) => !lessees.has(withoutNetwork(one))));
+    await Promise.all(
+      [...ended].slice(0, endedAtOnce).map((lessee) => this.#deps.request({ kind: "lease", lessee, addresses: [] })),
+    );
+  }
+
+  #write(entries: readonly (readonly [identity: string, stored: StoredContainer | undefined])[]): void {
+    const changed = entries.filter(
+      ([identity, one]) => JSON.stringify(one) !== JSON.stringify(this.#all.get(identity)),
+    );
+    if (changed.length === 0) return;
+    this.#deps.store.write(
+      changed.map(([identity, one]) => ({ key: keyPrefix + identity, value: one && Buffer.from(JSON.stringify(one)) })),
+    );
+    for (const [identity, one] of changed)
+      if (one === undefined) this.#all.delete(identity);
+      else this.#all.set(identity, one);
+  }
+}
+
+type Entry = readonly [identity: string, stored: StoredContainer];
+
+/** `idle`: containers without an interface. Only Docker and podman can say that one still exists. */
+async function removedOf(idle: readonly Entry[]): Promise<readonly Entry[]> {
+  const runtimes = new Set(idle.map(([, { description }]) => description?.runtime));
+  const listed = new Map<Description["runtime"] | undefined, readonly string[] | undefined>();
+  for (const runtime of runtimes) listed.set(runtime, await containerIdsOf(runtime));
+  return idle.filter(
+    ([, { description }]) => listed.get(description?.runtime)?.includes(description?.id ?? "") === false,
+  );
+}

@@ -1,0 +1,102 @@
+/** Programs that remember addresses, in Docker's containers: nginx looks a name up once, and Redis Cluster stores its members. */
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
+import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+import { busyboxImage, makeBusyboxImage, webImage } from "./podman-host.ts";
+import { unpacked } from "./unpacked.ts";
+
+const releases = { h1: 29, h2: 29, h3: 29, h4: 28, h5: 20 } as const;
+type Host = keyof typeof releases;
+const hosts = Object.keys(releases) as Host[];
+const lab = meshLab({ hosts: hosts.length, containers: 0 });
+/** Gives a container the machine's programs. */
+const programs = `-v /usr:/usr:ro -v /usr/lib:/lib:ro -v /usr/lib64:/lib64:ro -v ${unpacked}/usr/bin:/opt:ro`;
+let folder: string;
+
+const docker = async (host: Host, line: string) => (await lab.ok(host, dockerClient, ...line.split(" "))).trim();
+const prints = (host: Host, line: string, wanted: string) =>
+  until(async () => (await lab.exec(host, dockerClient, ...line.split(" "))).stdout.includes(wanted), {
+    what: `${host}# docker ${line} to print ${wanted}`,
+    everyMs: 300,
+  });
+const addressOf = (host: Host, name: string) =>
+  lab.ok(host, dockerClient, "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", name);
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "weave-last-"));
+  await makeBusyboxImage(folder);
+  const prepare = async (host: Host) => {
+    await startDocker(lab, host, folder, { release: releases[host] });
+    await docker(host, `load --quiet --input ${folder}/busybox.tar`);
+    await prints(host, "network ls", "weave");
+    await docker(host, "network create -d weave --ipam-driver weave back");
+  };
+  for (const host of hosts) await prepare(host);
+});
+
+afterAll(async () => {
+  await lab.lab("down");
+  await endContainers(folder);
+  await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+});
+
+test.each(
+  (["h2", "h4", "h5"] as const).flatMap((host) =>
+    ["weave", "back"].map((network) => ({ host, network, release: releases[host] })),
+  ),
+)(
+  "nginx reaches its back end on $network after Docker $release restarts it, and creates it again",
+  async ({ host, network }) => {
+    const [web, proxy] = [`web-${host}-${network}`, `proxy-${host}-${network}`];
+    const folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((one) => `${one}_temp_path /tmp/${one};`);
+    await writeFile(
+      join(folder, proxy),
+      `user root root; daemon off; pid /tmp/pid; events {}
+      http { access_log off; proxy_connect_timeout 2s; ${folders.join(" ")} server { location / { proxy_pass http://${web}; } } }`,
+    );
+    const runWeb = `run -d --network ${network} --name ${web} --label app=web ${webImage}`;
+    await docker(host, runWeb);
+    await prints("h1", `run --rm --network ${network} ${busyboxImage} timeout 2 wget -qO- ${web}`, "hello");
+    const files = `-v ${folder}/${proxy}:/nginx.conf -v /etc/group:/etc/group:ro`;
+    const nginx = "/usr/sbin/nginx -e /dev/stderr -c /nginx.conf";
+    await docker("h1", `run -d --network ${network} --name ${proxy} ${programs} ${files} ${busyboxImage} ${nginx}`);
+    for (const steps of [[], [`restart -t0 ${web}`], [`rm -f ${web}`, runWeb]]) {
+      for (const step of steps) await docker(host, step);
+      await prints("h1", `exec ${proxy} timeout 3 wget -qO- 127.0.0.1`, "hello");
+    }
+    await Promise.all([docker("h1", `rm -f ${proxy}`), docker(host, `rm -f ${web}`)]);
+  },
+);
+
+test("a Redis Cluster forms again after its three hosts lost power", { timeout: 300_000 }, async () => {
+  const members = ["h1", "h2", "h3"] as const;
+  const server = "/opt/redis-server --cluster-enabled yes --protected-mode no --appendonly yes --appendfsync always";
+  // Docker starts a host's containers together, so the order of their requests does not tell them apart.
+  for (const host of members)
+    for (const [name, command] of Object.entries({ before: "sleep infinity", redis: server, after: "sleep infinity" }))
+      await docker(
+        host,
+        `run -d --restart always --network back --name ${name} ${programs} ${busyboxImage} ${command}`,
+      );
+  const cli = "exec redis /opt/redis-cli";
+  for (const host of members) await prints(host, `${cli} ping`, "PONG");
+  const addresses = await Promise.all(members.map(async (host) => `${(await addressOf(host, "redis")).trim()}:6379`));
+  await docker("h1", `${cli} --cluster create ${addresses.join(" ")} --cluster-yes`);
+  for (const host of members) await prints(host, `${cli} cluster info`, "cluster_state:ok");
+  // One for each member.
+  const keys = ["a", "b", "c"];
+  for (const key of keys) expect(await docker("h1", `${cli} -c set ${key} value-${key}`)).toBe("OK");
+
+  for (const host of members) {
+    await labKill(lab.name, host, "host");
+    await endContainers(join(folder, host));
+    await rm(join(folder, host, "run"), { recursive: true });
+  }
+  for (const host of members) await labStart(lab.name, host);
+  await Promise.all(members.map((host) => startDocker(lab, host, folder, { release: releases[host] })));
+  for (const host of members) for (const key of keys) await prints(host, `${cli} -c get ${key}`, `value-${key}`);
+});
