@@ -61,9 +61,7 @@ test("a container finds the names of its networks, with the addresses on them", 
   await until(async () => (await lookUp(both, "cache")) === blueDb, { what: "the added name" });
   expect([await lookUp(both, "db"), await lookUp(both, "client")]).toEqual([blueDb, await lookUp(client, "client")]);
   expect(await lookUp(client, "cache")).toBe("");
-  expect(await lab.ok("h1", "weave", "dns-lookup", "db", "--network", "blue")).toMatch(
-    new RegExp(`^${blueDb}\nfd.*\n$`),
-  );
+  expect(await lab.ok("h1", "weave", "dns-lookup", "db", "--network", "blue")).toMatch(new RegExp(`^${blueDb}\n$`));
   expect(await lab.ok("h1", "weave", "status", "dns")).toMatch(new RegExp(`^db +blue +${blueDb} `, "m"));
 });
 
