@@ -5,7 +5,8 @@
 import type { Ipv4 } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { isWaiting, listPorts } from "../../host/attachment.ts";
+import { isWaiting } from "../../host/attachment.ts";
+import { linkSummaries } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -46,8 +47,9 @@ export class VanishedContainers {
     const { table, attacher } = this.#deps;
     const rows = table.all().filter(({ isNew }) => !isNew);
     if (rows.length === 0) return;
-    const waiting = new Map((await listPorts()).map((port) => [port.name, isWaiting(port)]));
-    const doubtful = rows.filter(({ hostInterface, waits = false }) => waiting.get(hostInterface) !== waits);
+    // An interface loses its carrier when its other end leaves the container.
+    const working = new Set(Array.from((await linkSummaries()).values(), (link) => link.hasCarrier && link.name));
+    const doubtful = rows.filter(({ hostInterface, waits }) => waits || !working.has(hostInterface));
     const check = async (owner: AddressOwner) => {
       // The list may be older than an attach that has ended since.
       const port = await getLink(portOf(owner));
