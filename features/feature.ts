@@ -110,6 +110,8 @@ export interface FeatureContext extends MeshContext {
   readonly hooks: AttachHooks;
   /** Updates the exceptions in other programs' firewalls now. */
   readonly allowForwarding: () => Promise<void>;
+  /** The same, but only if they may be outdated. It is cheap enough for each container. */
+  readonly assureForwarding: () => Promise<void>;
 }
 
 /** The state of the protocols. */

@@ -45,10 +45,13 @@ interface Allocation {
   readonly prefixLength: number;
 }
 
+type Allocations = readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
+
 export class AssignedAddresses {
   readonly #outbox: Outbox;
   readonly #allocated = new Map<Ipv4, Allocation>();
   readonly #byOwner = new Map<string, Set<Ipv4>>();
+  #allocations: Allocations | undefined;
   readonly #withheld = new Set<Ipv4>();
   /** Given or confirmed to containers in this launch, so newer than anything that our store may have lost. */
   readonly #told = new Set<Ipv4>();
@@ -135,12 +138,14 @@ export class AssignedAddresses {
     return [...this.#byOwner].filter(([key]) => key.startsWith(`${owner.container}\0`)).flatMap(([, set]) => [...set]);
   }
 
-  allocations(): { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[] {
-    return [...this.#byOwner.values()].flatMap((addresses) => {
+  /** The same list until an allocation changes. */
+  allocations(): Allocations {
+    this.#allocations ??= [...this.#byOwner.values()].flatMap((addresses) => {
       const [first] = addresses;
       const owner = first === undefined ? undefined : this.holder(first);
       return owner ? [{ owner, addresses: this.of(owner) }] : [];
     });
+    return this.#allocations;
   }
 
   get withheld(): readonly Ipv4[] {
@@ -207,6 +212,7 @@ export class AssignedAddresses {
     const allocation = this.#allocated.get(address);
     if (!allocation) return;
     this.#allocated.delete(address);
+    this.#allocations = undefined;
     this.#told.delete(address);
     const key = ownerKey(allocation.owner);
     const addresses = this.#byOwner.get(key);
@@ -358,6 +364,7 @@ export class AssignedAddresses {
 
   #remember(address: Ipv4, allocation: Allocation): void {
     this.#allocated.set(address, allocation);
+    this.#allocations = undefined;
     const key = ownerKey(allocation.owner);
     const addresses = this.#byOwner.get(key) ?? new Set();
     addresses.add(address);

@@ -181,6 +181,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     datapath: path.context,
     hooks: list,
     allowForwarding: () => path.hostNetwork.allowForwarding(),
+    assureForwarding: () => path.hostNetwork.assureForwarding(),
   };
   const features = featuresOf({ ...context, endpoints }, config, paths, () => driver.status());
   const mapper = config.mapsPort ? await import("../features/port-mapping/feature.ts") : undefined;

@@ -155,20 +155,25 @@ export class HostNetwork {
 
   begin(): void {
     kernelOf().watch(({ devices }) => (devices ? this.#restoreBridge() : undefined));
-    let served = "";
+    kernelOf().watch(({ rules, routes, devices }) =>
+      rules || routes || devices ? this.#reconcileFirewalls() : undefined,
+    );
+    // `firewallsRevision` shows neither the zones of firewalld nor the chains of iptables-legacy.
     kernelOf().watch(async (changed) => {
-      const needs = [await hasAddress(overlayBridge), this.#parts.hasSeparateNetworks()].join();
-      // `firewallsRevision` shows neither the zones of firewalld nor the chains of iptables-legacy.
-      const isUnsure = changed.table(firewalldTable.name) || (changed.interfaces && (await usesLegacyTables()));
-      if (isUnsure || needs !== served) await this.allowForwarding();
-      served = needs;
+      if (changed.table(firewalldTable.name) || (changed.interfaces && (await usesLegacyTables())))
+        await this.allowForwarding();
     }, firewallsPauseMs);
-    kernelOf().watch(({ rules }) => (rules ? this.#reconcileFirewalls() : undefined));
+  }
+
+  /** As `allowForwarding`, but starts no program if netlink shows that nothing has changed. */
+  async assureForwarding(): Promise<void> {
+    await ((await usesLegacyTables()) ? this.allowForwarding() : this.#reconcileFirewalls());
   }
 
   /** Docker changes its rules for each published port, and that must start no program. */
   async #reconcileFirewalls(): Promise<void> {
-    const revision = await firewallsRevision();
+    const needs = [await hasAddress(overlayBridge), this.#parts.hasSeparateNetworks(), this.#parts.isRouted()];
+    const revision = [await firewallsRevision(), ...needs].join();
     if (revision !== this.#firewallsRevision) await this.allowForwarding();
     this.#firewallsRevision = revision;
   }

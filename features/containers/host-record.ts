@@ -9,7 +9,7 @@ import { event } from "../../base/machine.ts";
 import { networkOfBridge } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime } from "../../host/turns.ts";
-import type { EndpointsView, FeatureContext } from "../feature.ts";
+import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import { exposedOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
 import { entriesOf, pagesOf, type RecordEntry, recordPages, textOf } from "./record-entry.ts";
@@ -28,7 +28,8 @@ export class HostRecord {
   readonly #deps: Deps;
   readonly #table: EndpointsView<EndpointRow>;
   readonly #storedNames: Pick<StoredNames, "entries">;
-  readonly #ofRow = new WeakMap<EndpointRow, readonly RecordEntry[]>();
+  /** By port. */
+  readonly #ofRow = new Map<string, readonly RecordEntry[]>();
   readonly #watchers: (() => void)[] = [];
   readonly #inTurn = oneAtATime();
   #ofHost: readonly RecordEntry[] = [];
@@ -44,7 +45,9 @@ export class HostRecord {
     this.#table = table;
     this.#storedNames = storedNames;
     this.update(Array.from(deps.values.all(), ([name]) => name));
-    table.watch(() => {
+    this.#takeRows({ put: table.all(), removed: [] });
+    table.watch((change) => {
+      if (!this.#takeRows(change)) return;
       this.#changed();
       // `warnings` reports a failure, and the task tries again.
       if (this.#hasBegun) void this.#publishPages();
@@ -59,8 +62,7 @@ export class HostRecord {
 
   /** O(entries). The objects of unchanged entries stay the same. */
   entries(): readonly RecordEntry[] {
-    const ofRows = this.#table.all().flatMap((row) => this.#entriesOf(row));
-    return [...ofRows, ...this.#ofHost, ...this.#storedNames.entries()];
+    return [...[...this.#ofRow.values()].flat(), ...this.#ofHost, ...this.#storedNames.entries()];
   }
 
   watch(changed: () => void): void {
@@ -101,15 +103,17 @@ export class HostRecord {
     return this.#publishPages();
   }
 
-  #entriesOf(row: EndpointRow): readonly RecordEntry[] {
-    const entries = this.#ofRow.get(row) ?? entriesOf(row);
-    this.#ofRow.set(row, entries);
-    return entries;
+  /** False if the entries stay the same, as in most steps of a container's start. */
+  #takeRows({ put, removed }: EndpointChange<EndpointRow>): boolean {
+    for (const { hostInterface } of removed) this.#ofRow.delete(hostInterface);
+    const changed = put.filter((row) => !haveSameTexts(entriesOf(row), this.#ofRow.get(row.hostInterface) ?? []));
+    for (const row of changed) this.#ofRow.set(row.hostInterface, entriesOf(row));
+    return removed.length + changed.length > 0;
   }
 
   #readHost(haveNamesChanged: boolean): void {
     const entries = entriesOfHost(this.#deps);
-    if (!haveNamesChanged && entries.map(textOf).join() === this.#ofHost.map(textOf).join()) return;
+    if (!haveNamesChanged && haveSameTexts(entries, this.#ofHost)) return;
     this.#ofHost = entries;
     this.#changed();
   }
@@ -150,10 +154,14 @@ export class HostRecord {
   #shared(): readonly RecordEntry[] {
     const granted = this.#deps.confinement();
     const pods = this.#table.all().filter((row) => row.pod && row.labelled === undefined && row.names.length === 0);
-    const ofPods = new Set(pods.flatMap((row) => this.#entriesOf(row)));
+    const ofPods = new Set(pods.flatMap((row) => this.#ofRow.get(row.hostInterface) ?? []));
     const isGranted = ({ network }: RecordEntry) => granted?.some(({ number }) => number === network) ?? true;
     return this.entries().filter((entry) => !ofPods.has(entry) && isGranted(entry));
   }
+}
+
+function haveSameTexts(some: readonly RecordEntry[], others: readonly RecordEntry[]): boolean {
+  return some.map(textOf).join() === others.map(textOf).join();
 }
 
 /** The host's addresses on its bridges. */

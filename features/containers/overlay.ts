@@ -89,7 +89,7 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
       await parts.entrances.apply();
     },
     held: () => parts.ipam().allocations,
-    assurePassage: () => parts.allowForwarding(),
+    assurePassage: parts.assureForwarding,
     ready: () => parts.ready(),
   };
 }

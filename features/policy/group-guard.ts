@@ -5,8 +5,10 @@
  * the groups that contain all hosts, IPv4 UDP and all IPv6 except ICMPv6 are dropped (a fragment may not contain its
  * type). ARP, neighbour discovery and groups such as those of mDNS pass.
  */
-import { setOf, type TableSpec } from "../../host/kernel/state.ts";
-import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
+import { formatIpv4 } from "../../base/address.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import type { TableSpec } from "../../host/kernel/state.ts";
+import { accept, drop, type Element, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
 const own: NamedSet = { name: "own", key: ["ifname", "ipv4_addr"] };
@@ -26,15 +28,30 @@ const rules: readonly Rule[] = [
   [match("ip6 daddr", "==", allNodes), drop],
 ];
 
-/** `ports`: those to guard, each with its IPv4 addresses. `judgesHost`: also against the host's own packets. */
-export function groupGuard(ports: ReadonlyMap<string, readonly string[]>, judgesHost: boolean): TableSpec {
-  const addresses = [...ports].flatMap(([port, own]) => own.map((address) => [port, address]));
+const elementsByPort = new WeakMap<Attachment, { readonly closed: Element; readonly own: readonly Element[] }>();
+
+/** The same objects for the same interface, so that the reconciler finds the difference quickly. */
+function elementsOf(port: Attachment) {
+  const elements = elementsByPort.get(port) ?? {
+    closed: { key: port.hostInterface },
+    own: port.addresses.map(({ address }) => ({ key: [port.hostInterface, formatIpv4(address)] })),
+  };
+  elementsByPort.set(port, elements);
+  return elements;
+}
+
+/** `ports`: those to guard. `judgesHost`: also against the host's own packets. */
+export function groupGuard(ports: readonly Attachment[], judgesHost: boolean): TableSpec {
+  const elements = ports.map(elementsOf);
   const hook = { type: "filter", hook: "forward", priority: -290 } as const;
   const fromHost = judgesHost ? [{ name: "sending", hook: { ...hook, hook: "output" } as const, rules }] : [];
   return {
     family: "bridge",
     name: "weave_policy",
-    sets: [setOf(closed, ports.keys()), setOf(own, addresses)],
-    chains: ports.size === 0 ? [] : [{ name: "delivering", hook, rules }, ...fromHost],
+    sets: [
+      { ...closed, elements: elements.map((one) => one.closed) },
+      { ...own, elements: elements.flatMap((one) => one.own) },
+    ],
+    chains: ports.length === 0 ? [] : [{ name: "delivering", hook, rules }, ...fromHost],
   };
 }

@@ -13,7 +13,6 @@ import type {
   PolicyVerdictView,
 } from "../../api/policy.ts";
 import { type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
-import { formatIpv4 } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -335,10 +334,9 @@ export class HostPolicy {
     return (this.#compiled?.rules.size ?? 0) > 0;
   }
 
-  /** The ports of containers that refuse some peers, with their IPv4 addresses. */
-  #closedPorts({ closed }: Compiled): ReadonlyMap<string, readonly string[]> {
-    const those = this.#deps.endpoints.all().filter((row) => judgedAddresses(row).some((text) => closed.has(text)));
-    return new Map(those.map((row) => [row.hostInterface, row.addresses.map(({ address }) => formatIpv4(address))]));
+  /** The ports of containers that refuse some peers. */
+  #closedPorts({ closed }: Compiled): readonly Attachment[] {
+    return this.#deps.endpoints.all().filter((row) => judgedAddresses(row).some((text) => closed.has(text)));
   }
 
   /** Reports the failure until a later reconciliation succeeds. */

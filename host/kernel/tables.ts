@@ -2,6 +2,7 @@
  * Writes declared nftables tables. Rules are never read back and compared: either we know the table because only we changed it, and
  * write the difference, or we write all of it. Both are one transaction, and keep counters and the sets that packets fill.
  */
+import { areSameItems } from "../../base/lists.ts";
 import { commit } from "../nftables/kernel.ts";
 import { hasTable, listChains, listSets, listTables } from "../nftables/listing.ts";
 import type { Element } from "../nftables/rules.ts";
@@ -15,6 +16,7 @@ export const tableId = ({ family, name }: Table): string => `${family} ${name}`;
  * @throws HOST_NFTABLES_REFUSED: then nothing has changed
  */
 export async function writeTable(wanted: TableSpec, known: TableSpec | undefined, netns?: string): Promise<void> {
+  if (wanted === known) return;
   if (wanted.chains.length === 0) {
     if (known?.chains.length !== 0) await removeTable(wanted, netns);
     return;
@@ -23,8 +25,10 @@ export async function writeTable(wanted: TableSpec, known: TableSpec | undefined
     // The kernel refuses a difference if another program has just changed the table.
     if (await succeeds(commit(tableChanges(known, wanted), netns))) return;
   }
-  if (await succeeds(commit(tableChanges(await namesIn(wanted, netns), wanted), netns))) return;
-  // A set or a chain with one of our names has another type or hook.
+  // A table that we removed has nothing to keep.
+  const mayExist = known?.chains.length !== 0;
+  if (mayExist && (await succeeds(commit(tableChanges(await namesIn(wanted, netns), wanted), netns)))) return;
+  // Also if a set or a chain with one of our names has another type or hook.
   await commit(tableChanges(undefined, wanted), netns);
 }
 
@@ -75,7 +79,7 @@ export function tableChanges(present: TableSpec | Names | undefined, wanted: Tab
 
 function changeElements(to: Transaction, set: SetSpec, present: readonly Element[] | undefined): void {
   const wanted = set.elements;
-  if (wanted === undefined) return;
+  if (wanted === undefined || (present !== undefined && areSameItems(present, wanted))) return;
   const gone = missingIn(present ?? [], wanted);
   const added = missingIn(wanted, present ?? []);
   // In such a set the end of one interval may be the start of the next, so they cannot be changed one by one.

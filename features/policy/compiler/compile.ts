@@ -10,6 +10,7 @@ import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import { version } from "../objects/ip.ts";
+import type { Pod } from "../objects/pod.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
 import { frameOf, fromHost, fromHostOf, toHost, toHostOf } from "./frame.ts";
@@ -38,6 +39,7 @@ export class Compiler {
   readonly #fromHost: RuleGroup;
   readonly #directions = new Map<Direction, DirectionRules>();
   #from: Pick<Cluster, "here" | "policies" | "namespaces"> | undefined;
+  #known = new WeakMap<Pod, Subjects>();
   #isolated: Isolated;
 
   /** `isLogging`: the kernel reports dropped packets. */
@@ -62,8 +64,9 @@ export class Compiler {
 
   #isolatedIn({ here, policies, namespaces }: Cluster): Isolated {
     const from = this.#from;
-    if (here === from?.here && policies === from.policies && namespaces === from.namespaces) return this.#isolated;
-    const subjects = subjectsOf({ here, policies, namespaces });
+    if (policies !== from?.policies || namespaces !== from.namespaces) this.#known = new WeakMap();
+    else if (here === from.here) return this.#isolated;
+    const subjects = subjectsOf({ here, policies, namespaces }, this.#known);
     if (!directions.every((direction) => areSame(subjects[direction], this.#isolated.subjects[direction])))
       this.#isolated = isolatedOf(subjects);
     this.#from = { here, policies, namespaces };

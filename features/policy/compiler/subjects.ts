@@ -22,20 +22,24 @@ const ruleCost = 4;
 /** In the order of their names. */
 export type Subjects = Readonly<Record<Direction, readonly Subject[]>>;
 
-export function subjectsOf({
-  here,
-  policies,
-  namespaces,
-}: Pick<Cluster, "here" | "policies" | "namespaces">): Subjects {
-  const pods = [...here].filter(({ addresses }) => addresses.length > 0).sort(byId);
+/** `known`: the subjects of single pods under these policies and namespaces. It gets those of the new pods. */
+export function subjectsOf(
+  { here, policies, namespaces }: Pick<Cluster, "here" | "policies" | "namespaces">,
+  known = new WeakMap<Pod, Subjects>(),
+): Subjects {
   const inNamespace = Map.groupBy(policies.values(), namespaceOf);
-  const on = (direction: Direction) =>
-    pods.flatMap((pod) => {
-      const candidates = [pod.namespace, undefined].flatMap((namespace) => inNamespace.get(namespace) ?? []);
-      const selecting = selectingOn(direction, pod, candidates, namespaces);
-      return selecting.length === 0 ? [] : [{ pod, ...rulesOf(direction, selecting) }];
-    });
-  return { egress: on("egress"), ingress: on("ingress") };
+  const on = (direction: Direction, pod: Pod) => {
+    const candidates = [pod.namespace, undefined].flatMap((namespace) => inNamespace.get(namespace) ?? []);
+    const selecting = selectingOn(direction, pod, candidates, namespaces);
+    return selecting.length === 0 ? [] : [{ pod, ...rulesOf(direction, selecting) }];
+  };
+  const pods = [...here].filter(({ addresses }) => addresses.length > 0).sort(byId);
+  const each = pods.map((pod) => {
+    const subjects = known.get(pod) ?? { egress: on("egress", pod), ingress: on("ingress", pod) };
+    known.set(pod, subjects);
+    return subjects;
+  });
+  return { egress: each.flatMap(({ egress }) => egress), ingress: each.flatMap(({ ingress }) => ingress) };
 }
 
 /** Undefined for a ClusterNetworkPolicy. */

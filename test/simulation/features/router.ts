@@ -143,6 +143,7 @@ export class FeatureRouter {
       datapath: this.#datapath(),
       hooks: this.list,
       allowForwarding: async () => {},
+      assureForwarding: async () => {},
     };
   }
 
