@@ -66,7 +66,7 @@ export function identityOf({ containerId, runtimeId }: Pick<Attachment, "contain
 
 /** Docker, podman and containerd all have ids of this form. */
 export function isRuntimeId(id: string): boolean {
-  return /^[0-9a-f]{64}$/.test(id);
+  return id.length === 64 && /^[0-9a-f]+$/.test(id);
 }
 
 /** Packets that passed containers' interfaces, both ways, since these were made; a super-frame is one. */

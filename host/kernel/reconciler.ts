@@ -52,7 +52,8 @@ export class Reconciler implements Kernel {
     this.#report = report;
     const watch = watchKernel();
     this.#restore = sharedTurns(() => this.restore(watch.take()));
-    this.watch(async () => {
+    this.watch(async ({ settings, routes, rules }) => {
+      if (!(settings || routes || rules)) return;
       if (!(await reconcileSysctls(report))) throw new Error("the kernel refuses a setting");
     });
     setInterval(announceUnknownChanges, unannouncedEveryMs).unref();

@@ -2,9 +2,11 @@
  * The cluster's objects as the agent sent them, with the pods of this host as the router knows them. A pod's addresses
  * are in force before other hosts know them, and as long as its interface exists, even if its object is gone.
  */
+import { isDeepStrictEqual } from "node:util";
 import type {
   ClusterPolicyObject,
   Labels,
+  NamespaceObject,
   NodeObject,
   PodObject,
   PolicyChanges,
@@ -97,7 +99,9 @@ export class Objects implements Cluster {
    */
   change({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
     const gone = new Set(removed.namespaces);
-    if (gone.size + set.namespaces.length > 0)
+    // A new map makes the compiler look at all pods again.
+    const isNew = ({ name, labels }: NamespaceObject) => !isDeepStrictEqual(this.namespaces.get(name), labels);
+    if (gone.size > 0 || set.namespaces.some(isNew))
       this.namespaces = new Map([
         ...[...this.namespaces].filter(([name]) => !gone.has(name)),
         ...set.namespaces.map(({ name, labels }) => [name, labels] as const),
