@@ -23,8 +23,9 @@ export function mayBeKnownToPodman(id: string): Promise<boolean> {
 /** From the log of events, which does not wait either. Undefined: the container is older than an hour, or podman has no log. */
 export async function createdInPodman(id: string): Promise<Pick<Container, "labels" | "image"> | undefined> {
   const filters = ["--filter=event=create", `--filter=container=${id}`];
-  const { stdout } = await run("podman", ["events", "--stream=false", "--since=1h", "--format=json", ...filters]);
-  const fields: unknown = JSON.parse(stdout || "null");
+  const fields: unknown = await run("podman", ["events", "--stream=false", "--since=1h", "--format=json", ...filters])
+    .then(({ stdout }) => JSON.parse(stdout))
+    .catch(() => undefined);
   if (!isFields(fields)) return undefined;
   return { labels: fieldsAt(fields, "Attributes") as Container["labels"], image: textAt(fields, "Image") };
 }

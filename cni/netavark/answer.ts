@@ -7,7 +7,6 @@ import { version } from "../../api/version.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, textAt, wrong } from "../../base/fields.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { checkedAddress } from "../../features/containers/dns-name.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
@@ -89,7 +88,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     netns,
     network: network.name,
     addressRequests,
-    lessee: await lesseeOfStarting(overlay, setup).catch(() => void ignoreError("wrong-labels-are-reported-later")),
+    lessee: await lesseeOfStarting(overlay, setup),
     ipv6: hasIpv6 ? undefined : [],
     extras: { mac, routes },
     // Unhealthy until its port is open.

@@ -94,11 +94,13 @@ export class StoredContainers {
     return this.get(id) !== undefined || [...this.#all.values()].some((one) => one.name === name);
   }
 
-  /** For a container that starts. Its runtime's labels count only if it is new. @throws as `describe` */
-  async lesseeFor(container: Reported): Promise<string> {
-    const facts = { name: displayName(container.name) };
+  /** For a container that starts. Undefined: it is new and its labels are wrong or unknown, which its start reports later. */
+  async lesseeFor(container: Reported): Promise<string | undefined> {
     const known = this.get(container.id)?.lessee;
-    return known ?? lesseeOf({ ...facts, ...withLabels(facts, labelledIn(await this.describe(container))) });
+    if (known !== undefined) return known;
+    const facts = { name: displayName(container.name) };
+    const description = await this.describe(container).catch(() => undefined);
+    return description && lesseeOf({ ...facts, ...withLabels(facts, labelledIn(description)) });
   }
 
   /** The addresses that are leased to a value of `lesseeOn`. */

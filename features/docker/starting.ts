@@ -3,7 +3,6 @@
  * address plugin. Otherwise it is the one that Docker has locked. A wrong answer is caught before the container's port opens.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { askDocker, listDockerContainers } from "../../host/docker.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import { lesseeOn, type StoredContainers } from "../containers/stored-containers.ts";
@@ -37,7 +36,7 @@ async function findLessee(overlay: DockerOverlay, network: string, name: string 
     return stored.existing().find((one) => one.name === name && one.description?.runtime === "docker")?.lessee;
   const container = name === undefined ? await onlyLocked(listed, stored) : listed.find((one) => one.name === name);
   if (container === undefined || !stored.mayHaveLease(container)) return undefined;
-  return stored.lesseeFor(container).catch(() => void ignoreError("wrong-labels-are-reported-later"));
+  return stored.lesseeFor(container);
 }
 
 /** Undefined also if the locked container has no lease. Most starts are of new containers, and then this does not wait. */
