@@ -25,6 +25,8 @@ interface Addon {
     isLast: boolean,
     wanted?: readonly Buffer[],
   ): Promise<Buffer | number>;
+  /** 0, or a negative errno. */
+  writeSysctl(netns: string, file: string, value: string): number;
   /** Creates a persistent TAP device with several queues. Returns a negative errno if it fails. */
   createTap(netns: string, name: string): number;
   /** 0, or an errno. */

@@ -8,7 +8,10 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { run } from "./run.ts";
+import { loadAddon } from "./addon.ts";
+import { hostError } from "./error.ts";
+import { describeErrno } from "./netlink/socket.ts";
+import { netnsIdentity } from "./netns.ts";
 import { oneAtATime } from "./turns.ts";
 
 const root = "/proc/sys";
@@ -57,7 +60,7 @@ export async function switchOffIpv6(interfaces: readonly string[], netns?: strin
     [`net/ipv6/conf/${name}/disable_ipv6`, "1"] as const,
     [`net/ipv6/conf/${name}/accept_ra`, "0"] as const,
   ]);
-  if (netns !== undefined) return writeInNamespace(Object.fromEntries(settings), netns, ["-e"]);
+  if (netns !== undefined) return writeInNamespace(Object.fromEntries(settings), netns, "ENOENT");
   for (const [name, value] of settings) {
     const present = await readSysctl(name);
     if (present !== undefined && present !== value) await writeFile(`${root}/${name}`, value);
@@ -118,11 +121,17 @@ export function releaseSysctlsOf(device: string): void {
   releaseSysctls([...kept.keys()].filter((name) => name.includes(`/conf/${device}/`)));
 }
 
+/** @throws HOST_NAMESPACE_INVALID, HOST_COMMAND_FAILED */
 async function writeInNamespace(
   settings: Readonly<Record<string, string>>,
   netns: string,
-  flags: readonly string[] = [],
+  tolerated = "",
 ): Promise<void> {
-  const words = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-  if (words.length > 0) await run("sysctl", [...flags, "-q", "-w", ...words], { netns });
+  await netnsIdentity(netns);
+  for (const [name, value] of Object.entries(settings)) {
+    const result = loadAddon().writeSysctl(netns, `${root}/${name}`, value);
+    const { name: errno, text } = describeErrno(-result);
+    if (result < 0 && errno !== tolerated)
+      throw hostError("HOST_COMMAND_FAILED", `cannot set ${name} to ${value} in ${netns}: ${text}`, { errno });
+  }
 }

@@ -96,6 +96,22 @@ napi_value createTap(napi_env env, napi_callback_info info) {
   return integer(env, inNamespace(path, create));
 }
 
+// writeSysctl(path of a network namespace, file, value): 0, or a negative errno. /proc/sys/net shows the namespace of the thread.
+napi_value writeSysctl(napi_env env, napi_callback_info info) {
+  char texts[3][4096] = {};
+  size_t count = 3;
+  napi_value values[3] = {};
+  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
+  for (size_t at = 0; at < 3; at++) napi_get_value_string_utf8(env, values[at], texts[at], sizeof texts[at], nullptr);
+  const auto store = [&texts] {
+    const int file = open(texts[1], O_WRONLY | O_CLOEXEC);
+    const int result = file >= 0 && write(file, texts[2], strlen(texts[2])) >= 0 ? 0 : -errno;
+    if (file >= 0) close(file);
+    return result;
+  };
+  return integer(env, inNamespace(texts[0], store));
+}
+
 // openNetlink(path of a network namespace, or "" for ours; protocol; whether our own changes of nftables go through it): a
 // descriptor, or a negative errno. A netlink socket belongs to the namespace in which it was opened.
 napi_value openNetlink(napi_env env, napi_callback_info info) {
@@ -242,6 +258,7 @@ void defineNftables(napi_env env, napi_value exports) {
   define(env, exports, "openNetlink", openNetlink);
   define(env, exports, "openSocketIn", openSocketIn);
   define(env, exports, "askNetlink", askNetlink);
+  define(env, exports, "writeSysctl", writeSysctl);
   define(env, exports, "createTap", createTap);
   define(env, exports, "packetsGone", packetsGone);
 }
