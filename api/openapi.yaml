@@ -2610,6 +2610,9 @@ components:
                   rule: {type: string, description: "`POLICY ingress 1`."}
                   name: {type: string, description: The rule's name in the policy.}
                   action: {enum: [Accept, Deny, Pass], type: string}
+                  unknownPeer:
+                    type: boolean
+                    description: It matches because no known container or host has the other end's address.
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
@@ -2635,6 +2638,9 @@ components:
                   rule: {type: string, description: "`POLICY ingress 1`."}
                   name: {type: string, description: The rule's name in the policy.}
                   action: {enum: [Accept, Deny, Pass], type: string}
+                  unknownPeer:
+                    type: boolean
+                    description: It matches because no known container or host has the other end's address.
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
@@ -2748,6 +2754,9 @@ components:
                   rule: {type: string, description: "`POLICY ingress 1`."}
                   name: {type: string, description: The rule's name in the policy.}
                   action: {enum: [Accept, Deny, Pass], type: string}
+                  unknownPeer:
+                    type: boolean
+                    description: It matches because no known container or host has the other end's address.
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
@@ -2773,6 +2782,9 @@ components:
                   rule: {type: string, description: "`POLICY ingress 1`."}
                   name: {type: string, description: The rule's name in the policy.}
                   action: {enum: [Accept, Deny, Pass], type: string}
+                  unknownPeer:
+                    type: boolean
+                    description: It matches because no known container or host has the other end's address.
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."

@@ -56,7 +56,17 @@ const PolicyEndView = v.object({
   isolatedBy: about(v.array(v.string()), "The NetworkPolicies that isolate it in this direction."),
   clusterRules: v.optional(
     about(
-      v.array(v.object({ tier, rule: about(v.string(), "`POLICY ingress 1`."), name: ruleName, action })),
+      v.array(
+        v.object({
+          tier,
+          rule: about(v.string(), "`POLICY ingress 1`."),
+          name: ruleName,
+          action,
+          unknownPeer: v.optional(
+            about(v.boolean(), "It matches because no known container or host has the other end's address."),
+          ),
+        }),
+      ),
       "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port: all that match the other end.",
     ),
   ),

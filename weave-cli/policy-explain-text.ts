@@ -123,6 +123,7 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
 /** Hints about addresses without labels, whose host or containers the router does not know. */
 function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: boolean): readonly string[] {
   const [outsider, pod] = from.pod === null ? [from, to] : [to, from];
+  const isStranger = pod.clusterRules?.some(({ unknownPeer }) => unknownPeer);
   const mayBeHost =
     source === "kubernetes" && !isAllowed && outsider.pod === null && !pod.here && from.clusterRules === undefined;
   return [
@@ -131,7 +132,12 @@ function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: bool
           `  ! if ${outsider.address} is the host of ${pod.pod}, the connection is allowed: policies do not apply between them`,
         ]
       : []),
-    ...(source === "mesh" && !isAllowed && outsider.pod === null
+    ...(isStranger
+      ? [
+          `  ! no known container or host has ${outsider.address}, so each rule that denies pods or namespaces matches it`,
+        ]
+      : []),
+    ...(source === "mesh" && !isAllowed && outsider.pod === null && !isStranger
       ? [
           `  ! no podSelector matches ${outsider.address}. For a host, use an ipBlock with this address. To label a container: weave attach --label KEY=VALUE CONTAINER`,
         ]

@@ -209,12 +209,13 @@ export class HostPolicy {
   }
 
   /**
-   * Other containers without labels are outside policies. A host that cannot enforce its policies admits no container.
+   * A container without labels only ceases to be a stranger. A host that cannot enforce its policies admits no container.
    * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING
    */
   async prepare({ hostInterface }: Attachment): Promise<void> {
     const { pod, labelled } = this.#deps.endpoints.get(hostInterface) ?? {};
-    if (pod !== undefined || labelled !== undefined || this.#trouble !== undefined) await this.#reconcile();
+    const matters = pod !== undefined || labelled !== undefined || this.#mesh.hasClusterPolicies;
+    if (matters || this.#trouble !== undefined) await this.#reconcile();
   }
 
   async status(): Promise<PolicyStatusView> {
@@ -287,7 +288,7 @@ export class HostPolicy {
       if (tag !== undefined) here.set(tag, here.get(tag)?.concat(texts) ?? texts);
     }
     this.#objects.place(here);
-    this.#handedIn.setPodRanges(rangesOf(this.#deps.ipam()));
+    this.#objects.setPodRanges(rangesOf(this.#deps.ipam()));
     try {
       // Rules of an earlier launch stay in force until the objects are known.
       if (this.#isKnown) await this.#writeRules();

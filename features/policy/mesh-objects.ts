@@ -1,5 +1,5 @@
 /**
- * NetworkPolicy without Kubernetes: policies that an admin applied, which are shared values, and the labelled containers of the
+ * NetworkPolicy without Kubernetes: policies that an admin applied, which are shared values, and the containers and hosts of the
  * directory. Only a value or a container that changed is read.
  */
 
@@ -13,8 +13,11 @@ import {
   policyIdOf,
   type RefusedObject,
 } from "../../api/policy-types.ts";
+import { parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { ipOf } from "../../base/ip.ts";
+import { ipv6Of } from "../../base/ipv6.ts";
 import { isLabelValue } from "../../base/labels.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
@@ -23,12 +26,14 @@ import type { FeatureContext } from "../feature.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
 import { readManifest } from "./objects/manifest.ts";
 import type { Objects } from "./objects/objects.ts";
+import { noNamespace } from "./objects/pod.ts";
 import { nameIn, namespaceOf } from "./objects/read-objects.ts";
 import { clusterPolicySpecs, namespaceLabels, objectsIn, policySpecs } from "./objects/shared-values.ts";
 import { PodNames } from "./pod-names.ts";
 
 export interface MeshDeps extends Pick<FeatureContext, "values" | "share" | "event"> {
-  readonly directory: Pick<DirectoryView, "all" | "of">;
+  readonly directory: Pick<DirectoryView, "all" | "of" | "at">;
+  ipam(): { readonly ipv6Prefix: Uint8Array | undefined };
 }
 
 /** The label with the name that an admin signed for the container's host. The reader sets it, so no member can forge it. */
@@ -88,10 +93,16 @@ export class MeshObjects {
     return this.#apply(changes, refused);
   }
 
-  /** False if no pod has changed. */
+  /** Containers without labels matter only to the Deny rules of these. */
+  get hasClusterPolicies(): boolean {
+    return this.#clusterPolicies.size > 0;
+  }
+
+  /** False if no rule can have changed. */
   readContainers({ host, added, removed }: DirectoryChange): boolean {
+    this.#readUnlabelled([...added, ...removed].flatMap(({ addresses }) => addresses));
     const ids = new Set([...added, ...removed].filter(isPod).map(({ id }) => id));
-    if (ids.size === 0) return false;
+    if (ids.size === 0) return this.hasClusterPolicies;
     const entries = this.#deps.directory.of(host).filter((entry) => isPod(entry) && ids.has(entry.id));
     const byId = Map.groupBy(entries, ({ id }) => id);
     const changes = new Changes();
@@ -100,7 +111,25 @@ export class MeshObjects {
         changes.namespaces.add(namespace);
         changes.pods.add(`${namespace}/${name}`);
       }
-    return this.#apply(changes, []);
+    return this.#apply(changes, []) || this.hasClusterPolicies;
+  }
+
+  /** Each address of a host, or of a container without labels, is a pod without a namespace. It costs one element of a map in the kernel. */
+  #readUnlabelled(changed: readonly string[]): void {
+    const pods = changed.flatMap((address) => {
+      const entry = this.#deps.directory.at(address);
+      if (entry === undefined || isPod(entry)) return [];
+      const addresses = [address, ...(entry.kind === "host" ? this.#ipv6Of(address) : [])];
+      return { uid: address, namespace: noNamespace, name: "", labels: {}, addresses, ports: [] };
+    });
+    const none = { namespaces: [], policies: [] };
+    this.#objects.change({ set: { ...none, pods }, removed: { ...none, pods: changed } });
+  }
+
+  /** A host's record has only its IPv4 addresses. */
+  #ipv6Of(text: string): readonly string[] {
+    const [{ ipv6Prefix }, address] = [this.#deps.ipam(), parseIpv4(text)];
+    return ipv6Prefix && address !== undefined ? [ipOf(ipv6Of(ipv6Prefix, { address, prefixLength: 32 }))] : [];
   }
 
   /** For all hosts; returns the policies. @throws POLICY_INVALID: then none was applied */

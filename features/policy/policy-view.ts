@@ -74,7 +74,7 @@ function selectedBy({ subjects }: Policy, pods: readonly Pod[], { namespaces }: 
 
 function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Rule) => number | null): PolicyView {
   const { id, tier, priority } = policy;
-  const rules = directions.flatMap((direction) => policy[direction] ?? []);
+  const rules = directions.flatMap((direction) => policy[direction] ?? []).filter((rule) => !rule.isForStrangers);
   return {
     namespace: namespaceOf(policy) ?? "",
     name: id.slice(id.indexOf("/") + 1),
@@ -147,9 +147,13 @@ function relationView(ends: EndsMeant, { exempt, from, to, egress, ingress }: Re
 }
 
 function clusterRulesView(rules: readonly Rule[]): Pick<PolicyEndView, "clusterRules"> {
-  const clusterRules = rules
-    .filter(isOfClusterPolicy)
-    .map(({ tier, id, name, action }) => ({ tier, rule: id, ...(name && { name }), action }));
+  const clusterRules = rules.filter(isOfClusterPolicy).map(({ tier, id, name, action, isForStrangers }) => ({
+    tier,
+    rule: id,
+    ...(name && { name }),
+    action,
+    ...(isForStrangers && { unknownPeer: true }),
+  }));
   return clusterRules.length === 0 ? {} : { clusterRules };
 }
 

@@ -6,7 +6,7 @@ import { isolates, policiesOn, rulesOf } from "./compiler/subjects.ts";
 import { appliedOf, byDefault, decidingWithoutPort } from "./compiler/tiers.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
-import type { Pod } from "./objects/pod.ts";
+import { noNamespace, type Pod } from "./objects/pod.ts";
 import { type Direction, type Peer, protocols, type Rule, selectsPod } from "./objects/policy.ts";
 
 export interface Ends {
@@ -62,7 +62,10 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
     const [subject, other, address] = direction === "egress" ? [from, to, ends.to] : [to, from, ends.from];
     const peer = identifies(address, other) ? other : undefined;
     const selecting = subject === undefined ? [] : policiesOn(direction, subject, cluster);
-    const rules = rulesOf(direction, selecting).rules.filter((rule) => matchesPeer(cluster, rule, peer, address));
+    const isStranger = selecting.length > 0 && ![...cluster.pods.values()].some((pod) => identifies(address, pod));
+    const rules = rulesOf(direction, selecting).rules.filter(
+      (rule) => (isStranger || !rule.isForStrangers) && matchesPeer(cluster, rule, peer, address),
+    );
     return { isolatedBy: selecting.filter(isolates).map(({ id }) => id), rules };
   };
   const relation = { exempt: undefined, from, to, egress: on("egress"), ingress: on("ingress") };
@@ -139,13 +142,13 @@ function openOn({ exempt, to, ...relation }: Relation, direction: Direction, pro
 
 export function podAt({ pods }: Cluster, address: string): Pod | undefined {
   const text = readIp(address)?.text;
-  return [...pods.values()].find(({ addresses }) => addresses.some((ip) => ip.text === text));
+  return [...pods.values()].find(
+    ({ addresses, namespace }) => namespace !== noNamespace && addresses.some((ip) => ip.text === text),
+  );
 }
 
-function matchesPeer({ namespaces }: Cluster, rule: Rule, pod: Pod | undefined, address: NumberedIp): boolean {
-  const { peers } = rule;
-  const hasBlocks = pod === undefined || rule.blocksAreUnknownPods === undefined;
+function matchesPeer({ namespaces }: Cluster, { peers }: Rule, pod: Pod | undefined, address: NumberedIp): boolean {
   const names = (peer: Peer) =>
-    peer.kind === "block" ? hasBlocks && isOf(peer, address) : pod !== undefined && selectsPod(peer, pod, namespaces);
+    peer.kind === "block" ? isOf(peer, address) : pod !== undefined && selectsPod(peer, pod, namespaces);
   return peers === undefined || peers.some(names);
 }

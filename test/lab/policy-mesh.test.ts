@@ -146,6 +146,14 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   expect(await lab.ok("h1", "weave", "policy", "apply", file)).toBe("applied guard\n");
   await untilWelcome(["other", "free"]);
   expect(await pingLinkLocal()).toBe(1);
+  // A host is known, and an address that no container has is not.
+  await until(async () => (await lab.exec("h3", "ping", "-c1", "-W1", db.address)).status === 0, {
+    what: "h3 to connect",
+  });
+  const stranger = web.address.replace(/\d+$/, "200");
+  expect((await lab.exec("h1", "weave", "policy", "explain", stranger, `${db.address}:5432`)).stdout).toMatch(
+    /no-web\) denies it\n.*no known container or host has/,
+  );
 
   await writeFile(file, manifest);
   await lab.ok("h1", "weave", "policy", "apply", file);

@@ -43,7 +43,8 @@ export function clusterTierSays(
   for (const { spec } of policies)
     for (const rule of spec[direction] ?? []) {
       const peers: readonly ClusterPeerObject[] = "from" in rule ? rule.from : rule.to;
-      const isSuspect = direction === "ingress" && rule.action === "Deny" && mayBeUnknownPod(objects, other);
+      const deniesPods = rule.action === "Deny" && peers.some(({ pods, namespaces }) => pods ?? namespaces);
+      const isSuspect = deniesPods && mayBeUnknownPod(objects, other);
       if (!isSuspect && !peers.some((peer) => peerHas(objects, peer, other))) continue;
       if (rule.protocols !== undefined && !rule.protocols.some((one) => protocolHas(one, packet))) continue;
       return rule.action === "Pass" ? undefined : rule.action;

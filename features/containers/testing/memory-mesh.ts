@@ -13,6 +13,8 @@ import { StoredNames } from "../stored-names.ts";
 
 export const [a, b] = ["a", "b"].map((digit) => digit.repeat(64) as PeerKey) as [PeerKey, PeerKey];
 export const domain = "weave.internal";
+/** `fd00::/96` */
+const ipv6Prefix = Uint8Array.of(0xfd, ...new Uint8Array(11));
 
 export function rowFilesInMemory(): RowFiles {
   const rows = new Map<string, EndpointRow>();
@@ -62,7 +64,7 @@ export class MemoryMesh {
     const allocations: ReturnType<FeatureContext["ipam"]>["allocations"][number][] = [];
     const context = {
       ...this.#contextOf(self, stored),
-      ipam: () => ({ addressOwners: this.#owners, allocations }),
+      ipam: () => ({ addressOwners: this.#owners, allocations, ipv6Prefix }),
     } as unknown as FeatureContext;
     const [table, storedNames] = [new EndpointTable(files), new StoredNames(context.store)];
     const record = new HostRecord(context, table, storedNames);

@@ -279,7 +279,7 @@ export class DirectionRules {
   #peerAt(place: Place, peer: PeerIdentity): PeerIdentity {
     const there = this.#placed.get(place)?.peer;
     if (there === undefined) return peer;
-    const isNamedBy = (rule: Rule) => peer.isNamedBy(rule) || (!rule.blocksAreUnknownPods && there.isNamedBy(rule));
+    const isNamedBy = (rule: Rule) => peer.isNamedBy(rule) || (!rule.isForStrangers && there.isNamedBy(rule));
     return { ...there, key: `${peer.key} ${there.key}`, isNamedBy, broader: peer, ports: peer.ports };
   }
 }

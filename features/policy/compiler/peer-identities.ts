@@ -31,7 +31,7 @@ export class PeerIdentities {
     this.#direction = direction;
     this.#namespaces = namespaces;
     this.#index = new PeerIndex(rules);
-    this.#unmatched = rules.some((rule) => rule.blocksAreUnknownPods) ? otherPod : undefined;
+    this.#unmatched = rules.some((rule) => rule.isForStrangers) ? otherPod : undefined;
     const isLike =
       before !== undefined &&
       before.#unmatched === this.#unmatched &&

@@ -52,8 +52,8 @@ export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pic
   const each = [...Map.groupBy(selecting, ({ tier }) => tier)].map(([tier, policies]) => {
     const all = policies.flatMap((policy) => policy[direction] ?? []);
     let left = rulesCostMax;
-    const end = all.findIndex(({ peers = [] }) => {
-      left -= ruleCost + peers.filter(({ kind }) => kind === "pods").length;
+    const end = all.findIndex(({ peers = [], isForStrangers }) => {
+      if (!isForStrangers) left -= ruleCost + peers.filter(({ kind }) => kind === "pods").length;
       return left < 0;
     });
     if (end === -1) return { rules: all, isCut: false };

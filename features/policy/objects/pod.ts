@@ -2,6 +2,9 @@
 import type { Labels, NamedPort } from "../../../api/policy-types.ts";
 import type { NumberedIp } from "./ip.ts";
 
+/** The namespace of an address of a host, or of a container without labels. No selector matches it, but it is not a stranger's. */
+export const noNamespace = "";
+
 /** Another object after every change. */
 export interface Pod {
   /** `namespace/name`, for display. It is not unique. */

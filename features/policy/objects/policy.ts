@@ -37,8 +37,8 @@ export interface Rule {
   readonly action: "Accept" | "Deny" | "Pass";
   /** Undefined: all peers. */
   readonly peers: readonly Peer[] | undefined;
-  /** Its blocks represent pods that this host does not know yet, so they do not match known pods. */
-  readonly blocksAreUnknownPods?: true;
+  /** The second half of a Deny rule, with the same id. Its blocks match only addresses that no pod of the cluster has. */
+  readonly isForStrangers?: true;
   /** Undefined: whatever is sent, ports or not. */
   readonly ports: readonly Port[] | undefined;
 }

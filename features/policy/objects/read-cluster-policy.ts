@@ -11,7 +11,6 @@ import { printable } from "../../../base/printable.ts";
 import { dnsSubdomainOf, FieldError, fieldsOf, listOf, oneOf, wrong } from "./fields.ts";
 import { contains, linkLocalBlock, readIp } from "./ip.ts";
 import {
-  type BlockPeer,
   blockPeerOf,
   type Direction,
   type Peer,
@@ -33,14 +32,12 @@ const ruleNameLengthMax = 100;
 
 const unreadable = Symbol("unreadable");
 
-/** The network that Kubernetes' pods are in. */
+/** The network that the pods are in. */
 interface PodNetwork {
   readonly nodes: readonly NodeObject[];
   /** Where pods get their addresses from. */
   readonly ranges: readonly IpRange[];
 }
-
-/** Undefined: without Kubernetes. */
 
 /**
  * Every pod and node also has a link-local address, which does not identify it. So a rule that denies pods or nodes denies all
@@ -67,11 +64,14 @@ export function readClusterPolicy(
     throw wrong("spec.priority", priority, `a number from 0 to ${priorityMax}`);
   const subjects = readPods(...onlyFieldOf(fields.subject, "spec.subject", ["namespaces", "pods"]));
   const rulesOf = (direction: Direction) => {
-    const rules = rulesIn(fields[direction], `spec.${direction}`, forgive).map((value, at): Rule => {
+    const rules = rulesIn(fields[direction], `spec.${direction}`, forgive).flatMap((value, at): Rule | Rule[] => {
       const place = { id: `${id} ${direction} ${at + 1}`, tier };
       try {
         if (isUnderstood && value !== unreadable)
-          return { ...place, ...readRule(value, `spec.${direction}[${at}]`, direction, network) };
+          return withStrangers(
+            { ...place, ...readRule(value, `spec.${direction}[${at}]`, direction, network) },
+            network,
+          );
       } catch (error) {
         forgive(error);
       }
@@ -115,18 +115,19 @@ function readRule(
     throw new FieldError(`${where}.protocols`, "nodes and networks have no named ports");
   const peers = given.flatMap((peer) => readPeer(...peer, network?.nodes));
   if (action === "Deny" && given.some(([kind]) => kind !== "networks")) peers.push(linkLocal);
-  const read = { ...(name !== "" && { name: printable(name, 4 * ruleNameLengthMax) }), action, peers, ports };
-  if (action !== "Deny" || direction !== "ingress" || !network?.ranges.length) return read;
-  return { ...read, peers: [...peers, ...podBlocksOf(network)], blocksAreUnknownPods: true };
+  return { ...(name !== "" && { name: printable(name, 4 * ruleNameLengthMax) }), action, peers, ports };
 }
 
 /**
- * A pod can send before kubelet reports its address, and its owner can delay the report without limit by a `postStart` hook. So a rule
- * that denies some pods also denies senders in the pods' ranges that are neither known pods nor nodes.
+ * A pod can send and receive before this host hears of it: its host may be cut off, and in Kubernetes a `postStart` hook delays the report
+ * without limit. So a rule that denies some pods also denies strangers: addresses of the range that are neither known pods nor nodes.
  */
-function podBlocksOf({ nodes, ranges }: PodNetwork): readonly BlockPeer[] {
-  const ofNodes = blocksAt(nodes.flatMap(({ meshAddresses }) => meshAddresses));
-  return ranges.map((range) => blockPeerOf(range, ofNodes));
+function withStrangers(rule: Rule, network: PodNetwork | undefined): Rule[] {
+  const deniesPods = rule.action === "Deny" && rule.peers?.some(({ kind }) => kind === "pods");
+  if (!deniesPods || !network?.ranges.length) return [rule];
+  const ofNodes = blocksAt(network.nodes.flatMap(({ meshAddresses }) => meshAddresses));
+  const peers = network.ranges.map((range) => blockPeerOf(range, ofNodes));
+  return [rule, { ...rule, peers, isForStrangers: true }];
 }
 
 const podKinds = ["namespaces", "pods"] as const;
