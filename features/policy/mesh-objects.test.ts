@@ -10,6 +10,7 @@ import { Compiler } from "./compiler/compile.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects } from "./objects/objects.ts";
 import { nearSaid } from "./objects/testing/near-policy.ts";
+import { endsMeant } from "./policy-view.ts";
 import { podAt } from "./verdict.ts";
 
 const web = { name: "web", labelled: { namespace: "shop", labels: { app: "web" } } };
@@ -68,10 +69,8 @@ test("containers of one id and name on two hosts are two", async () => {
   await first.start("web", "10.32.0.1");
   await second.start("web", "10.40.0.1");
   const [here, there] = known();
-  expect(here).toEqual([
-    expect.stringMatching(/^shop\/web@\w+ 10\.32\.0\.1$/),
-    expect.stringMatching(/ 10\.40\.0\.1$/),
-  ]);
+  expect(here).toEqual(["shop/web 10.32.0.1", "shop/web 10.40.0.1"]);
+  expect(() => endsMeant(first.objects, "web", "10.32.0.9", "mesh")).toThrow("several containers are called shop/web");
   expect(there).toEqual(here);
   await second.stop("web");
   expect(known()).toEqual([["shop/web 10.32.0.1"], ["shop/web 10.32.0.1"]]);
@@ -97,13 +96,17 @@ test("a pod has the signed name of its host as a label, whatever the host says",
 });
 
 test("a container's namespace exists with its name for a label, and with those that a user gives it", async () => {
-  const { first, second } = twoHosts();
+  const { mesh, first, second } = twoHosts();
   await first.start("c", "10.32.0.1");
   const name = { "kubernetes.io/metadata.name": "shop" };
   expect(second.objects.namespaces).toEqual(new Map([["shop", name]]));
   const metadata = { name: "shop", labels: { team: "sales", "kubernetes.io/metadata.name": "lab" } };
   await first.of.apply([{ apiVersion: "v1", kind: "Namespace", metadata }]);
   expect(second.objects.namespaces).toEqual(new Map([["shop", { team: "sales", ...name }]]));
+  mesh.set("namespace/shop", undefined);
+  expect(second.objects.namespaces).toEqual(new Map([["shop", name]]));
+  await first.stop("c");
+  expect(second.objects.namespaces.size).toBe(0);
 });
 
 test("a host cannot replace another host's container by choosing its name", async () => {
@@ -111,7 +114,7 @@ test("a host cannot replace another host's container by choosing its name", asyn
   await first.start("c", "10.32.0.1");
   await second.start("d", "10.40.0.1");
   const labelled = { namespace: "shop", labels: {} };
-  await second.start("e", "10.40.0.2", { name: `web@${recordTag(uidOf(a, "c"))}`, labelled });
+  await second.start("e", "10.40.0.2", { labelled });
   for (const { objects } of [first, second]) expect(podAt(objects, "10.32.0.1")?.labels).toMatchObject({ app: "web" });
   await second.stop("e");
   await second.stop("d");

@@ -4,15 +4,7 @@
  */
 
 import { apiError } from "../../api/error.ts";
-import {
-  type ClusterPolicyObject,
-  type NamespaceObject,
-  type PodObject,
-  type PolicyName,
-  type PolicyObject,
-  policyIdOf,
-  type RefusedObject,
-} from "../../api/policy-types.ts";
+import { type PodObject, type PolicyName, type PolicyObject, policyIdOf } from "../../api/policy-types.ts";
 import { parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -28,8 +20,7 @@ import { readManifest } from "./objects/manifest.ts";
 import type { Objects } from "./objects/objects.ts";
 import { noNamespace } from "./objects/pod.ts";
 import { nameIn, namespaceOf } from "./objects/read-objects.ts";
-import { clusterPolicySpecs, namespaceLabels, objectsIn, policySpecs } from "./objects/shared-values.ts";
-import { PodNames } from "./pod-names.ts";
+import { clusterPolicySpecs, namespaceLabels, objectsIn, policySpecs, policyValues } from "./objects/shared-values.ts";
 
 export interface MeshDeps extends Pick<FeatureContext, "values" | "share" | "event"> {
   readonly directory: Pick<DirectoryView, "all" | "of" | "at">;
@@ -40,6 +31,7 @@ export interface MeshDeps extends Pick<FeatureContext, "values" | "share" | "eve
 const hostLabel = "weave.host";
 /** Lines in the log for the values of one reading. */
 const refusalsLoggedMax = 20;
+const none = { namespaces: [], pods: [], policies: [] };
 
 /** Other hosts may have containers of the same id: network namespaces are called the same everywhere. */
 export function uidOf(host: PeerKey, container: string): string {
@@ -50,9 +42,8 @@ export class MeshObjects {
   readonly #objects: Objects;
   readonly #deps: MeshDeps;
   readonly #policies = new Map<string, PolicyObject>();
-  readonly #clusterPolicies = new Map<string, ClusterPolicyObject>();
-  readonly #namespaces = new Map<string, NamespaceObject>();
-  readonly #pods = new PodNames();
+  /** The namespaces that a user applied. Others exist while they have a container. */
+  readonly #applied = new Set<string>();
   /** A host has labelled a container, or shared something of policy, if only to withdraw it. */
   isUsed = false;
 
@@ -70,48 +61,55 @@ export class MeshObjects {
 
   /** Reads these values, which changed; false if they are not about policy. */
   read(names: Iterable<string>): boolean {
-    const changes = new Changes();
-    const refused: RefusedObject[] = [];
-    for (const name of names) {
-      const [policy, cluster, namespace] = [policySpecs, clusterPolicySpecs, namespaceLabels].map((kind) =>
-        kind.keyOf(name),
-      );
-      if (!(policy || cluster || namespace)) continue;
-      const read = objectsIn(name, this.#deps.values.get(name));
-      refused.push(...read.refused);
-      if (policy) {
-        changes.policies.add(policy.id);
-        setOrDelete(this.#policies, policy.id, read.objects.policies[0]);
-      } else if (cluster) {
-        changes.clusterPolicies.add(cluster.id);
-        setOrDelete(this.#clusterPolicies, cluster.id, read.objects.clusterPolicies?.[0]);
-      } else if (namespace) {
-        changes.namespaces.add(namespace.id);
-        setOrDelete(this.#namespaces, namespace.id, read.objects.namespaces[0]);
-      }
-    }
-    return this.#apply(changes, refused);
+    const values = [...names].filter((name) => policyValues.some((kind) => kind.keyOf(name)));
+    if (values.length === 0) return false;
+    const read = values.map((name) => objectsIn(name, this.#deps.values.get(name)));
+    const set = {
+      namespaces: read.flatMap(({ objects }) => objects.namespaces),
+      pods: [],
+      policies: read.flatMap(({ objects }) => objects.policies),
+      clusterPolicies: read.flatMap(({ objects }) => objects.clusterPolicies ?? []),
+    };
+    const gone = values.filter((name) => this.#deps.values.get(name) === undefined);
+    const idsOf = (all: readonly string[], kind: (typeof policyValues)[number]) =>
+      all.flatMap((name) => kind.keyOf(name)?.id ?? []);
+    const removed = { ...none, policies: idsOf(gone, policySpecs), clusterPolicies: idsOf(gone, clusterPolicySpecs) };
+    for (const id of removed.policies) this.#policies.delete(id);
+    for (const policy of set.policies) this.#policies.set(policyIdOf(policy.metadata), policy);
+    const namespaces = idsOf(values, namespaceLabels);
+    for (const name of namespaces) this.#applied.delete(name);
+    for (const { name } of set.namespaces) this.#applied.add(name);
+    const refused = [...read.flatMap((one) => one.refused), ...this.#objects.change({ set, removed })];
+    for (const one of refused.slice(0, refusalsLoggedMax)) this.#deps.event(refusalOf(one));
+    this.#implyNamespaces(namespaces, []);
+    this.isUsed = true;
+    return true;
   }
 
   /** Containers without labels matter only to the Deny rules of these. */
   get hasClusterPolicies(): boolean {
-    return this.#clusterPolicies.size > 0;
+    return [...this.#objects.policies.values()].some(({ tier }) => tier !== "NetworkPolicy");
   }
 
   /** False if no rule can have changed. */
   readContainers({ host, added, removed }: DirectoryChange): boolean {
-    this.#readUnlabelled([...added, ...removed].flatMap(({ addresses }) => addresses));
-    const ids = new Set([...added, ...removed].filter(isPod).map(({ id }) => id));
+    const changed = [...added, ...removed];
+    this.#readUnlabelled(changed.flatMap(({ addresses }) => addresses));
+    const ids = new Set(changed.filter(isPod).map(({ id }) => id));
     if (ids.size === 0) return this.hasClusterPolicies;
     const entries = this.#deps.directory.of(host).filter((entry) => isPod(entry) && ids.has(entry.id));
     const byId = Map.groupBy(entries, ({ id }) => id);
-    const changes = new Changes();
-    for (const id of ids)
-      for (const { namespace, name } of this.#pods.replace(uidOf(host, id), podOf(byId.get(id) ?? []))) {
-        changes.namespaces.add(namespace);
-        changes.pods.add(`${namespace}/${name}`);
-      }
-    return this.#apply(changes, []) || this.hasClusterPolicies;
+    const gone = [...ids].flatMap((id) => (byId.has(id) ? [] : uidOf(host, id)));
+    this.#setPods(
+      [...byId.values()].flatMap((interfaces) => podOf(interfaces) ?? []),
+      gone,
+    );
+    this.#implyNamespaces(
+      changed.flatMap(({ labelled }) => labelled?.namespace ?? []),
+      added,
+    );
+    this.isUsed = true;
+    return true;
   }
 
   /** Each address of a host, or of a container without labels, is a pod without a namespace. It costs one element of a map in the kernel. */
@@ -122,8 +120,7 @@ export class MeshObjects {
       const addresses = [address, ...(entry.kind === "host" ? this.#ipv6Of(address) : [])];
       return { uid: address, namespace: noNamespace, name: "", labels: {}, addresses, ports: [] };
     });
-    const none = { namespaces: [], policies: [] };
-    this.#objects.change({ set: { ...none, pods }, removed: { ...none, pods: changed } });
+    this.#setPods(pods, changed);
   }
 
   /** A host's record has only its IPv4 addresses. */
@@ -182,45 +179,19 @@ export class MeshObjects {
     return [...new Set(texts)];
   }
 
-  /** False if there are no changes. */
-  #apply(changes: Changes, refused: readonly RefusedObject[]): boolean {
-    if (changes.isEmpty) return false;
-    this.isUsed = true;
-    const namespaces = [...changes.namespaces].map((name) => ({
-      name,
-      // The namespace of a container exists, whether a user applied it or not.
-      object: this.#namespaces.get(name) ?? (this.#pods.isInUse(name) ? namespaceOf(name) : undefined),
-    }));
-    const policies = [...changes.policies].map((id) => ({ id, object: this.#policies.get(id) }));
-    const pods = this.#pods.take(changes.pods);
-    const unenforced = this.#objects.change({
-      set: {
-        namespaces: namespaces.flatMap(({ object }) => object ?? []),
-        pods: pods.set,
-        policies: policies.flatMap(({ object }) => object ?? []),
-        clusterPolicies: [...changes.clusterPolicies].flatMap((name) => this.#clusterPolicies.get(name) ?? []),
-      },
-      removed: {
-        namespaces: namespaces.flatMap(({ name, object }) => (object ? [] : [name])),
-        pods: pods.removed,
-        policies: policies.flatMap(({ id, object }) => (object ? [] : [id])),
-        clusterPolicies: [...changes.clusterPolicies].filter((name) => !this.#clusterPolicies.has(name)),
-      },
-    });
-    for (const one of [...refused, ...unenforced].slice(0, refusalsLoggedMax)) this.#deps.event(refusalOf(one));
-    return true;
+  #setPods(pods: readonly PodObject[], removed: readonly string[]): void {
+    this.#objects.change({ set: { ...none, pods }, removed: { ...none, pods: removed } });
   }
-}
 
-/** The objects that a reading changed: pods and policies as `namespace/name`, the others by name. */
-class Changes {
-  readonly namespaces = new Set<string>();
-  readonly pods = new Set<string>();
-  readonly policies = new Set<string>();
-  readonly clusterPolicies = new Set<string>();
-
-  get isEmpty(): boolean {
-    return this.namespaces.size + this.pods.size + this.policies.size + this.clusterPolicies.size === 0;
+  /** `added`: new entries of the directory. If they use all these namespaces, the other entries need not be read. */
+  #implyNamespaces(changed: readonly string[], added: readonly DirectoryEntry[]): void {
+    const implied = [...new Set(changed)].filter((name) => !this.#applied.has(name));
+    const usedBy = (entries: readonly DirectoryEntry[]) => new Set(entries.map(({ labelled }) => labelled?.namespace));
+    const used = usedBy(usedBy(added).isSupersetOf(new Set(implied)) ? added : this.#deps.directory.all());
+    this.#objects.change({
+      set: { ...none, namespaces: implied.filter((name) => used.has(name)).map((name) => namespaceOf(name)) },
+      removed: { ...none, namespaces: implied.filter((name) => !used.has(name)) },
+    });
   }
 }
 
@@ -237,11 +208,6 @@ function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined {
   const labels = hostName !== "" && isLabelValue(hostName) ? { ...own, [hostLabel]: hostName } : own;
   const addresses = [...new Set(entries.flatMap((entry) => entry.addresses))];
   return { uid: uidOf(host, id), namespace: labelled.namespace, name: name || id, labels, addresses, ports: [] };
-}
-
-function setOrDelete<V>(map: Map<string, V>, key: string, value: V | undefined): void {
-  if (value === undefined) map.delete(key);
-  else map.set(key, value);
 }
 
 function valueNameOf(policy: PolicyName): string {

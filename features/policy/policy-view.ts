@@ -203,11 +203,13 @@ function addressesMeant({ pods }: Cluster, text: string, source: keyof typeof na
   const address = readIp(text);
   if (address !== undefined) return [address];
   const named = [...pods.values()].filter(({ id }) => id === text || id.endsWith(`/${text}`));
-  // If two pods have the same full name, the first is terminating.
+  // If two pods of Kubernetes have the same full name, the first is terminating.
   const pod = named.at(-1);
   const unknown = (reason: string) => apiError("POLICY_POD_NOT_FOUND", reason, { pod: text });
   if (pod === undefined) throw unknown(`${text} is not an address, and ${nameless[source]}`);
   if (named.some(({ id }) => id !== pod.id)) throw unknown(`${text} is in several namespaces: write namespace/name`);
+  if (source === "mesh" && named.length > 1)
+    throw unknown(`several containers are called ${pod.id}: use an address from weave ps --all`);
   if (pod.addresses.length === 0) throw unknown(`${pod.id} has no address yet`);
   return pod.addresses;
 }

@@ -2,7 +2,6 @@
  * The cluster's objects as the agent sent them, with the pods of this host as the router knows them. A pod's addresses
  * are in force before other hosts know them, and as long as its interface exists, even if its object is gone.
  */
-import { isDeepStrictEqual } from "node:util";
 import type {
   ClusterPolicyObject,
   Labels,
@@ -100,7 +99,8 @@ export class Objects implements Cluster {
   change({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
     const gone = new Set(removed.namespaces);
     // A new map makes the compiler look at all pods again.
-    const isNew = ({ name, labels }: NamespaceObject) => !isDeepStrictEqual(this.namespaces.get(name), labels);
+    const isNew = ({ name, labels }: NamespaceObject) =>
+      JSON.stringify(this.namespaces.get(name)) !== JSON.stringify(labels);
     if (gone.size > 0 || set.namespaces.some(isNew))
       this.namespaces = new Map([
         ...[...this.namespaces].filter(([name]) => !gone.has(name)),
@@ -212,6 +212,7 @@ export class Objects implements Cluster {
     const [id, { uid }] = [this.#keyOf(object), object];
     // An earlier pod with the same name is another pod.
     if (this.#uids.get(id) !== uid) this.#removePod(id);
+    else if (JSON.stringify(this.#podObjects.get(uid)) === JSON.stringify(object)) return;
     this.#uids.set(id, uid);
     this.#podObjects.set(uid, object);
     const tag = this.#tagOf(uid);
