@@ -18,14 +18,13 @@ export const HostView = v.object({
   address: about(v.nullable(v.string()), "On the default network. Null: it has none, or has not answered."),
   exposed: about(v.nullable(v.boolean()), "The address accepts connections. Null: the host has not answered."),
   ready: about(v.nullable(v.boolean()), "Null: the host has not answered."),
-  containers: about(v.nullable(integer), "Null: the host has not answered."),
+  containers: integer,
 });
 
 export type HostContainersView = Json<typeof HostContainersView>;
 export const HostContainersView = v.object({
   id: v.string(),
   name: v.string(),
-  answered: v.boolean(),
-  containers: v.array(v.omit(MapContainerView, ["names"])),
-  more: about(integer, "The number of containers that did not fit into the host's answer."),
+  connected: about(v.boolean(), "False: the containers are those that the host published last."),
+  containers: v.array(MapContainerView),
 });

@@ -21,7 +21,6 @@ export const MapContainerView = v.object({
   name: v.nullable(v.string()),
   addresses: texts,
   networks: about(texts, "The names of its networks."),
-  cutOff: v.optional(about(v.string(), "Why its host drops all its packets.")),
   names: about(texts, "In the mesh's DNS."),
 });
 
@@ -38,7 +37,6 @@ export const MapPathView = v.object({
   encrypted: v.boolean(),
 });
 
-export type MapMoreView = MapHostView["more"];
 export type MapHostView = Json<typeof MapHostView>;
 export const MapHostView = v.object({
   id: v.string(),
@@ -50,16 +48,17 @@ export const MapHostView = v.object({
   underlay: v.nullable(v.string()),
   describedMs: about(
     v.nullable(integer),
-    "Since the host last described itself; null: never. Then the fields after `connections` are empty.",
+    "Since the host last described itself; null: never. Then `version` and the fields after `containers` are empty.",
   ),
   version: v.nullable(v.string()),
   connections: about(texts, "The hosts with a control connection to this one."),
-  containers: v.array(MapContainerView),
-  paths: v.array(MapPathView),
-  more: about(
-    v.object({ containers: integer, paths: integer }),
-    "How many containers and paths the lists leave out: a description has a limit.",
+  containers: about(v.array(MapContainerView), "As the host last published them, also if it is away."),
+  cutOff: about(
+    v.array(v.object({ address: v.string(), reason: v.string() })),
+    "The host drops all packets of the containers with these addresses.",
   ),
+  paths: v.array(MapPathView),
+  morePaths: about(integer, "The number of paths that did not fit into the list."),
   warnings: texts,
   address: about(v.nullable(v.string()), "Its own, on the default network."),
   exposed: about(v.boolean(), "That address accepts connections."),
@@ -93,8 +92,9 @@ export const MapLinkView = v.object({
 export type FlowEndView = Json<typeof FlowEndView>;
 const FlowEndView = v.object({
   address: v.string(),
-  name: about(v.nullable(v.string()), "The name of a container, or a DNS name."),
+  name: about(v.nullable(v.string()), "The name of a container or a host."),
   host: v.nullable(v.string()),
+  ended: v.optional(about(v.boolean(), "That container no longer has the address.")),
 });
 
 export type FlowView = Json<typeof FlowView>;
@@ -111,7 +111,7 @@ export const FlowView = v.object({
   lastMs: v.number(),
   verdict: about(
     v.picklist(["allowed", "denied", "unjudged"]),
-    "What the policies of this moment decide; unjudged: no policy applies.",
+    "What the policies of this moment decide; unjudged: no policy applies. An answered flow of a container that has ended was allowed.",
   ),
 });
 

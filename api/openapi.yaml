@@ -511,14 +511,14 @@ paths:
                       anyOf: [{type: boolean}, {type: "null"}]
                       description: "The address accepts connections. Null: the host has not answered."
                     ready: {anyOf: [{type: boolean}, {type: "null"}], description: "Null: the host has not answered."}
-                    containers: {anyOf: [{type: integer}, {type: "null"}], description: "Null: the host has not answered."}
+                    containers: {type: integer}
                   required: [id, name, path, via, encrypted, rttMicros, connected, address, exposed, ready, containers]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/hosts/containers:
     get:
-      summary: List the containers of all hosts. Asks 40 hosts a second
+      summary: List the containers of all hosts
       responses:
         "200":
           description: Success
@@ -531,22 +531,9 @@ paths:
                   properties:
                     id: {type: string}
                     name: {type: string}
-                    answered: {type: boolean}
-                    containers:
-                      type: array
-                      items:
-                        type: object
-                        properties:
-                          id: {type: string}
-                          name: {anyOf: [{type: string}, {type: "null"}]}
-                          addresses: {type: array, items: {type: string}}
-                          networks: {type: array, items: {type: string}, description: The names of its networks.}
-                          cutOff: {type: string, description: Why its host drops all its packets.}
-                        required: [id, name, addresses, networks]
-                    more:
-                      type: integer
-                      description: The number of containers that did not fit into the host's answer.
-                  required: [id, name, answered, containers, more]
+                    connected: {type: boolean, description: "False: the containers are those that the host published last."}
+                    containers: {type: array, items: {$ref: "#/components/schemas/MapContainerView"}}
+                  required: [id, name, connected, containers]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1994,20 +1981,18 @@ components:
           type: object
           properties:
             address: {type: string}
-            name:
-              anyOf: [{type: string}, {type: "null"}]
-              description: The name of a container, or a DNS name.
+            name: {anyOf: [{type: string}, {type: "null"}], description: The name of a container or a host.}
             host: {anyOf: [{type: string}, {type: "null"}]}
+            ended: {type: boolean, description: That container no longer has the address.}
           required: [address, name, host]
           description: The end that started the flow, as far as the router knows.
         to:
           type: object
           properties:
             address: {type: string}
-            name:
-              anyOf: [{type: string}, {type: "null"}]
-              description: The name of a container, or a DNS name.
+            name: {anyOf: [{type: string}, {type: "null"}], description: The name of a container or a host.}
             host: {anyOf: [{type: string}, {type: "null"}]}
+            ended: {type: boolean, description: That container no longer has the address.}
           required: [address, name, host]
         protocol: {type: string, description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number."}
         port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
@@ -2020,7 +2005,8 @@ components:
         verdict:
           enum: [allowed, denied, unjudged]
           type: string
-          description: "What the policies of this moment decide; unjudged: no policy applies."
+          description: "What the policies of this moment decide; unjudged: no policy applies. An answered flow of a container that
+            has ended was allowed."
       required: [from, to, protocol, port, bytesOut, bytesIn, packetsOut, packetsIn, firstMs, lastMs, verdict]
     FlowsView:
       type: object
@@ -2161,7 +2147,6 @@ components:
         name: {anyOf: [{type: string}, {type: "null"}]}
         addresses: {type: array, items: {type: string}}
         networks: {type: array, items: {type: string}, description: The names of its networks.}
-        cutOff: {type: string, description: Why its host drops all its packets.}
         names: {type: array, items: {type: string}, description: In the mesh's DNS.}
       required: [id, name, addresses, networks, names]
     MapHostView:
@@ -2176,19 +2161,26 @@ components:
         underlay: {anyOf: [{type: string}, {type: "null"}]}
         describedMs:
           anyOf: [{type: integer}, {type: "null"}]
-          description: "Since the host last described itself; null: never. Then the fields after `connections` are empty."
+          description: "Since the host last described itself; null: never. Then `version` and the fields after `containers` are
+            empty."
         version: {anyOf: [{type: string}, {type: "null"}]}
         connections:
           type: array
           items: {type: string}
           description: The hosts with a control connection to this one.
-        containers: {type: array, items: {$ref: "#/components/schemas/MapContainerView"}}
+        containers:
+          type: array
+          items: {$ref: "#/components/schemas/MapContainerView"}
+          description: As the host last published them, also if it is away.
+        cutOff:
+          type: array
+          items:
+            type: object
+            properties: {address: {type: string}, reason: {type: string}}
+            required: [address, reason]
+          description: The host drops all packets of the containers with these addresses.
         paths: {type: array, items: {$ref: "#/components/schemas/MapPathView"}}
-        more:
-          type: object
-          properties: {containers: {type: integer}, paths: {type: integer}}
-          required: [containers, paths]
-          description: "How many containers and paths the lists leave out: a description has a limit."
+        morePaths: {type: integer, description: The number of paths that did not fit into the list.}
         warnings: {type: array, items: {type: string}}
         address: {anyOf: [{type: string}, {type: "null"}], description: "Its own, on the default network."}
         exposed: {type: boolean, description: That address accepts connections.}
@@ -2203,8 +2195,9 @@ components:
           version,
           connections,
           containers,
+          cutOff,
           paths,
-          more,
+          morePaths,
           warnings,
           address,
           exposed,
@@ -2277,20 +2270,18 @@ components:
                 type: object
                 properties:
                   address: {type: string}
-                  name:
-                    anyOf: [{type: string}, {type: "null"}]
-                    description: The name of a container, or a DNS name.
+                  name: {anyOf: [{type: string}, {type: "null"}], description: The name of a container or a host.}
                   host: {anyOf: [{type: string}, {type: "null"}]}
+                  ended: {type: boolean, description: That container no longer has the address.}
                 required: [address, name, host]
                 description: The end that started the flow, as far as the router knows.
               to:
                 type: object
                 properties:
                   address: {type: string}
-                  name:
-                    anyOf: [{type: string}, {type: "null"}]
-                    description: The name of a container, or a DNS name.
+                  name: {anyOf: [{type: string}, {type: "null"}], description: The name of a container or a host.}
                   host: {anyOf: [{type: string}, {type: "null"}]}
+                  ended: {type: boolean, description: That container no longer has the address.}
                 required: [address, name, host]
               protocol: {type: string, description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number."}
               port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
@@ -2300,7 +2291,8 @@ components:
               verdict:
                 enum: [allowed, denied, unjudged]
                 type: string
-                description: "What the policies of this moment decide; unjudged: no policy applies."
+                description: "What the policies of this moment decide; unjudged: no policy applies. An answered flow of a container that
+                  has ended was allowed."
             required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict]
           description: The busiest 64 of each host. Other hosts report them only to an admin.
       required: [self, time, hosts, ring, events, flows]

@@ -226,7 +226,7 @@ export const routes = {
     answer: v.array(HostView),
   },
   "GET /v1/hosts/containers": {
-    summary: "List the containers of all hosts. Asks 40 hosts a second",
+    summary: "List the containers of all hosts",
     answer: v.array(HostContainersView),
   },
   "GET /v1/map": {

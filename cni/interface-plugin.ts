@@ -175,6 +175,8 @@ function joiningOf(
   { addressRequests, ipv6 }: Source,
   routes: readonly CniRoute[],
 ): Joining {
+  const namespace = given.get("K8S_POD_NAMESPACE") ?? "default";
+  const podName = given.get("K8S_POD_NAME") ?? containerId.slice(0, 12);
   const extras = {
     mac: network.wanted.mac,
     allowed: network.allowed,
@@ -196,16 +198,12 @@ function joiningOf(
     mtu: network.mtu,
     extras,
     row: {
-      ...(known && { name: displayName(known) }),
+      ...(given.has("K8S_POD_NAME") && { name: displayName(isPod ? `${namespace}/${podName}` : podName) }),
       tag: recordTag(networkName),
       pod: podTag(given.get("K8S_POD_UID")),
       masquerade: network.ipMasq,
     },
-    labelled: network.wanted.labels && {
-      namespace: given.get("K8S_POD_NAMESPACE") ?? "default",
-      name: given.get("K8S_POD_NAME") ?? containerId.slice(0, 12),
-      labels: network.wanted.labels,
-    },
+    labelled: network.wanted.labels && { namespace, name: podName, labels: network.wanted.labels },
   };
 }
 

@@ -31,7 +31,7 @@ import type { RouterConfig } from "./config/config.ts";
 import { restAfterWork } from "./heap.ts";
 import { hostNameFeature } from "./host-name.ts";
 import { ownTrafficFeature } from "./own-traffic.ts";
-import { endsKnown } from "./status/flow-ends.ts";
+import { flowEnds } from "./status/directory-view.ts";
 import { bridgeTrouble, readiness } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
@@ -69,8 +69,8 @@ export function featuresOf(
     });
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
-  const flows = flowsFeature(context, config.countFlows, async () => ({
-    endOf: endsKnown(status(), names.status().names, await containers.list()),
+  const flows = flowsFeature(context, config.countFlows, () => ({
+    endOf: flowEnds(status(), directory),
     judge: policy.judge(),
   }));
   const refusedSenders = new RefusedSenders({ ...context, table });
@@ -107,5 +107,5 @@ export function featuresOf(
     cniFeature(overlay),
     podmanFeature(context, { overlay, domain: names.servedDomain() }),
   ];
-  return { list, networks, policy, containers, directory, names, docker, flows, refusedSenders, ready };
+  return { list, networks, policy, containers, table, directory, names, docker, flows, refusedSenders, ready };
 }

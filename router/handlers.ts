@@ -32,6 +32,7 @@ import { MeshMap } from "./map/mesh-map.ts";
 import { assertOutsideOverlay } from "./own-traffic.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 import type { Ends } from "./shutdown.ts";
+import { containersByHost, flowEnds } from "./status/directory-view.ts";
 import { explainView } from "./status/explain-view.ts";
 import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
 import { bridgeTrouble } from "./status/readiness.ts";
@@ -69,7 +70,7 @@ interface HandlersParts {
 /** The handlers of the router and of all features. */
 export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const { config, log, drive, context, list, ends } = parts;
-  const { containers, names, networks, policy, refusedSenders, ready } = parts.features;
+  const { containers, directory, names, networks, policy, refusedSenders, ready } = parts.features;
   const now = () => context.clock.now();
   const portDrops = cached(portDropsFreshMs, now, readPortDrops);
   const refusals = async () => refusedSenders.refusals((await portDrops())?.refused ?? []);
@@ -140,7 +141,13 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       if (host !== context.self) await awaitAnswer(drive, host, now);
       return traceView(drive.status(), { now: now(), host, bridgeTrouble: await bridgeTrouble() });
     },
-    ...hostsHandlers({ drive, now, survey: () => parts.survey(), describeSelf: () => map.describeSelf() }),
+    ...hostsHandlers({
+      drive,
+      now,
+      survey: () => parts.survey(),
+      describeSelf: () => map.describeSelf(),
+      containers: () => containersByHost(directory, networks),
+    }),
     "GET /v1/map": () => map.view(),
     "GET /v1/events": () => (take) => log.subscribe(take),
     "GET /v1/events/past": () => log.past(),
@@ -189,13 +196,16 @@ function meshMapOf(
     survey: () => parts.survey(),
     feed: (input) => drive.feed(input),
     now: () => context.clock.now(),
-    names: () => features.names.status().names,
-    events: () => parts.log.past(),
+    known: () => ({
+      containers: containersByHost(features.directory, features.networks),
+      endOf: flowEnds(drive.status(), features.directory),
+      events: parts.log.past(),
+    }),
     facts: async () => ({
       mtu: context.mtu,
       fastPath: (await parts.fastPath()) ?? null,
       warnings: (await status()).router.warnings,
-      containers: await features.containers.list(),
+      rows: features.table.all(),
       events: parts.log.past(),
       refusals: await refusals(),
       time: Date.now(),

@@ -208,17 +208,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "router/map": {
     job: "the map's data and its web server",
-    imports: [
-      "base",
-      "mesh",
-      "gossip/survey",
-      "host",
-      "api",
-      "features/containers",
-      "features/networks",
-      "features/flows",
-      "router/status",
-    ],
+    imports: ["base", "mesh", "gossip/survey", "host", "api", "features/containers", "features/flows", "router/status"],
   },
   router: {
     job: "the daemon: starts and composes the modules",

@@ -20,7 +20,7 @@ const [admin, relay, host] = [1, 2, 3].map(() => identityOf(crypto, random.bytes
 const ends = { from: "10.32.0.1", to: "10.32.0.2", protocol: "tcp", port: 5432 };
 const description: Description = {
   version: "1",
-  containers: [],
+  cutOff: [],
   paths: [],
   warnings: [],
   events: [],
@@ -29,7 +29,7 @@ const description: Description = {
   exposed: false,
   ready: true,
   flows: [{ ...ends, bytesOut: 1, bytesIn: 2, lastMs: 3, verdict: "allowed" }],
-  more: { containers: 0, paths: 0 },
+  morePaths: 0,
 };
 
 /** A router whose only neighbour is the relay. Its functions return the frames that it sends. */

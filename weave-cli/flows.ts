@@ -34,7 +34,7 @@ function withEnds(view: FlowsView, ends: readonly string[]): FlowsView {
 /**
  * @example
  * FROM             TO              SERVICE   SENT  RETURNED  LAST  POLICY
- * web.weave.internal  db.weave.internal  tcp/5432  1.2M  34.5M     3s    allowed
+ * web   db  tcp/5432  1.2M  34.5M     3s    allowed
  */
 export function flowsText({ flows: all, missed }: FlowsView): string {
   const isJudged = all.some(({ verdict }) => verdict !== "unjudged");

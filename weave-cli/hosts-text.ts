@@ -44,14 +44,14 @@ export function hostsText(hosts: readonly HostView[]): string {
   const label = hostLabels(hosts);
   const rows = hosts.map((host) => {
     const { path, address, exposed, encrypted, containers } = host;
-    const missing = containers === null && path !== "down" && path !== "controller" ? "?" : "-";
+    const missing = exposed === null && path !== "down" && path !== "controller" ? "?" : "-";
     return [
       label(host),
       address === null ? missing : `${address}${exposed ? " (exposed)" : ""}`,
       pathText(host),
       encrypted === null ? "-" : encrypted ? "yes" : "NO",
       roundTrip(host.rttMicros),
-      String(containers ?? missing),
+      path === "controller" ? "-" : String(containers),
     ];
   });
   return table([["HOST", "ADDRESS", "PATH", "ENCRYPTED", "ROUND TRIP", "CONTAINERS"], ...rows]);

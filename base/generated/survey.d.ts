@@ -81,10 +81,9 @@ export namespace weave_survey {
         constructor(properties?: weave_survey.Description.$Properties);
         $unknowns?: Uint8Array[];
         version: string;
-        containers: weave_survey.Container.$Properties[];
+        cutOff: weave_survey.CutOff.$Properties[];
         paths: weave_survey.Path.$Properties[];
         warnings: string[];
-        moreContainers: number;
         morePaths: number;
         events: weave_survey.Event.$Properties[];
         address?: (number|null);
@@ -100,10 +99,9 @@ export namespace weave_survey {
     namespace Description {
         interface $Properties {
             version?: (string|null);
-            containers?: (weave_survey.Container.$Properties[]|null);
+            cutOff?: (weave_survey.CutOff.$Properties[]|null);
             paths?: (weave_survey.Path.$Properties[]|null);
             warnings?: (string[]|null);
-            moreContainers?: (number|null);
             morePaths?: (number|null);
             events?: (weave_survey.Event.$Properties[]|null);
             address?: (number|null);
@@ -174,32 +172,26 @@ export namespace weave_survey {
         type $Shape = weave_survey.Flow.$Properties;
     }
 
-    interface IContainer extends weave_survey.Container.$Properties {
+    interface ICutOff extends weave_survey.CutOff.$Properties {
     }
 
-    class Container {
-        constructor(properties?: weave_survey.Container.$Properties);
+    class CutOff {
+        constructor(properties?: weave_survey.CutOff.$Properties);
         $unknowns?: Uint8Array[];
-        id: string;
-        name: string;
-        addresses: string[];
-        networks: string[];
-        cutOff: string;
-        static encode(message: weave_survey.Container.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Container & weave_survey.Container.$Shape;
+        address: string;
+        reason: string;
+        static encode(message: weave_survey.CutOff.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.CutOff & weave_survey.CutOff.$Shape;
         static getTypeUrl(prefix?: string): string;
     }
 
-    namespace Container {
+    namespace CutOff {
         interface $Properties {
-            id?: (string|null);
-            name?: (string|null);
-            addresses?: (string[]|null);
-            networks?: (string[]|null);
-            cutOff?: (string|null);
+            address?: (string|null);
+            reason?: (string|null);
             $unknowns?: Uint8Array[];
         }
-        type $Shape = weave_survey.Container.$Properties;
+        type $Shape = weave_survey.CutOff.$Properties;
     }
 
     interface IPath extends weave_survey.Path.$Properties {

@@ -332,7 +332,7 @@ export const weave_survey = $root.weave_survey = (() => {
     weave_survey.Description = (function() {
 
         const Description = function (properties) {
-            this.containers = [];
+            this.cutOff = [];
             this.paths = [];
             this.warnings = [];
             this.events = [];
@@ -344,10 +344,9 @@ export const weave_survey = $root.weave_survey = (() => {
         };
 
         Description.prototype.version = "";
-        Description.prototype.containers = $util.emptyArray;
+        Description.prototype.cutOff = $util.emptyArray;
         Description.prototype.paths = $util.emptyArray;
         Description.prototype.warnings = $util.emptyArray;
-        Description.prototype.moreContainers = 0;
         Description.prototype.morePaths = 0;
         Description.prototype.events = $util.emptyArray;
         Description.prototype.address = null;
@@ -373,17 +372,15 @@ export const weave_survey = $root.weave_survey = (() => {
                 throw $Error("max depth exceeded");
             if (message.version != null && $Object.hasOwnProperty.call(message, "version") && message.version !== "")
                 writer.uint32(10).string(message.version);
-            if (message.containers != null && message.containers.length)
-                for (let i = 0; i < message.containers.length; ++i)
-                    $root.weave_survey.Container.encode(message.containers[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.cutOff != null && message.cutOff.length)
+                for (let i = 0; i < message.cutOff.length; ++i)
+                    $root.weave_survey.CutOff.encode(message.cutOff[i], writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.paths != null && message.paths.length)
                 for (let i = 0; i < message.paths.length; ++i)
                     $root.weave_survey.Path.encode(message.paths[i], writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.warnings != null && message.warnings.length)
                 for (let i = 0; i < message.warnings.length; ++i)
                     writer.uint32(34).string(message.warnings[i]);
-            if (message.moreContainers != null && $Object.hasOwnProperty.call(message, "moreContainers") && message.moreContainers !== 0)
-                writer.uint32(40).uint32(message.moreContainers);
             if (message.morePaths != null && $Object.hasOwnProperty.call(message, "morePaths") && message.morePaths !== 0)
                 writer.uint32(48).uint32(message.morePaths);
             if (message.events != null && message.events.length)
@@ -445,9 +442,9 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        if (!(message.containers && message.containers.length))
-                            message.containers = [];
-                        message.containers.push($root.weave_survey.Container.decode(reader, reader.size(), $undefined, _depth + 1));
+                        if (!(message.cutOff && message.cutOff.length))
+                            message.cutOff = [];
+                        message.cutOff.push($root.weave_survey.CutOff.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
                 case 3: {
@@ -464,15 +461,6 @@ export const weave_survey = $root.weave_survey = (() => {
                         if (!(message.warnings && message.warnings.length))
                             message.warnings = [];
                         message.warnings.push(reader.stringVerify());
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.moreContainers = value;
-                        else
-                            delete message.moreContainers;
                         continue;
                     }
                 case 6: {
@@ -850,49 +838,36 @@ export const weave_survey = $root.weave_survey = (() => {
         return Flow;
     })();
 
-    weave_survey.Container = (function() {
+    weave_survey.CutOff = (function() {
 
-        const Container = function (properties) {
-            this.addresses = [];
-            this.networks = [];
+        const CutOff = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Container.prototype.id = "";
-        Container.prototype.name = "";
-        Container.prototype.addresses = $util.emptyArray;
-        Container.prototype.networks = $util.emptyArray;
-        Container.prototype.cutOff = "";
+        CutOff.prototype.address = "";
+        CutOff.prototype.reason = "";
 
-        Container.encode = function (message, writer, _depth) {
+        CutOff.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.id != null && $Object.hasOwnProperty.call(message, "id") && message.id !== "")
-                writer.uint32(10).string(message.id);
-            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
-                writer.uint32(18).string(message.name);
-            if (message.addresses != null && message.addresses.length)
-                for (let i = 0; i < message.addresses.length; ++i)
-                    writer.uint32(26).string(message.addresses[i]);
-            if (message.networks != null && message.networks.length)
-                for (let i = 0; i < message.networks.length; ++i)
-                    writer.uint32(34).string(message.networks[i]);
-            if (message.cutOff != null && $Object.hasOwnProperty.call(message, "cutOff") && message.cutOff !== "")
-                writer.uint32(42).string(message.cutOff);
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== "")
+                writer.uint32(10).string(message.address);
+            if (message.reason != null && $Object.hasOwnProperty.call(message, "reason") && message.reason !== "")
+                writer.uint32(18).string(message.reason);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
             return writer;
         };
 
-        Container.decode = function (reader, length, _end, _depth, _target) {
+        CutOff.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -909,7 +884,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_survey.Container();
+            message = _target || new $root.weave_survey.CutOff();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -923,43 +898,18 @@ export const weave_survey = $root.weave_survey = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.id = value;
+                            message.address = value;
                         else
-                            delete message.id;
+                            delete message.address;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.name = value;
+                            message.reason = value;
                         else
-                            delete message.name;
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        if (!(message.addresses && message.addresses.length))
-                            message.addresses = [];
-                        message.addresses.push(reader.stringVerify());
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 2)
-                            break;
-                        if (!(message.networks && message.networks.length))
-                            message.networks = [];
-                        message.networks.push(reader.stringVerify());
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.cutOff = value;
-                        else
-                            delete message.cutOff;
+                            delete message.reason;
                         continue;
                     }
                 }
@@ -979,13 +929,13 @@ export const weave_survey = $root.weave_survey = (() => {
             return message;
         };
 
-        Container.getTypeUrl = function(prefix) {
+        CutOff.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_survey.Container";
+            return prefix + "/weave_survey.CutOff";
         };
 
-        return Container;
+        return CutOff;
     })();
 
     weave_survey.Path = (function() {

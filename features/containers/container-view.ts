@@ -11,7 +11,7 @@ import { exposedOwner, hostOwner, hostsPrefix } from "./owners.ts";
 export function viewOf(row: EndpointRow, networks: Pick<Networks, "find">): ContainerView {
   return {
     id: idOf(row),
-    ...(row.description && { name: row.description.name }),
+    ...((row.description || row.pod) && { name: row.description?.name ?? row.name }),
     interface: row.nameInside ?? row.interface,
     ...networkView(row.network, networks),
     hostInterface: row.hostInterface,

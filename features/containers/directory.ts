@@ -35,7 +35,9 @@ export type DirectoryDeps = Pick<FeatureContext, "self" | "values" | "members" |
 };
 
 /** The part that readers use. */
-export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "watch">;
+export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "formerlyAt" | "watch">;
+
+const formerMax = 4_096;
 
 export class Directory {
   readonly name = "directory";
@@ -47,6 +49,8 @@ export class Directory {
   readonly #entries = new Map<PeerKey, ReadonlyMap<string, DirectoryEntry | undefined>>();
   /** Containers and hosts. An address has several entries while it is disputed, or changes its container. */
   readonly #byAddress = new Map<string, readonly DirectoryEntry[]>();
+  /** The entry that last gave up each address, oldest first. */
+  readonly #former = new Map<string, DirectoryEntry>();
   readonly #watchers: ((change: DirectoryChange) => void)[] = [];
   #members: ReadonlyMap<PeerKey, { readonly id: string; readonly name: string }> = new Map();
   #owners: ReturnType<DirectoryDeps["ipam"]>["addressOwners"];
@@ -75,6 +79,11 @@ export class Directory {
   /** The container or the host that has an address. Undefined: the address is a stranger's. */
   at(address: string): DirectoryEntry | undefined {
     return this.#byAddress.get(address)?.at(-1);
+  }
+
+  /** For reports about the past. It knows only the latest departures since the launch. */
+  formerlyAt(address: string): DirectoryEntry | undefined {
+    return this.#former.get(address);
   }
 
   /** `changed` is called after each change, when the directory already shows it. */
@@ -155,6 +164,9 @@ export class Directory {
         const others = this.#byAddress.get(address)?.filter((one) => one !== entry) ?? [];
         if (others.length === 0) this.#byAddress.delete(address);
         else this.#byAddress.set(address, others);
+        this.#former.delete(address);
+        this.#former.set(address, entry);
+        if (this.#former.size > formerMax) this.#former.delete(this.#former.keys().next().value as string);
       }
     // The limit keeps a host that repeats one address from causing quadratic work.
     for (const entry of added)

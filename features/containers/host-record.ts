@@ -150,13 +150,16 @@ export class HostRecord {
     await this.#deps.share(name, text === "" ? undefined : utf8Encode(text));
   }
 
-  /** Other hosts would refuse a whole page for one entry outside this host's networks. They learn pods from Kubernetes. */
+  /**
+   * Other hosts would refuse a whole page for one entry outside this host's networks. And they would take a container whose labels are
+   * not known yet for one without labels.
+   */
   #shared(): readonly RecordEntry[] {
     const granted = this.#deps.confinement();
-    const pods = this.#table.all().filter((row) => row.pod && row.labelled === undefined && row.names.length === 0);
-    const ofPods = new Set(pods.flatMap((row) => this.#ofRow.get(row.hostInterface) ?? []));
+    const closed = this.#table.all().filter((row) => row.isPending && row.description === undefined);
+    const withheld = new Set(closed.flatMap((row) => this.#ofRow.get(row.hostInterface) ?? []));
     const isGranted = ({ network }: RecordEntry) => granted?.some(({ number }) => number === network) ?? true;
-    return this.entries().filter((entry) => !ofPods.has(entry) && isGranted(entry));
+    return this.entries().filter((entry) => !withheld.has(entry) && isGranted(entry));
   }
 }
 

@@ -73,9 +73,7 @@ export const recordPages = new SharedValue({
   isWithin: (page, networks) => page.every(({ network }) => networks.some(({ number }) => number === network)),
 });
 
-/** Empty for a container of which nothing is known yet. */
 export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
-  if (row.isPending && row.description === undefined && row.names.length === 0) return [];
   const { name, network, labelled } = row;
   const [id, isUnhealthy] = [idOf(row), row.isUnhealthy || undefined];
   // The container has not started yet, or has stopped while no router ran.

@@ -35,7 +35,7 @@ export class RowWriter {
     const { hooks, datapath } = this.#deps;
     // Names and health may change while this waits.
     const changed = () => ({ ...row, ...this.table.get(row.hostInterface), ...changes });
-    entriesOf({ ...changed(), isPending: false, waits: false }).forEach(assertPublishable);
+    entriesOf({ ...changed(), waits: false }).forEach(assertPublishable);
     await datapath.changedOver();
     await hooks.admit(changed(), signal);
     const wanted = changed();

@@ -8,9 +8,9 @@ import { HostFlows } from "./host-flows.ts";
 export function flowsFeature(
   context: FeatureContext,
   isCounting: boolean,
-  known: () => Promise<Parameters<HostFlows["view"]>[0]>,
+  known: () => Parameters<HostFlows["view"]>[0],
 ): HostFlows & Feature & { busiest(limit?: number): Promise<FlowsView> } {
   const flows = new HostFlows(isCounting, (reason) => context.event(event("warn", "flows-not-counted", { reason })));
-  const busiest = async (limit?: number) => flows.view(await known(), limit);
+  const busiest = (limit?: number) => flows.view(known(), limit);
   return Object.assign(flows, { busiest, handlers: { "GET /v1/flows": () => busiest() } });
 }

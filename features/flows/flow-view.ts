@@ -39,12 +39,9 @@ function flowView(flow: Flow, { now, endOf, judge }: FlowFacts): FlowView {
     port === undefined || !judged.includes(protocol)
       ? undefined
       : { protocol: protocol.toUpperCase() as Protocol, port };
-  const to = endOf(server);
-  const judgement = judge?.(client, server, service) ?? "unjudged";
-  // Kubernetes' Services are judged by the flow to the pod behind them. If the Service answered, the flow was allowed.
-  const isService = judgement === "denied" && to.host === null && flow.in.packets > 0;
+  const [from, to] = [endOf(client), endOf(server)];
   return {
-    from: endOf(client),
+    from,
     to,
     protocol,
     port: port ?? null,
@@ -54,6 +51,14 @@ function flowView(flow: Flow, { now, endOf, judge }: FlowFacts): FlowView {
     packetsIn: flow.in.packets,
     firstMs: Math.round(Math.max(0, now - flow.firstAt)),
     lastMs: Math.round(Math.max(0, now - flow.lastAt)),
-    verdict: isService ? "unjudged" : judgement,
+    verdict: verdictOn(flow, from, to, judge?.(client, server, service) ?? "unjudged"),
   };
+}
+
+/** Policies deny an address that they do not know, but an answer proves that the flow passed. */
+function verdictOn(flow: Flow, from: FlowEndView, to: FlowEndView, judgement: Judgement): Judgement {
+  if (judgement !== "denied" || flow.in.packets === 0) return judgement;
+  if (from.ended || to.ended) return "allowed";
+  // Kubernetes' Services are judged by the flow to the pod behind them.
+  return to.host === null ? "unjudged" : judgement;
 }

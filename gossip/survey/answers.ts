@@ -17,14 +17,7 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import { bounded, type Description, outlineOf } from "./description.ts";
 import { lookMs } from "./questions.ts";
 import type { SurveyOutput } from "./survey-types.ts";
-import {
-  type Answer,
-  boxKeyBytes,
-  descriptionBytesMax,
-  encodeDescription,
-  encodeMessage,
-  type Question,
-} from "./wire.ts";
+import { type Answer, boxKeyBytes, encodeDescription, encodeMessage, type Question } from "./wire.ts";
 
 const freshMs: Millis = 250;
 /** How long to wait for a description. After that the asker has repeated its question. */
@@ -100,8 +93,8 @@ export class Answers {
   describe(now: Millis, description: Description): readonly SurveyOutput[] {
     this.#own = {
       at: now,
-      withFlows: description.flows.length > 0 ? encodeWithinBounds(description) : undefined,
-      withoutFlows: encodeWithinBounds({ ...description, flows: [] }),
+      withFlows: description.flows.length > 0 ? encodeDescription(bounded(description)) : undefined,
+      withoutFlows: encodeDescription(bounded({ ...description, flows: [] })),
     };
     this.#describeAt = now + freshMs;
     const outline = outlineOf(description);
@@ -153,13 +146,4 @@ export class Answers {
     const description = crypto.box(withFlows, nonce, key, secret);
     return { kind: "answer", nonce, description, key: crypto.x25519PublicKey(secret) };
   }
-}
-
-/** If the description is too large, replaces the list of containers by their number. */
-function encodeWithinBounds(description: Description): Uint8Array {
-  const bytes = encodeDescription(bounded(description));
-  if (bytes.length <= descriptionBytesMax) return bytes;
-  const { containers, more } = description;
-  const counted = { ...more, containers: more.containers + containers.length };
-  return encodeDescription(bounded({ ...description, containers: [], more: counted }));
 }

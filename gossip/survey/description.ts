@@ -1,15 +1,14 @@
 /**
- * A host's description of itself for the survey. Lists are truncated and the rest is counted, so that a host with
- * thousands of containers does not burden the asker or the relays. DNS names are shared separately
- * (`features/dns/host-names.ts`).
+ * A host's description of itself for the survey. Lists are truncated, so that a large host does not burden the asker or the relays.
+ * Its containers are in the directory (`features/containers/directory.ts`).
  */
-import type { MapContainerView, MapEventView, MapFlowView, MapMoreView, MapPathView } from "../../api/mesh-map.ts";
+import type { MapEventView, MapFlowView, MapHostView, MapPathView } from "../../api/mesh-map.ts";
 import type { Ipv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
 
 export interface Description {
   readonly version: string;
-  readonly containers: readonly DescribedContainer[];
+  readonly cutOff: MapHostView["cutOff"];
   readonly paths: readonly MapPathView[];
   readonly warnings: readonly string[];
   /** The last ones, oldest first. */
@@ -22,11 +21,9 @@ export interface Description {
   readonly ready: boolean;
   /** The busiest first. */
   readonly flows: readonly DescribedFlow[];
-  /** The numbers of items that did not fit into the lists. */
-  readonly more: MapMoreView;
+  /** The number of paths that did not fit into the list. */
+  readonly morePaths: number;
 }
-
-export type DescribedContainer = Omit<MapContainerView, "names">;
 
 export interface DescribedEvent extends Pick<MapEventView, "warning" | "text"> {
   readonly ageMs: Millis;
@@ -38,10 +35,9 @@ export interface DescribedFlow extends Omit<MapFlowView, "from" | "to"> {
   readonly to: string;
 }
 
-export const containersMax = 256;
 export const pathsMax = 32;
 export const warningsMax = 16;
-export const addressesMax = 16;
+export const cutOffMax = 16;
 export const eventsMax = 16;
 export const flowsMax = 64;
 /** Limit of every text field, in characters. */
@@ -49,32 +45,23 @@ export const textLengthMax = 512;
 
 /** The first of each list, and its texts' beginnings. */
 export function bounded(description: Description): Description {
-  const { version, containers, paths, warnings, events, flows, more } = description;
+  const { version, cutOff, paths, warnings, events, flows, morePaths } = description;
   return {
     ...description,
     version: cut(version),
-    containers: containers.slice(0, containersMax).map(({ id, name, addresses, networks, cutOff }) => ({
-      id: cut(id),
-      name: name === null ? null : cut(name),
-      addresses: addresses.slice(0, addressesMax),
-      networks: networks.slice(0, addressesMax),
-      ...(cutOff && { cutOff: cut(cutOff) }),
-    })),
+    cutOff: cutOff.slice(0, cutOffMax).map(({ address, reason }) => ({ address, reason: cut(reason) })),
     paths: paths.slice(0, pathsMax).map((path) => ({ ...path, why: cut(path.why) })),
     warnings: warnings.slice(0, warningsMax).map(cut),
     events: events.slice(-eventsMax).map((event) => ({ ...event, text: cut(event.text) })),
     flows: flows.slice(0, flowsMax),
-    more: {
-      containers: more.containers + Math.max(0, containers.length - containersMax),
-      paths: more.paths + Math.max(0, paths.length - pathsMax),
-    },
+    morePaths: morePaths + Math.max(0, paths.length - pathsMax),
   };
 }
 
 /** A fingerprint of the visible state. It is equal for two descriptions that differ only in measurements. */
-export function outlineOf({ version, containers, paths, warnings }: Description): string {
+export function outlineOf({ version, paths, warnings }: Description): string {
   const ways = paths.map(({ to, path, via, loss }) => [to, path, via, (loss ?? 0) > 0].join(" "));
-  return JSON.stringify([version, containers.map(({ id }) => id).toSorted(), ways.toSorted(), warnings.length]);
+  return JSON.stringify([version, ways.toSorted(), warnings.length]);
 }
 
 /** Truncates a text, and keeps it valid Unicode. */

@@ -76,7 +76,7 @@ class Mesh {
     const version = this.versions.get(key) ?? key;
     return {
       version,
-      containers: [],
+      cutOff: [],
       paths: [],
       warnings: [],
       events: [],
@@ -85,7 +85,7 @@ class Mesh {
       exposed: false,
       ready: true,
       flows: [flow],
-      more: { containers: 0, paths: 0 },
+      morePaths: 0,
     };
   }
 

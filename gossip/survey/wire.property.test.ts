@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MapPathView } from "../../api/mesh-map.ts";
 import { fromHex, toHex } from "../../base/bytes.ts";
-import { bounded, containersMax, type Description, eventsMax, pathsMax, textLengthMax } from "./description.ts";
+import { bounded, cutOffMax, type Description, eventsMax, pathsMax, textLengthMax } from "./description.ts";
 import { decodeDescription, decodeMessage, encodeDescription, encodeMessage } from "./wire.ts";
 
 const aText = fc.string({ unit: "grapheme", maxLength: 20 });
@@ -19,12 +19,6 @@ const aPath = fc.record<MapPathView>({
   bytesOutPerSecond: aQuantity,
   encrypted: fc.boolean(),
 });
-const aContainer = fc.record({
-  id: aText,
-  name: fc.option(aText.filter((text) => text !== "")),
-  addresses: fc.array(fc.ipV4(), { maxLength: 3 }),
-  networks: fc.array(aText, { maxLength: 2 }),
-});
 const anEvent = fc.record({ ageMs: fc.nat(), warning: fc.boolean(), text: aText });
 const aFlow = fc.record({
   from: fc.ipV4(),
@@ -38,7 +32,7 @@ const aFlow = fc.record({
 });
 const aDescription = fc.record<Description>({
   version: aText,
-  containers: fc.array(aContainer, { maxLength: 5 }),
+  cutOff: fc.array(fc.record({ address: fc.ipV4(), reason: aText }), { maxLength: 5 }),
   paths: fc.array(aPath, { maxLength: 5 }),
   warnings: fc.array(aText, { maxLength: 3 }),
   events: fc.array(anEvent, { maxLength: 3 }),
@@ -47,7 +41,7 @@ const aDescription = fc.record<Description>({
   exposed: fc.boolean(),
   ready: fc.boolean(),
   flows: fc.array(aFlow, { maxLength: 3 }),
-  more: fc.record({ containers: fc.nat(), paths: fc.nat() }),
+  morePaths: fc.nat(),
 });
 
 test("a description is read as it was written", () => {
@@ -62,14 +56,13 @@ test("whatever a host has, what it says can be read, and what is left out is cou
   fc.assert(
     fc.property(aDescription, fc.constantFrom(0, 1, 300), fc.constantFrom(1, 40), (said, times, length) => {
       const many = <T>(items: readonly T[]) => Array.from({ length: times }, () => items).flat();
-      const [containers, paths] = [many(said.containers), many(said.paths)];
+      const [cutOff, paths] = [many(said.cutOff), many(said.paths)];
       const events = many(said.events);
       const warnings = said.warnings.map((text) => text.repeat(length));
-      const read = decodeDescription(encodeDescription(bounded({ ...said, containers, paths, warnings, events })));
+      const read = decodeDescription(encodeDescription(bounded({ ...said, cutOff, paths, warnings, events })));
       expect(read?.events).toEqual(events.slice(-eventsMax));
-      expect(read?.containers).toEqual(containers.slice(0, containersMax));
-      expect(read!.more.containers - said.more.containers).toBe(Math.max(0, containers.length - containersMax));
-      expect(read!.more.paths - said.more.paths).toBe(Math.max(0, paths.length - pathsMax));
+      expect(read?.cutOff).toEqual(cutOff.slice(0, cutOffMax));
+      expect(read!.morePaths - said.morePaths).toBe(Math.max(0, paths.length - pathsMax));
     }),
     { numRuns: 50 },
   );
@@ -89,7 +82,7 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
   );
   const empty: Description = {
     version: "",
-    containers: [],
+    cutOff: [],
     paths: [],
     warnings: [],
     events: [],
@@ -98,9 +91,9 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
     exposed: false,
     ready: true,
     flows: [],
-    more: { containers: 0, paths: 0 },
+    morePaths: 0,
   };
-  const container = { id: "a", name: null, addresses: [], networks: [] };
+  const container = { address: "10.32.0.1", reason: "" };
   const path: MapPathView = {
     to: "",
     path: "",
@@ -114,7 +107,7 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
   };
   for (const tooMuch of [
     { ...empty, version: "a".repeat(textLengthMax + 1) },
-    { ...empty, containers: Array.from({ length: containersMax + 1 }, () => container) },
+    { ...empty, cutOff: Array.from({ length: cutOffMax + 1 }, () => container) },
     { ...empty, paths: [path] },
   ])
     expect(decodeDescription(encodeDescription(tooMuch))).toBeUndefined();

@@ -11,9 +11,7 @@ import { weave_survey as wire } from "../../base/generated/survey.js";
 import type { Millis } from "../../base/time.ts";
 import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {
-  addressesMax,
-  containersMax,
-  type DescribedContainer,
+  cutOffMax,
   type DescribedEvent,
   type DescribedFlow,
   type Description,
@@ -44,7 +42,7 @@ export interface Answer {
 /** The size that NaCl's box needs. */
 export const nonceBytes = 24;
 export const boxKeyBytes = 32;
-/** Twice the size for a host with 256 containers. */
+/** More than a description with full lists. */
 export const descriptionBytesMax = 131_072;
 /** Longer than it takes to ask a thousand hosts. */
 const waitMsMax: Millis = 60_000;
@@ -75,25 +73,13 @@ export function decodeMessage(bytes: Uint8Array): Question | Answer | undefined 
 }
 
 export function encodeDescription(description: Description): Uint8Array {
-  const { version, containers, paths, warnings, events, behindNat, flows, more } = description;
+  const { cutOff, paths, warnings, events, flows } = description;
   const encoded = wire.Description.encode({
-    version,
-    containers: containers.map(({ id, name, addresses, networks, cutOff }) => ({
-      id,
-      name: name ?? "",
-      addresses: [...addresses],
-      networks: [...networks],
-      cutOff: cutOff ?? null,
-    })),
+    ...description,
+    cutOff: [...cutOff],
     paths: paths.map(({ via, ...path }) => ({ ...path, via: via ?? "" })),
     warnings: [...warnings],
-    moreContainers: more.containers,
-    morePaths: more.paths,
     events: [...events],
-    behindNat,
-    address: description.address,
-    exposed: description.exposed,
-    ready: description.ready,
     flows: [...flows],
   });
   return plain(encoded.finish());
@@ -103,16 +89,15 @@ export function encodeDescription(description: Description): Uint8Array {
 export function decodeDescription(bytes: Uint8Array): Description | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Description.decode(payload));
   if (!decoded.ok) return undefined;
-  const { version, containers, paths, warnings, events, behindNat, flows, moreContainers, morePaths } = decoded.value;
+  const { version, cutOff, paths, warnings, events, behindNat, flows, morePaths } = decoded.value;
   const isBounded =
-    containers.length <= containersMax &&
+    cutOff.length <= cutOffMax &&
     paths.length <= pathsMax &&
     events.length <= eventsMax &&
     areTexts(warnings, warningsMax) &&
     areTexts([version], 1) &&
-    containers.every(({ id, name, addresses }) => areTexts([id, name], 2) && areTexts(addresses ?? [], addressesMax)) &&
+    cutOff.every(({ address, reason }) => areTexts([address, reason], 2)) &&
     paths.every(({ to, path, via, why }) => areTexts([to, path, via, why], 4)) &&
-    containers.every(({ networks, cutOff }) => areTexts([cutOff], 1) && areTexts(networks ?? [], addressesMax)) &&
     events.every(({ text }) => areTexts([text], 1)) &&
     flows.length <= flowsMax &&
     flows.every((one) => areTexts([one.from, one.to, one.protocol], 3) && areQuantities(one.bytesOut, one.bytesIn)) &&
@@ -120,7 +105,7 @@ export function decodeDescription(bytes: Uint8Array): Description | undefined {
   if (!isBounded) return undefined;
   return {
     version,
-    containers: containers.map(containerOf),
+    cutOff: cutOff.map(({ address, reason }) => ({ address: address ?? "", reason: reason ?? "" })),
     paths: paths.map(pathOf),
     warnings,
     events: events.map(eventOf),
@@ -129,17 +114,7 @@ export function decodeDescription(bytes: Uint8Array): Description | undefined {
     exposed: decoded.value.exposed,
     ready: decoded.value.ready,
     flows: flows.map(flowOf),
-    more: { containers: moreContainers, paths: morePaths },
-  };
-}
-
-function containerOf({ id, name, addresses, networks, cutOff }: wire.Container.$Properties): DescribedContainer {
-  return {
-    id: id ?? "",
-    name: name || null,
-    addresses: addresses ?? [],
-    networks: networks ?? [],
-    ...(cutOff && { cutOff }),
+    morePaths,
   };
 }
 

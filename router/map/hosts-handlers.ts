@@ -5,27 +5,24 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
+import type { ContainersByHost } from "../status/directory-view.ts";
 import { isConnected } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { hostsView, listedHosts, pathsIn } from "./hosts-view.ts";
 
-interface SurveyParts {
+interface Parts {
   readonly drive: {
     status(): RouterStatus;
     feed(input: { kind: "look"; once: true } | { kind: "probe"; peer: PeerKey }): void;
   };
   now(): Millis;
   survey(): SurveyStatus;
-}
-
-interface Parts extends SurveyParts {
   describeSelf(): Promise<Description>;
+  containers(): ContainersByHost;
 }
 
 const pollMs: Millis = 100;
 const answersMsMax: Millis = 2_000;
-/** The survey asks 40 hosts a second. */
-const answersMsPerHost: Millis = 30;
 /** A dead host is dropped within this time after a question (decision 0089). */
 const lossMsMax: Millis = 10_000;
 const probesMsMax: Millis = 4_000;
@@ -40,29 +37,23 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
   const { drive } = parts;
   return {
     "GET /v1/hosts": async () => {
-      const hosts = otherHosts(parts);
+      const hosts = drive.status().datapath.peers.map(({ key }) => key);
       const isSmall = hosts.length <= probedHostsMax;
       const since = isSmall ? parts.now() : Number.NEGATIVE_INFINITY;
       if (isSmall) await Promise.all([awaitAnswersOrLoss(parts, hosts), probePaths(parts)]);
-      else await askHosts(parts, answersMsMax);
+      else await askHosts(parts, answersMsMax, hosts);
       const descriptionOf = await descriptionsSince(parts, since);
-      return hostsView(drive.status(), descriptionOf);
+      return hostsView(drive.status(), descriptionOf, parts.containers());
     },
-    "GET /v1/hosts/containers": async () => {
-      const since = parts.now();
-      await askHosts(parts, 2 * answersMsMax + answersMsPerHost * drive.status().mesh.peers.size);
-      const descriptionOf = await descriptionsSince(parts, since);
-      const status = drive.status();
-      const hosts = listedHosts(status).filter(([key]) => !status.mesh.peers.get(key)?.isControlOnly);
-      return hosts.map(([key, named]) => {
-        const said = descriptionOf(key);
-        return {
+    "GET /v1/hosts/containers": () => {
+      const [status, containers] = [drive.status(), parts.containers()];
+      return listedHosts(status)
+        .filter(([key]) => !status.mesh.peers.get(key)?.isControlOnly)
+        .map(([key, named]) => ({
           ...named,
-          answered: said !== undefined,
-          containers: said?.containers ?? [],
-          more: said?.more.containers ?? 0,
-        };
-      });
+          connected: isConnected(status, key),
+          containers: containers.get(key) ?? [],
+        }));
     },
   };
 }
@@ -76,14 +67,8 @@ async function descriptionsSince(parts: Parts, since: Millis): Promise<(host: Pe
   };
 }
 
-const otherHosts = ({ drive }: SurveyParts) => drive.status().datapath.peers.map(({ key }) => key);
-
 /** Asks all hosts, and waits for the `awaited` ones. Returns those that are silent, but still count as connected. */
-async function askHosts(
-  parts: SurveyParts,
-  patienceMs: Millis,
-  awaited: readonly PeerKey[] = otherHosts(parts),
-): Promise<readonly PeerKey[]> {
+async function askHosts(parts: Parts, patienceMs: Millis, awaited: readonly PeerKey[]): Promise<readonly PeerKey[]> {
   const since = parts.now();
   const silent = () => {
     const [status, { descriptions }] = [parts.drive.status(), parts.survey()];
@@ -97,7 +82,7 @@ async function askHosts(
 }
 
 /** An idle mesh may not know yet that a host is dead. Waits until each of these has answered or was dropped, for about 10 s. */
-async function awaitAnswersOrLoss(parts: SurveyParts, hosts: readonly PeerKey[]): Promise<void> {
+async function awaitAnswersOrLoss(parts: Parts, hosts: readonly PeerKey[]): Promise<void> {
   const silent = await askHosts(parts, answersMsMax, hosts);
   // A question is lost while routes change.
   if (silent.length > 0) await askHosts(parts, lossMsMax - answersMsMax, silent);
@@ -129,7 +114,7 @@ function unprovenPaths(status: RouterStatus, since: Millis): RouterStatus["datap
   });
 }
 
-async function until(parts: SurveyParts, patienceMs: Millis, isDone: () => boolean): Promise<void> {
+async function until(parts: Parts, patienceMs: Millis, isDone: () => boolean): Promise<void> {
   const deadline = parts.now() + patienceMs + parts.drive.status().mesh.roundTripMs;
   while (!isDone() && parts.now() < deadline) await sleep(pollMs);
 }

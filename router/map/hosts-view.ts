@@ -5,6 +5,7 @@ import type { HostView } from "../../api/hosts.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
+import type { ContainersByHost } from "../status/directory-view.ts";
 import type { Named } from "../status/peer-lookup.ts";
 import { isConnected, knownHosts } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
@@ -31,6 +32,7 @@ export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["
 export function hostsView(
   status: RouterStatus,
   descriptionOf: (host: PeerKey) => Description | undefined,
+  containers: ContainersByHost,
 ): readonly HostView[] {
   const peers = new Map(status.datapath.peers.map((peer) => [peer.key, peer]));
   const pathOf = pathsIn(status);
@@ -50,7 +52,7 @@ export function hostsView(
       address: said?.address ? formatIpv4(said.address) : null,
       exposed: said?.exposed ?? null,
       ready: said?.ready ?? null,
-      containers: said ? said.containers.length + said.more.containers : null,
+      containers: containers.get(key)?.length ?? 0,
     };
   });
 }

@@ -1,6 +1,5 @@
 /** The map's view of hosts with and without a description, and rates between two readings. */
 import { expect, test } from "vitest";
-import type { ContainerView } from "../../api/containers.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
@@ -24,13 +23,11 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
   const counts = { framesIn: 0, framesOut: 0, bytesIn: bytes, bytesOut: 2 * bytes, probes: bytes / 100, probesLost: 1 };
   return {
     mesh: { key: "1", id: idOf("1"), connections: [], peers: new Map(peers.map((one) => [one.key, one])) },
-    members: { hosts: [] },
+    members: { hosts: [{ peer: "5", id: idOf("5"), name: "h5" }] },
     ipam: {
       disputed: [],
       owners: [],
       allocations: [],
-      explainAddress: () => ({ holding: { kind: "free" } }),
-      ownerOf: () => "3",
       range: { address: 0x0a20_0000, prefixLength: 24 },
       parts: () => [
         { start: 0x0a20_0000, end: 0x0a20_0080, owner: "2", isDisputed: false, used: 1 },
@@ -45,9 +42,6 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
   } as unknown as RouterStatus;
 }
 
-const container = (id: string, address: string, hostInterface: string | null = "v"): ContainerView => {
-  return { id, interface: "ethwe", hostInterface, mac: null, addresses: [`${address}/12`], ipv6: [] };
-};
 const facts = {
   mtu: 1_376,
   fastPath: null,
@@ -64,7 +58,7 @@ const facts = {
   ],
   flows: [],
   refusals: [],
-  containers: [container("a", "10.32.0.1"), container("a", "10.32.0.2"), container("gone", "10.32.0.3", null)],
+  rows: [],
 };
 
 test("rates are those of the last two seconds; without two readings, or after a long time, there are none", () => {
@@ -100,13 +94,7 @@ test("rates are those of the last two seconds; without two readings, or after a 
   expect(relayed).toMatchObject({ path: "relay", via: idOf("4") });
 });
 
-test("a container is one whatever interfaces it has, and gone ones are none", () => {
-  const { containers, warnings } = new SelfDescription().describe(statusWith(0), 0, facts);
-  expect(containers).toEqual([{ id: "a", name: null, addresses: ["10.32.0.1", "10.32.0.2"], networks: ["weave"] }]);
-  expect(warnings).toEqual(["look"]);
-});
-
-test("the map has all hosts, what they said and how old that is, with names and the ring", () => {
+test("the map has all hosts, what they said and how old that is, with containers and the ring", () => {
   const flow = {
     from: "10.32.0.8",
     protocol: "tcp",
@@ -118,7 +106,7 @@ test("the map has all hosts, what they said and how old that is, with names and 
   } as const;
   const said: Description = {
     version: "9",
-    containers: [{ id: "b", name: "db", addresses: ["10.32.0.9"], networks: [] }],
+    cutOff: [],
     paths: [],
     warnings: [],
     events: [{ ageMs: 500, warning: false, text: "h2 started" }],
@@ -127,16 +115,18 @@ test("the map has all hosts, what they said and how old that is, with names and 
     exposed: false,
     ready: true,
     flows: ["10.32.0.9", "10.32.0.9", "10.32.0.7"].map((to) => ({ ...flow, to })),
-    more: { containers: 3, paths: 0 },
+    morePaths: 3,
   };
-  const name = { owner: "b", services: {}, host: { id: idOf("2"), name: "" }, away: false };
+  const db = { id: "b", name: "db", addresses: ["10.32.0.9"], networks: [], names: [] };
   const map = mapView(statusWith(0), {
     time: 10_000,
     events: facts.events,
     now: 5_000,
     own: new SelfDescription().describe(statusWith(0), 0, facts),
     descriptions: new Map([["2" as PeerKey, { at: 1_000, description: said }]]),
-    names: [{ ...name, name: "db.weave.internal", addresses: ["10.32.0.9"] }],
+    // The topology has forgotten the last host.
+    containers: new Map(["2", "5"].map((key) => [key as PeerKey, [db]])),
+    endOf: (address) => ({ address, name: null, host: idOf(address === "10.32.0.9" ? "2" : "3") }),
   });
   expect(map).toMatchObject({ self: idOf("1"), time: 10_000 });
   expect(map.events.map(({ time, text }) => [time, text])).toEqual([
@@ -145,17 +135,18 @@ test("the map has all hosts, what they said and how old that is, with names and 
     [5_500, "h2 started"],
   ]);
   // The last flow of h2's report is between two addresses of h3.
-  expect(map.flows).toMatchObject([{ from: { host: idOf("3") }, to: { name: "db.weave.internal" } }]);
+  expect(map.flows).toMatchObject([{ from: { host: idOf("3") }, to: { address: "10.32.0.9" } }]);
   expect(map.hosts.map(({ name, state, describedMs, version }) => [name, state, describedMs, version])).toEqual([
     ["h1", "self", 0, expect.any(String)],
     ["h2", "reachable", 4_000, "9"],
     ["h3", "away", null, null],
     ["h4", "stale", null, null],
+    ["h5", "away", null, null],
   ]);
   expect(map.hosts[1]).toMatchObject({
     connections: [idOf("1")],
-    more: { containers: 3 },
-    containers: [{ id: "b", name: "db", names: ["db.weave.internal"] }],
+    morePaths: 3,
+    containers: [db],
   });
   expect(map.ring).toEqual({
     range: "10.32.0.0/24",

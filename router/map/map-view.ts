@@ -1,16 +1,23 @@
 /**
- * The whole mesh as this router sees it: its own topology, ring and names, and the latest descriptions from the other
- * hosts (`gossip/survey/`). Pure, O(hosts + names + descriptions).
+ * The whole mesh as this router sees it: its own topology, ring and directory, and the latest descriptions from the other
+ * hosts (`gossip/survey/`). Pure, O(hosts + descriptions).
  */
 
-import type { EventView, MapEventView, MapFlowView, MapHostView, MapRingView, MapView } from "../../api/mesh-map.ts";
-import type { NamesView } from "../../api/names.ts";
+import type {
+  EventView,
+  FlowEndView,
+  MapEventView,
+  MapFlowView,
+  MapHostView,
+  MapRingView,
+  MapView,
+} from "../../api/mesh-map.ts";
 import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
-import { endsKnown } from "../status/flow-ends.ts";
+import type { ContainersByHost } from "../status/directory-view.ts";
 import type { Named } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { namesIn } from "../status/status-view.ts";
@@ -24,7 +31,8 @@ export interface MapFacts {
   /** Undefined if this host could not describe itself. */
   readonly own: Description | undefined;
   readonly descriptions: SurveyStatus["descriptions"];
-  readonly names: NamesView["names"];
+  readonly containers: ContainersByHost;
+  readonly endOf: (address: string) => FlowEndView;
   /** This host's events of the last hour. */
   readonly events: readonly EventView[];
 }
@@ -40,30 +48,29 @@ interface Report {
 const listedMax = 500;
 
 export function mapView(status: RouterStatus, facts: MapFacts): MapView {
-  const { time, now, own, descriptions, names } = facts;
+  const { time, now, own, descriptions, containers } = facts;
   const reports: Report[] = [];
   const { mesh } = status;
   const named = namesIn(status);
-  const namesAt = namesByAddress(names);
-  const hosts = [...mesh.peers.values()].map((peer): MapHostView => {
-    const said = peer.key === mesh.key ? own && { at: now, description: own } : descriptions.get(peer.key);
-    if (said) reports.push({ ...said, host: peer.id });
-    const { version, containers, paths, warnings, address, exposed, behindNat, more } =
+  // The topology forgets a host that is away, and the directory does not.
+  const hosts = [...new Set([...mesh.peers.keys(), ...containers.keys()])].map((key): MapHostView => {
+    const [peer, { id, name }] = [mesh.peers.get(key), named(key)];
+    const said = key === mesh.key ? own && { at: now, description: own } : descriptions.get(key);
+    if (said) reports.push({ ...said, host: id });
+    const { version, cutOff, paths, warnings, address, exposed, behindNat, morePaths } =
       said?.description ?? nothingSaid;
     return {
-      id: peer.id,
-      name: peer.name,
-      state: peer.key === mesh.key ? "self" : stateOf(peer),
-      underlay: peer.underlay ? formatEndpoint(peer.underlay) : null,
+      id,
+      name,
+      state: key === mesh.key ? "self" : stateOf(peer),
+      underlay: peer?.underlay ? formatEndpoint(peer.underlay) : null,
       describedMs: said ? Math.max(0, Math.round(now - said.at)) : null,
       version,
-      connections: peer.connections.map(({ peer: other }) => named(other).id),
-      containers: containers.map((one) => ({
-        ...one,
-        names: [...new Set(one.addresses.flatMap((ip) => namesAt.get(ip) ?? []))],
-      })),
+      connections: peer?.connections.map(({ peer: other }) => named(other).id) ?? [],
+      containers: containers.get(key) ?? [],
+      cutOff,
       paths,
-      more,
+      morePaths,
       warnings,
       address: address === null ? null : formatIpv4(address),
       exposed,
@@ -90,8 +97,7 @@ function eventsIn(reports: readonly Report[], status: RouterStatus, facts: MapFa
 }
 
 /** The hosts of both ends report a flow, and it is listed once. A report about two other hosts is ignored. */
-function flowsIn(reports: readonly Report[], status: RouterStatus, { names }: MapFacts): readonly MapFlowView[] {
-  const endOf = endsKnown(status, names, []);
+function flowsIn(reports: readonly Report[], status: RouterStatus, { endOf }: MapFacts): readonly MapFlowView[] {
   const reported = reports.flatMap(({ host, description }) => description.flows.map((flow) => ({ host, flow })));
   const bytesOf = ({ flow }: (typeof reported)[number]) => flow.bytesOut + flow.bytesIn;
   const flows = new Map<string, MapFlowView>();
@@ -106,30 +112,19 @@ function flowsIn(reports: readonly Report[], status: RouterStatus, { names }: Ma
 
 const nothingSaid = {
   version: null,
-  containers: [],
+  cutOff: [],
   paths: [],
   warnings: [],
   address: null,
   exposed: false,
   behindNat: false,
-  more: { containers: 0, paths: 0 },
+  morePaths: 0,
 };
 
 /** A stale one counts as reached until its restart window ends. */
-function stateOf({ reachable, stale }: PeerView): MapHostView["state"] {
-  if (stale) return "stale";
-  return reachable ? "reachable" : "away";
-}
-
-function namesByAddress(names: MapFacts["names"]): ReadonlyMap<string, readonly string[]> {
-  const byAddress = new Map<string, string[]>();
-  for (const { name, addresses } of names)
-    for (const address of addresses) {
-      const there = byAddress.get(address);
-      if (there === undefined) byAddress.set(address, [name]);
-      else there.push(name);
-    }
-  return byAddress;
+function stateOf(peer: PeerView | undefined): MapHostView["state"] {
+  if (peer?.stale) return "stale";
+  return peer?.reachable ? "reachable" : "away";
 }
 
 function ringView({ ipam }: RouterStatus, named: (key: PeerView["key"]) => Named): MapRingView | null {

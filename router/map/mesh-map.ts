@@ -1,12 +1,11 @@
 /** The map of the mesh, and this host's part of others' maps. */
-import type { EventView, MapView } from "../../api/mesh-map.ts";
-import type { NamesView } from "../../api/names.ts";
+import type { MapView } from "../../api/mesh-map.ts";
 import { cached } from "../../base/cached.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyInput, SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { RouterStatus } from "../status/router-status.ts";
-import { mapView } from "./map-view.ts";
+import { type MapFacts, mapView } from "./map-view.ts";
 import { SelfDescription, type SelfFacts } from "./self-description.ts";
 
 export interface MapParts {
@@ -15,8 +14,7 @@ export interface MapParts {
   feed(input: Extract<SurveyInput, { readonly kind: "look" | "description" }>): void;
   now(): Millis;
   facts(): Promise<SelfFacts>;
-  names(): NamesView["names"];
-  events(): readonly EventView[];
+  known(): Pick<MapFacts, "containers" | "endOf" | "events">;
 }
 
 /** After an event, several pages often ask at the same time. */
@@ -42,14 +40,7 @@ export class MeshMap {
     parts.feed({ kind: "look" });
     const own = await this.#own();
     const { descriptions } = parts.survey();
-    return mapView(parts.status(), {
-      time: Date.now(),
-      now: parts.now(),
-      own,
-      descriptions,
-      names: parts.names(),
-      events: parts.events(),
-    });
+    return mapView(parts.status(), { time: Date.now(), now: parts.now(), own, descriptions, ...parts.known() });
   }
 
   /** Does not use the cache, which may lack the last change. */

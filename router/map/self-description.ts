@@ -1,16 +1,13 @@
 /** Describes this host for the map of the mesh, on this host and on others that ask. */
 
-import type { ContainerView } from "../../api/containers.ts";
 import { pathTo } from "../../api/host-path.ts";
 import type { EventView, FlowView, MapPathView } from "../../api/mesh-map.ts";
 import { version } from "../../api/version.ts";
-import { ipOf } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
+import { addressesOn, type EndpointRow, idOf } from "../../features/containers/endpoint-row.ts";
 import type { Refusal } from "../../features/containers/refused-senders.ts";
 import type { Exchanged } from "../../features/flows/exchanged.ts";
-import { defaultNetworkName } from "../../features/networks/network.ts";
-import type { DescribedContainer, DescribedFlow, Description } from "../../gossip/survey/description.ts";
-import { networkOfBridge } from "../../host/network-devices.ts";
+import type { DescribedFlow, Description } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
 import { aboutHost, inSentences } from "./event-sentences.ts";
@@ -18,7 +15,7 @@ import { aboutHost, inSentences } from "./event-sentences.ts";
 export interface SelfFacts
   extends Pick<ShellFacts, "mtu" | "fastPath" | "warnings">,
     Pick<Description, "address" | "exposed" | "ready"> {
-  readonly containers: readonly ContainerView[];
+  readonly rows: readonly EndpointRow[];
   readonly refusals: readonly Refusal[];
   /** The last hour's events, oldest first. */
   readonly events: readonly EventView[];
@@ -80,7 +77,7 @@ export class SelfDescription {
     });
     return {
       version,
-      containers: containersOf(facts),
+      cutOff: cutOffIn(facts),
       paths: paths.toSorted((a, b) => weightOf(b) - weightOf(a)),
       warnings: facts.warnings,
       events: inSentences(aboutHost, facts, status),
@@ -89,7 +86,7 @@ export class SelfDescription {
       ready: facts.ready,
       behindNat: isBehindNat(status),
       flows: facts.flows.map(flowOf),
-      more: { containers: 0, paths: 0 },
+      morePaths: 0,
     };
   }
 
@@ -147,32 +144,13 @@ function weightOf({ path, bytesInPerSecond, bytesOutPerSecond }: MapPathView): n
   return (path === "idle" ? 0 : 1) + (bytesInPerSecond ?? 0) + (bytesOutPerSecond ?? 0);
 }
 
-/** The containers that have an interface, without the host itself. One with several interfaces is listed once. */
-function containersOf({ containers, refusals }: SelfFacts): readonly DescribedContainer[] {
-  const here = containers.filter(
-    ({ hostInterface }) => hostInterface !== null && networkOfBridge(hostInterface) === undefined,
-  );
-  return [...Map.groupBy(here, ({ id }) => id)].map(([id, interfaces]) => ({
-    id,
-    name: interfaces.find(({ name }) => name !== undefined)?.name ?? null,
-    addresses: interfaces.flatMap((one) => [...one.addresses, ...one.ipv6]).map(ipOf),
-    networks: [...new Set(interfaces.map(({ network }) => network ?? defaultNetworkName))],
-    ...cutOffOf(
-      interfaces,
-      refusals.filter(({ container }) => container === id),
-    ),
-  }));
-}
-
-function cutOffOf(
-  interfaces: readonly ContainerView[],
-  refusals: readonly Refusal[],
-): Pick<DescribedContainer, "cutOff"> {
-  const closed = interfaces.find((one) => one.closed);
-  const cutOff = closed
-    ? `container ${closed.name ?? closed.addresses.map(ipOf).join(" ")} is cut off until its labels are known. See weave status on its host`
-    : refusals.find(({ isCutOff }) => isCutOff)?.text;
-  return cutOff === undefined ? {} : { cutOff };
+function cutOffIn({ rows, refusals }: SelfFacts): Description["cutOff"] {
+  return rows.flatMap((row) => {
+    const reason = row.isPending
+      ? `container ${row.description?.name ?? addressesOn(row).join(" ")} is cut off until its labels are known. See weave status on its host`
+      : refusals.find(({ container, isCutOff }) => isCutOff && container === idOf(row))?.text;
+    return reason === undefined ? [] : addressesOn(row).map((address) => ({ address, reason }));
+  });
 }
 
 function flowOf({ from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict }: FlowView): DescribedFlow {

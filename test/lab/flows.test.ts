@@ -137,5 +137,12 @@ describe("with policies", () => {
       );
     }
     expect(await lab.ok("h1", "weave", "flows")).toMatch(/FROM .* POLICY\n[\s\S]*denied/);
+
+    const ofWeb = async () =>
+      (await lab.json<FlowsView>("h2", "flows")).flows.find(({ from }) => from.address === web.address);
+    const name = (await ofWeb())?.from.name;
+    await lab.ok("h1", "weave", "detach", web.namespace.path);
+    await until(async () => (await ofWeb())?.from.ended === true, { what: "h2 to learn that the client has ended" });
+    expect(await ofWeb()).toMatchObject({ from: { name: name ?? "a name" }, verdict: "allowed" });
   });
 });

@@ -62,10 +62,7 @@ test("a dead host is listed until it is removed, and its name never means its re
   const joined = await lab.exec("h2", "weave", "join", "--name=h3", token);
   expect(joined.stderr).toContain("another host is called h3, so this one is h3-2");
   await expect.poll(() => status("h1"), patient).toMatch(/\nh3 +- +down .*! no answer from/s);
-  expect(await lab.exec("h1", "weave", "ps", "--all")).toMatchObject({
-    status: 1,
-    stderr: expect.stringContaining("h3 does not answer"),
-  });
+  expect(await lab.ok("h1", "weave", "ps", "--all")).toMatch(/c1 +h3 \(down\) +weave /);
   const removed = await lab.exec("h1", "weave", "host", "rm", "h3");
   expect(removed.stderr).toMatch(/goes with h3.*weave route add 192\.168\.77\.0\/24/);
   await lab.ok("h1", "weave", "host", "rename", "h3-2", "h3");

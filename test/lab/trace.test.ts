@@ -143,7 +143,7 @@ test("names another host's port that is closed until its labels are known", asyn
   // The router starts, and then refuses to attach the container again.
   await expect(lab.lab("start", "h2")).rejects.toThrow("not known yet");
   const isReported = async () =>
-    (await lab.client("h1").call("GET /v1/map")).hosts.some((host) => host.containers.some(({ cutOff }) => cutOff));
+    (await lab.client("h1").call("GET /v1/map")).hosts.some((host) => host.cutOff.length > 0);
   await until(isReported, { what: "h2 to report the closed port" });
   await expectCauses({ "h1c1 h2c1:80": "cut-off" });
 });

@@ -99,7 +99,8 @@ function hostOf(number: number, hosts: number, containersEach: number, time: num
     address: null,
     exposed: false,
     behindNat: false,
-    more: { containers: 0, paths: Math.max(0, hosts - 1 - pathsEach) },
+    cutOff: [],
+    morePaths: Math.max(0, hosts - 1 - pathsEach),
   };
 }
 

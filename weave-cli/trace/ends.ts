@@ -106,18 +106,24 @@ export class Ends {
   }
 
   async #containerHere(text: string): Promise<End | undefined> {
-    const [address] = attachedAs(text, await this.#client.call("GET /v1/containers")).flatMap(
-      ({ addresses }) => addresses,
-    );
-    return address === undefined ? undefined : this.at(text, ipOf(address));
+    const [address] = await this.#addressesOf(text, ({ state }) => state === "self");
+    return address === undefined ? undefined : this.at(text, address);
   }
 
   /** A container on any network. Until its labels are known, only its runtime knows its name. */
   async #anywhere(text: string): Promise<End | undefined> {
-    const named = (await Promise.all(this.#networks.map(({ name }) => this.#lookUp(text, [name])))).flat();
+    const inDns = await Promise.all(this.#networks.map(({ name }) => this.#lookUp(text, [name])));
+    const named = [...inDns.flat(), ...(await this.#addressesOf(text, () => true))];
     const addresses = named.length > 0 ? named : await addressesInRuntime(text);
     const ends = await Promise.all(addresses.slice(0, targetsMax).map((address) => this.at(text, address)));
     return ends.find(({ host }) => host?.state === "self") ?? ends[0];
+  }
+
+  /** The addresses of the containers with this name or id. */
+  async #addressesOf(text: string, isMeant: (host: MapHostView) => boolean): Promise<readonly string[]> {
+    const { hosts } = await this.#client.call("GET /v1/map");
+    const containers = hosts.filter(isMeant).flatMap((host) => host.containers);
+    return attachedAs(text, containers).flatMap(({ addresses }) => addresses);
   }
 
   async #lookUp(name: string, networks: readonly string[]): Promise<readonly string[]> {

@@ -30,7 +30,7 @@ export interface Connection {
 
 /** By the cause in `--json`, in the order in which a user must remove them. */
 const obstacles = {
-  "cut-off": ({ from, to }) => from.container?.cutOff ?? to.container?.cutOff ?? undefined,
+  "cut-off": ({ from, to }) => cutOff(from) ?? cutOff(to),
   "confined-host": confinedHost,
   "separate-networks": separateNetworks,
   "not-exposed": notExposed,
@@ -80,6 +80,10 @@ export function routeFor(
   const usesDefault = matching.length === 0 && sender?.route?.gateway === linkLocalAddress;
   const candidates = usesDefault ? routes.filter(({ network }) => network === "default") : matching;
   return candidates.find(({ state }) => state === "active") ?? candidates[0];
+}
+
+function cutOff(end: End): string | undefined {
+  return end.host?.cutOff.find(({ address }) => (end.container ?? end).addresses.includes(address))?.reason;
 }
 
 function confinedHost({ from, to, route, members }: Connection): string | undefined {

@@ -58,7 +58,6 @@ function hintFor({ to, route }: Connection): string {
   if (networks.length === 0) return "The address is outside the mesh, and no host announces a route to it";
   if (host === undefined) return "No known host has this address";
   if (isHost) return `Check that the firewall of ${host.name} allows it on the interface weave`;
-  const isListed = host.describedMs !== null && host.more.containers === 0;
-  if (container === undefined && isListed) return `No container of ${host.name} has this address`;
+  if (container === undefined) return `No container of ${host.name} has this address`;
   return `Check the containers' own firewalls, and run weave doctor on ${host.name}`;
 }

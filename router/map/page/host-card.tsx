@@ -69,9 +69,8 @@ function Container({ container, mesh }: { readonly container: MapContainerView; 
   );
 }
 
-function remarkOn({ containers, more, describedMs }: MapHostView): string | undefined {
-  const hidden = Math.max(0, containers.length - containersMax) + more.containers;
+function remarkOn({ containers }: MapHostView): string | undefined {
+  const hidden = containers.length - containersMax;
   if (hidden > 0) return `and ${hidden} more`;
-  if (containers.length > 0) return undefined;
-  return describedMs === null ? "no answer yet" : "no containers";
+  return containers.length > 0 ? undefined : "no containers";
 }

@@ -61,19 +61,18 @@ function About({ host, mesh }: { readonly host: MapHostView; readonly mesh: Mesh
           ))}
         </ul>
       )}
-      <h3>{count(host.containers.length + host.more.containers, "container")}</h3>
+      <h3>{count(host.containers.length, "container")}</h3>
       <ul class="containers">
         {host.containers.map((container) => (
           <Container key={container.id} container={container} mesh={mesh} />
         ))}
-        {host.more.containers > 0 && <li>and {host.more.containers} more</li>}
       </ul>
       <h3>Paths</h3>
       <ul class="paths">
         {pairs.toSorted(worstFirst(host)).map((pair) => (
           <Path key={pair.id} pair={pair} host={host} />
         ))}
-        {host.more.paths > 0 && <li>and {host.more.paths} more, with less traffic</li>}
+        {host.morePaths > 0 && <li>and {host.morePaths} more, with less traffic</li>}
       </ul>
     </>
   );

@@ -29,7 +29,7 @@ export function Hosts() {
               <b>{hostLabel(host)}</b>
               <small>
                 {host.state === "reachable"
-                  ? count(host.containers.length + host.more.containers, "container")
+                  ? count(host.containers.length, "container")
                   : (stateTexts[host.state] ?? host.state)}
               </small>
             </a>

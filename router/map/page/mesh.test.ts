@@ -32,7 +32,8 @@ function host(id: string, paths: readonly Partial<MapPathView>[], rest: Partial<
     address: null,
     exposed: false,
     behindNat: false,
-    more: { containers: 0, paths: 0 },
+    cutOff: [],
+    morePaths: 0,
     ...rest,
   };
 }
