@@ -11,6 +11,8 @@ export interface RunPaths {
   readonly datapathSocket: string;
   /** The folder of the endpoint table. */
   readonly endpoints: string;
+  /** Copies of the shared values, in a folder for each identity of the host. */
+  readonly values: string;
   /** Authenticates the sessions of browsers that look at the map. */
   readonly mapKey: string;
   /** The token of `weave join`, until the router has read it. */
@@ -35,6 +37,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
     socket: `${directory}/weave.sock`,
     datapathSocket: `${directory}/datapath.sock`,
     endpoints: `${directory}/endpoints`,
+    values: `${directory}/values`,
     mapKey: `${directory}/map.key`,
     token: `${directory}/token`,
     routerPid: `${directory}/router.pid`,

@@ -63,6 +63,7 @@ import { watchStalls } from "./stalls.ts";
 import { openStateDirectory, readHardwareFacts } from "./state-dir.ts";
 import { TokenFile } from "./token-file.ts";
 import { overlayMtuFor, underlayOf } from "./underlay.ts";
+import { copyValues, exchangeValues, valueFilesIn } from "./value-copies.ts";
 
 export interface LaunchParts {
   readonly config: RouterConfig;
@@ -93,6 +94,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const store = SqliteStore.open(state.store);
   const identity = identityOf(realCrypto, state.identitySeed);
   const { key, id } = identity;
+  const copies = valueFilesIn(`${paths.values}/${key}`);
+  exchangeValues(store, copies);
   const targets = [...hostsIn(config.targets), ...(config.proxy ? [config.proxy.server.host] : [])];
   const devices = await underlayDevices(targets);
   const mtu = overlayMtuFor(config.mtu, devices);
@@ -129,7 +132,10 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const times = new Times();
   const driver = drive(core, {
     now: () => clock.now(),
-    persist: (writes) => store.write(writes),
+    persist: (writes) => {
+      store.write(writes);
+      copyValues(writes, copies);
+    },
     allocated: (ms) => times.allocated(ms),
     took: (ms) => stalls.took(ms),
     crash: (error, lastInputs) => parts.crash(error, lastInputs),

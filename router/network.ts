@@ -213,10 +213,10 @@ export class HostNetwork {
 }
 
 /** Removes containers' interfaces, bridge, TAP device and all rules. The datapath process has ended before. */
-export async function takeDownNetwork({ endpoints }: RunPaths): Promise<void> {
+export async function takeDownNetwork({ endpoints, values }: RunPaths): Promise<void> {
   await releaseLanPorts();
   await removeAttachments();
-  rmSync(endpoints, { recursive: true, force: true });
+  for (const folder of [endpoints, values]) rmSync(folder, { recursive: true, force: true });
   for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeAllRouting();
   await removeAllLinks();

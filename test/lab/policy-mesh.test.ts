@@ -231,6 +231,28 @@ test("a policy that selects no container says how to label one, and that works",
   expect(explained.stdout).toContain("may not connect");
 });
 
+test("a host whose state is restored while no other router runs keeps the newer policy", async () => {
+  const { stateDirectory } = (await lab.client("h1").call("GET /v1/status")).router;
+  const [file, backup] = [join(folder, "db.yaml"), join(folder, "backup")];
+  const whileStopped = async (script: string) => {
+    await labKill(lab.name, "h1", "router");
+    await lab.ok("h1", "sh", "-ec", script, "sh", stateDirectory, backup);
+    await labStart(lab.name, "h1");
+  };
+  const reachesDb = async () => (await lab.exec("h1", "ping", "-c1", "-W1", made.get("db")!.address)).status === 0;
+  await whileStopped('mkdir "$2"; cp -a "$1"/weave.db* "$2"');
+  await until(reachesDb, { what: "the host to reach the database" });
+  await writeFile(file, manifest);
+  await lab.ok("h1", "weave", "policy", "apply", file);
+  for (const host of ["h2", "h3"]) await labKill(lab.name, host, "router");
+  await whileStopped('rm "$1"/weave.db*; cp -a "$2"/* "$1"');
+  const { policies } = await lab.json<PolicyStatusView>("h1", "policy", "list");
+  expect([policies.map(({ pods }) => pods.length), await reachesDb()]).toEqual([[1], false]);
+  await labStart(lab.name, "h2");
+  await labStart(lab.name, "h3", { connected: true });
+  await untilWelcome(["web"]);
+});
+
 test("a host that takes its policies from Kubernetes ignores those that others apply", async () => {
   const file = join(folder, "db.yaml");
   const { address } = made.get("db")!;

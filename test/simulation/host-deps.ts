@@ -38,6 +38,8 @@ export interface DatapathProcess {
 
 /** The part of a host above the router's core: its features (`features/site.ts`). */
 export interface HostObserver {
+  /** Before the core reads the disk. */
+  launching(): void;
   launched(core: RouterCore): void;
   take(output: RouterOutput): void;
   ended(hasPower: boolean): void;

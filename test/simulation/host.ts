@@ -3,7 +3,6 @@
  * and the persist barriers. It replaces the product's shell (time, transport, process socket, requests), so that a
  * crash may strike between any two outputs.
  */
-import { formatIpv4 } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
@@ -125,6 +124,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.launchedAt = time.now;
     const { launch, disk } = this;
     assert(launch.membership, "a host founds a mesh or joins one");
+    this.observer?.launching();
     const router = this.#deps.createRouter(
       { crypto, random: seededRandom(random.uint32()), durable: disk },
       {
@@ -394,9 +394,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   get #description(): Description {
     return {
       version: "simulated",
-      containers: this.#deps.holdings().map(([address, { container }]) => {
-        return { id: container, name: null, addresses: [formatIpv4(address)], networks: [] };
-      }),
+      cutOff: [],
       paths: [],
       warnings: [],
       events: [],
@@ -405,7 +403,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       exposed: false,
       ready: true,
       flows: [],
-      more: { containers: 0, paths: 0 },
+      morePaths: 0,
     };
   }
 

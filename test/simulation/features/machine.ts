@@ -5,6 +5,7 @@ import type { RuleSet } from "../../../features/policy/compiler/rule-set.ts";
 import type { GatewayRoutes } from "../../../features/subnet-routes/gateway-routes.ts";
 import type { Attachment } from "../../../host/attachment.ts";
 import type { KernelState, TableSpec } from "../../../host/kernel/state.ts";
+import type { Disk } from "../durable.ts";
 
 export interface Container {
   readonly attachment: Attachment;
@@ -41,6 +42,8 @@ export class Machine {
   readonly containers = new Map<string, Container>();
   /** As /run, they are in no backup. */
   readonly rowFiles = rowFilesInMemory();
+  /** By the host's key. */
+  readonly valueCopies = new Map<string, Disk>();
   /** The numbers of the separate networks that have devices. */
   readonly bridges = new Set<number>();
   /** By owner. */

@@ -42,6 +42,7 @@ export class FeatureRouter {
   readonly context: FeatureContext;
   readonly list = new FeatureList((event) => this.#report(event));
   readonly table: EndpointTable;
+  readonly directory: Directory;
   readonly writer: RowWriter;
   readonly networks;
   readonly names;
@@ -71,6 +72,7 @@ export class FeatureRouter {
     this.networks = networks;
     const record = new HostRecord(context, table, { entries: () => [] });
     const directory = new Directory(context, record);
+    this.directory = directory;
     this.writer = new RowWriter(context, table, record);
     const policyConfig = { expectPolicy: false } as const;
     this.policy = policyFeature(

@@ -31,6 +31,8 @@ const patienceMs: Millis = 25_000;
 const checkEveryMs: Millis = 500;
 /** Down for less than the silence after which another LAN port takes over. */
 const restart = { downMs: 500, watchedMs: 3_000 };
+/** Long enough for all connections to time out. */
+const absence = { watchedMs: 100_000, bootMs: 2_000 };
 
 export function checkFeatures(world: World, sites: readonly Site[]): void {
   const awaitRules = (...rules: readonly Rule[]) => {
@@ -41,6 +43,36 @@ export function checkFeatures(world: World, sites: readonly Site[]): void {
   };
   awaitRules(networksAgree, bridgesMatch, namesResolve, policiesHold, routesLead, lanHasForwarder);
   if (world.violations.length === 0) checkRestart(world, sites);
+  if (world.violations.length === 0) checkAbsence(world, sites);
+}
+
+/** A host keeps the names and labels of the others while it reaches none of them, also over its own reboot. */
+function checkAbsence(world: World, sites: readonly Site[]): void {
+  const reader = sites[pick(world.random("absence"), world.runningHosts).index] as Running;
+  const component = componentsOf(world).get(reader.host) ?? [];
+  const others = sites.filter((site): site is Running => site !== reader && component.includes(site.host));
+  if (component.some(({ fenced }) => fenced) || !reader.router?.isReady) return;
+  const containers = withOwnAddress(containersOf(reader, [reader, ...others])).filter(({ site }) => site !== reader);
+  const check = (when: string) => {
+    for (const text of containers.flatMap((container) => [...forgotten(reader, container)]))
+      world.violate(`${when} ${reader.host.name} ${text}`);
+  };
+  for (const { host } of others) host.powerCut(false);
+  world.time.runUntil(world.time.now + absence.watchedMs);
+  check("without the other hosts");
+  reader.host.powerCut(false);
+  reader.host.start();
+  world.time.runUntil(world.time.now + absence.bootMs);
+  check("after a reboot without the other hosts");
+}
+
+function* forgotten({ router }: Running, { name, app, address, attachment }: Placed): Iterable<string> {
+  const holdings = router.names.index.seenFrom([attachment.network]).named(`${name}.${domain}`) ?? [];
+  // The reader's own replica may come first.
+  if (holdings.length === 0) yield `does not resolve ${name}`;
+  if (router.directory.at(address)?.labelled?.labels["app"] !== app) yield `lacks the label of ${address}`;
+  if (router.policy.verdict(address, address, { protocol: "TCP", port: 80 }).from.pod === null)
+    yield `does not let policies select ${address}`;
 }
 
 /** While a router restarts in a mesh that is at rest, the state in its kernel does not change. */
@@ -62,6 +94,7 @@ function checkRestart(world: World, sites: readonly Site[]): void {
   time.runUntil(time.now + restart.downMs);
   site.host.start();
   time.runUntil(time.now + restart.watchedMs);
+  time.afterEach = afterEach;
 }
 
 function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string, string>> {
@@ -170,6 +203,10 @@ function containersOf({ router }: Running, all: readonly Running[]): readonly Pl
   );
 }
 
+function withOwnAddress(all: readonly Placed[]): readonly Placed[] {
+  return all.filter((one) => !one.isDoubtful && all.every((other) => other === one || other.address !== one.address));
+}
+
 /** In each network a name resolves to exactly the containers that have it. Only without any, those of absent hosts may remain. */
 function* namesResolve(site: Running, all: readonly Running[]): Iterable<string> {
   const containers = containersOf(site, all);
@@ -199,9 +236,7 @@ function* policiesHold(site: Running, all: readonly Running[]): Iterable<string>
     return { to: podSelector.matchLabels.app, from: ingress[0].from[0].podSelector.matchLabels.app };
   });
   const rules = wholeOf(site.machine.policyRules.values());
-  const everyone = containersOf(site, all);
-  const hasOwnAddress = (one: Placed) => everyone.every((other) => other === one || other.address !== one.address);
-  const containers = everyone.filter((one) => !one.isDoubtful && hasOwnAddress(one));
+  const containers = withOwnAddress(containersOf(site, all));
   for (const to of containers.filter((one) => one.site === site)) {
     const selecting = policies.filter((policy) => policy.to === to.app);
     for (const from of containers.filter((one) => one !== to)) {

@@ -7,6 +7,8 @@ import type { Network } from "../../../features/networks/network.ts";
 import { hostInterfaceName } from "../../../host/attachment.ts";
 import type { RouterCore } from "../../../router/core.ts";
 import type { RouterOutput } from "../../../router/core-types.ts";
+import { copyValues, exchangeValues, type Writable } from "../../../router/value-copies.ts";
+import { Disk } from "../durable.ts";
 import type { Host } from "../host.ts";
 import type { HostObserver } from "../host-deps.ts";
 import type { World } from "../world.ts";
@@ -19,6 +21,17 @@ type Start = Extract<FeatureWork, { readonly kind: "start-container" }>;
 
 const namespace = "default";
 const ethwe = "ethwe";
+
+function synced(disk: Disk): Writable {
+  return {
+    get: (key) => disk.get(key),
+    keys: (prefix) => disk.keys(prefix),
+    write(writes) {
+      disk.write(writes);
+      disk.sync();
+    },
+  };
+}
 
 export class Site implements HostObserver {
   readonly host: Host;
@@ -35,6 +48,18 @@ export class Site implements HostObserver {
     this.#world = world;
     this.host = host;
     host.observer = this;
+  }
+
+  /** As `router/launch.ts`. */
+  launching(): void {
+    const { disk, identity } = this.host;
+    const copies = this.machine.valueCopies.get(identity.key) ?? new Disk();
+    this.machine.valueCopies.set(identity.key, copies);
+    disk.keep = (write) => {
+      copyValues([write], synced(copies));
+      return write;
+    };
+    exchangeValues(synced(disk), synced(copies));
   }
 
   launched(core: RouterCore): void {
