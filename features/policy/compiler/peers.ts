@@ -125,7 +125,7 @@ export function representativesOf<T>(
   const firsts = new Map<string, T>();
   return new Map(
     items.map(([item, rules]) => {
-      const key = JSON.stringify(rules.map(({ id, isForStrangers }) => [id, isForStrangers]).sort());
+      const key = JSON.stringify(rules.map(({ id, isForStrangers }) => `${id} ${isForStrangers}`).sort());
       const first = firsts.get(key) ?? item;
       firsts.set(key, first);
       return [item, first];
