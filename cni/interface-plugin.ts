@@ -187,7 +187,6 @@ function joiningOf(
   };
   // podman passes its container's name in the same argument as Kubernetes, but no namespace.
   const isPod = given.has("K8S_POD_NAMESPACE") || given.has("K8S_POD_UID");
-  const known = isPod ? undefined : given.get("K8S_POD_NAME");
   return {
     id: containerId,
     netns,
