@@ -145,5 +145,5 @@ test("names another host's port that is closed until its labels are known", asyn
   const isReported = async () =>
     (await lab.client("h1").call("GET /v1/map")).hosts.some((host) => host.cutOff.length > 0);
   await until(isReported, { what: "h2 to report the closed port" });
-  await expectCauses({ "h1c1 h2c1:80": "cut-off" });
+  await expectCauses({ [`h1c1 ${lab.address("h2c1")}:80`]: "cut-off" });
 });
