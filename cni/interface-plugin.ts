@@ -187,6 +187,9 @@ function joiningOf(
   };
   // podman passes its container's name in the same argument as Kubernetes, but no namespace.
   const isPod = given.has("K8S_POD_NAMESPACE") || given.has("K8S_POD_UID");
+  const pod = podTag(given.get("K8S_POD_UID"));
+  // A static pod has no tag, so a name would give it a lease.
+  const known = isPod ? pod && `${namespace}/${podName}` : given.get("K8S_POD_NAME");
   return {
     id: containerId,
     netns,
@@ -197,9 +200,9 @@ function joiningOf(
     mtu: network.mtu,
     extras,
     row: {
-      ...(given.has("K8S_POD_NAME") && { name: displayName(isPod ? `${namespace}/${podName}` : podName) }),
+      ...(known && { name: displayName(known) }),
       tag: recordTag(networkName),
-      pod: podTag(given.get("K8S_POD_UID")),
+      pod,
       masquerade: network.ipMasq,
     },
     labelled: network.wanted.labels && { namespace, name: podName, labels: network.wanted.labels },

@@ -152,10 +152,13 @@ export class Containers implements Feature {
     return { names, warnings: [warning] };
   }
 
-  /** For callers that know the container's id and namespace. A container whose row has a name gets a lease. */
+  /** For callers that know the container's id and namespace. A container whose row has a name gets a lease, unless it is a pod. */
   async join(joining: Joining, signal?: AbortSignal): Promise<EndpointRow> {
-    const { id, row: { name } = {}, network = defaultNetworkName } = joining;
-    const facts = name === undefined ? undefined : { ...this.#table.ofContainer({ containerId: id })[0], name };
+    const { id, row: { name, pod } = {}, network = defaultNetworkName } = joining;
+    const facts =
+      name === undefined || pod !== undefined
+        ? undefined
+        : { ...this.#table.ofContainer({ containerId: id })[0], name };
     const own = facts && lesseeOf({ ...facts, ...withLabels(facts, joining.labelled) });
     const lessee = own === undefined ? joining.lessee : lesseeOn(this.#deps.networks.get(network).number, own);
     await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, lessee);
