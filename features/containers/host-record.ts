@@ -26,7 +26,6 @@ export class HostRecord {
   readonly name = "host's record";
   readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
   readonly #deps: Deps;
-  readonly #table: EndpointsView<EndpointRow>;
   readonly #storedNames: Pick<StoredNames, "entries">;
   /** By port. */
   readonly #ofRow = new Map<string, readonly RecordEntry[]>();
@@ -42,7 +41,6 @@ export class HostRecord {
 
   constructor(deps: Deps, table: EndpointsView<EndpointRow>, storedNames: Pick<StoredNames, "entries">) {
     this.#deps = deps;
-    this.#table = table;
     this.#storedNames = storedNames;
     this.update(Array.from(deps.values.all(), ([name]) => name));
     this.#takeRows({ put: table.all(), removed: [] });
@@ -150,16 +148,11 @@ export class HostRecord {
     await this.#deps.share(name, text === "" ? undefined : utf8Encode(text));
   }
 
-  /**
-   * Other hosts would refuse a whole page for one entry outside this host's networks. And they would take a container whose labels are
-   * not known yet for one without labels.
-   */
+  /** Other hosts would refuse a whole page for one entry outside this host's networks. */
   #shared(): readonly RecordEntry[] {
     const granted = this.#deps.confinement();
-    const closed = this.#table.all().filter((row) => row.isPending && row.description === undefined);
-    const withheld = new Set(closed.flatMap((row) => this.#ofRow.get(row.hostInterface) ?? []));
     const isGranted = ({ network }: RecordEntry) => granted?.some(({ number }) => number === network) ?? true;
-    return this.entries().filter((entry) => !withheld.has(entry) && isGranted(entry));
+    return this.entries().filter((entry) => !entry.isWithheld && isGranted(entry));
   }
 }
 

@@ -33,6 +33,8 @@ export interface RecordEntry {
   readonly isUnhealthy?: boolean | undefined;
   /** Containers may connect to the host. Readers then give the addresses the host's signed name. */
   readonly isExposed?: boolean | undefined;
+  /** The container's labels are not known yet. Other hosts would take it for one without labels, so they do not get the entry. */
+  readonly isWithheld?: boolean | undefined;
 }
 
 export const nameBytesMax = 253;
@@ -83,8 +85,19 @@ export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
     (one) => one.name,
   );
   const addresses = addressesOn(row);
+  const isWithheld = (row.isPending && row.description === undefined) || undefined;
   return [
-    { kind: "container", id, name, network, addresses, names: Array.from(own.values(), merged), labelled, isUnhealthy },
+    {
+      kind: "container",
+      id,
+      name,
+      network,
+      addresses,
+      names: Array.from(own.values(), merged),
+      labelled,
+      isUnhealthy,
+      isWithheld,
+    },
     ...names.flatMap((one) => entryOfGiven(id, one) ?? []).map((entry) => ({ ...entry, isUnhealthy })),
   ];
 }

@@ -18,6 +18,8 @@ test("a container is listed once, and only its own host lists one whose labels a
   ]);
   expect(listed(here)?.[0]?.networks).toHaveLength(2);
   expect(listed(there)?.map(({ id }) => id)).toEqual(["closed", "c"]);
+  await there.put(rowOf("closed", "10.40.0.3", { names: [] }));
+  expect(listed(here)).toHaveLength(2);
 });
 
 test("an end is a container, also one that has ended, a host, or an address of the host that owns it", async () => {
