@@ -2,8 +2,10 @@
  * The client of the router's API: JSON over HTTP on its unix socket. Every call has a time limit. Every failure is a `WeaveError`,
  * with the code and the message of the router if it answered.
  */
+
 import { connect } from "node:net";
 import { WeaveError } from "../base/error.ts";
+import { parseJson } from "../base/fields.ts";
 import { apiError, isProblem, unreachableError } from "./error.ts";
 import type { EventView } from "./mesh-map.ts";
 import { runPaths } from "./paths.ts";
@@ -149,12 +151,4 @@ function exchange(socketPath: string, call: Call): Promise<{ readonly status: nu
     sent.on("close", () => clearTimeout(deadline));
     sent.end(payload);
   });
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -63,11 +63,22 @@ export function shown(value: unknown): string {
 /** Every runtime has it, but this folder is checked without the types of any. */
 declare const TextDecoder: new () => { decode(bytes: Uint8Array): string };
 
-/** The value of JSON in UTF-8; undefined without bytes, and for invalid JSON. */
-export function jsonIn(bytes: Uint8Array | undefined): unknown {
+/** Undefined for invalid JSON. */
+export function parseJson(text: string): unknown {
   try {
-    return bytes && JSON.parse(new TextDecoder().decode(bytes));
+    return JSON.parse(text);
   } catch {
     return undefined;
   }
+}
+
+/** The fields of a JSON object; none for any other text. */
+export function fieldsIn(text: string): Fields {
+  const value = parseJson(text);
+  return isFields(value) ? value : {};
+}
+
+/** The value of JSON in UTF-8; undefined without bytes, and for invalid JSON. */
+export function jsonIn(bytes: Uint8Array | undefined): unknown {
+  return bytes && parseJson(new TextDecoder().decode(bytes));
 }

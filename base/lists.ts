@@ -18,3 +18,9 @@ export function roundRobin<T>(items: Iterable<T>, groupOf: (item: T) => unknown)
   }
   return rounds.flat();
 }
+
+/** @example abridged(["a", "b", "c"], 2) // "a, b and 1 more" */
+export function abridged(names: readonly string[], shownMax: number, separator = ", "): string {
+  const more = names.length > shownMax ? ` and ${names.length - shownMax} more` : "";
+  return names.slice(0, shownMax).join(separator) + more;
+}

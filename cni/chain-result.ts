@@ -5,7 +5,7 @@
  */
 import { readFile, stat } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isFields, listAt } from "../base/fields.ts";
+import { fieldsIn, isFields } from "../base/fields.ts";
 import { unicastMac } from "../host/allowed-address.ts";
 import type { Invocation } from "./invocation.ts";
 
@@ -27,11 +27,7 @@ export async function macLeftByChain({
   for (let wait = firstLookMs; wait < lastLookMs; wait *= 2) {
     await sleep(wait, undefined, { ref: false });
     // An older file is from an earlier ADD.
-    const isThere = await stat(file).then(
-      ({ mtimeMs }) => mtimeMs >= began,
-      () => false,
-    );
-    if (!isThere) continue;
+    if (((await stat(file).catch(() => undefined))?.mtimeMs ?? 0) < began) continue;
     const mac = macIn(await readFile(file, "utf8"), name);
     if (mac !== undefined) return mac;
   }
@@ -40,14 +36,10 @@ export async function macLeftByChain({
 
 /** Undefined also while the file is being written. */
 function macIn(text: string, name: string): string | undefined {
-  try {
-    const stored: unknown = JSON.parse(text);
-    const result = isFields(stored) ? stored["result"] : undefined;
-    const interfaces = isFields(result) ? listAt(result, "interfaces").filter(isFields) : [];
-    const inside = interfaces.find((one) => one["name"] === name && Boolean(one["sandbox"]));
-    const mac = String(inside?.["mac"]).toLowerCase();
-    return unicastMac.test(mac) ? mac : undefined;
-  } catch {
-    return undefined;
-  }
+  const { result } = fieldsIn(text);
+  const interfaces =
+    isFields(result) && Array.isArray(result["interfaces"]) ? result["interfaces"].filter(isFields) : [];
+  const inside = interfaces.find((one) => one["name"] === name && Boolean(one["sandbox"]));
+  const mac = String(inside?.["mac"]).toLowerCase();
+  return unicastMac.test(mac) ? mac : undefined;
 }

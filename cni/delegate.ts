@@ -5,7 +5,7 @@
  */
 import type { CniRequest } from "../api/containers.ts";
 import { WeaveError } from "../base/error.ts";
-import { isFields } from "../base/fields.ts";
+import { isFields, parseJson } from "../base/fields.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { type CniFailure, cniError, failureOf } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
@@ -100,12 +100,4 @@ export function assertSucceeded({ status, output }: Delegated, program: string):
   const reason = typeof msg === "string" ? msg : `exit status ${status}`;
   const number = typeof code === "number" ? code : 100;
   throw cniError("CNI_DELEGATE_FAILED", `${program}: ${reason}`, { number, details: String(details ?? output) });
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -4,7 +4,7 @@
  */
 
 import type { CniRequest } from "../api/containers.ts";
-import { type Fields, isFields, textAt } from "../base/fields.ts";
+import { type Fields, fieldsIn, isFields, textAt } from "../base/fields.ts";
 import { cniError } from "./error.ts";
 import {
   type CniCommand,
@@ -68,12 +68,8 @@ export function invocationOf(call: CniRequest): Invocation {
 
 /** The version that an answer has, also to a call that is wrong otherwise. */
 export function versionToAnswer(call: CniRequest): CniVersion {
-  try {
-    const { cniVersion } = JSON.parse(call.config) as { cniVersion?: unknown };
-    return typeof cniVersion === "string" && isSupported(cniVersion) ? cniVersion : supportedVersions[0];
-  } catch {
-    return supportedVersions[0];
-  }
+  const { cniVersion } = fieldsIn(call.config);
+  return typeof cniVersion === "string" && isSupported(cniVersion) ? cniVersion : supportedVersions[0];
 }
 
 function isCommand(text: string): text is CniCommand {

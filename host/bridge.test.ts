@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import { addBridgePort, ensureBridge, removeBridge } from "./bridge.ts";
 import { allowForwarding, withdrawForwarding } from "./firewall.ts";
-import { getLink } from "./netlink/link.ts";
+import { deleteLink, getLink } from "./netlink/link.ts";
 import { isInstalled } from "./run.ts";
 import { scratchNamespace } from "./scratch-namespace.ts";
-import { ensureTap, removeTap } from "./tap.ts";
+import { ensureTap } from "./tap.ts";
 
 const options = { name: "weave", mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 };
 
@@ -49,8 +49,8 @@ test("a TAP device that exists already is used as it is, and its port stays wher
     master: "weave",
     mtu: 1400,
   });
-  await removeTap("weave-tap", host.path);
-  await removeTap("weave-tap", host.path);
+  await deleteLink("weave-tap", host.path);
+  await deleteLink("weave-tap", host.path);
 });
 
 test("a name that is something else's is refused", async () => {

@@ -17,9 +17,11 @@ import {
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
+import { parseJson } from "../base/fields.ts";
 import type { IpFamily } from "../base/ip.ts";
 import { placeFile } from "./place-file.ts";
 import { run } from "./run.ts";
+import { readText } from "./text-file.ts";
 
 export interface CniFolders {
   /** Where runtimes look for plugins. */
@@ -164,12 +166,8 @@ export function weaveNetsFiles({ confDir }: Pick<CniFolders, "confDir">): readon
 }
 
 function isWeaveNets(file: string): boolean {
-  try {
-    const network: unknown = JSON.parse(readFileSync(file, "utf8"));
-    return weaveNets.some((one) => isDeepStrictEqual(network, one));
-  } catch {
-    return false;
-  }
+  const network = parseJson(readText(file) ?? "");
+  return weaveNets.some((one) => isDeepStrictEqual(network, one));
 }
 
 /** Weave Net wrote two variants, depending on its environment variable HAIRPIN_MODE. */
@@ -197,10 +195,6 @@ export function earlierNetworks({ confDir }: Pick<CniFolders, "confDir">): reado
 }
 
 function handsToWeave(file: string): boolean {
-  try {
-    const text = readFileSync(file, "utf8");
-    return /"type"\s*:\s*"multus/.test(text) && text.includes("weave");
-  } catch {
-    return false;
-  }
+  const text = readText(file) ?? "";
+  return /"type"\s*:\s*"multus/.test(text) && text.includes("weave");
 }

@@ -1,6 +1,8 @@
 /** Docker's network `weave`, whose driver is the router. Docker finds the driver by a file that names the router's socket. */
+
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
+import { fieldsIn } from "../base/fields.ts";
 import { askDocker, type DockerAnswer, dockerPid } from "./docker.ts";
 import { placeFile } from "./place-file.ts";
 
@@ -103,14 +105,6 @@ function subnetOf({ text }: DockerAnswer): string | undefined {
 }
 
 function refusal(what: string, answer: DockerAnswer | undefined): DockerNetwork {
-  const text = answer === undefined ? "it did not answer" : messageIn(answer.text);
+  const text = answer === undefined ? "it did not answer" : String(fieldsIn(answer.text)["message"] ?? answer.text);
   return { state: "refused", why: `Docker did not ${what}: ${text}` };
-}
-
-function messageIn(text: string): string {
-  try {
-    return (JSON.parse(text) as { readonly message?: string }).message ?? text;
-  } catch {
-    return text;
-  }
 }

@@ -1,6 +1,6 @@
 /** Docker's own API on its socket, so that no docker program is needed. */
 import { existsSync, readFileSync, readlinkSync } from "node:fs";
-import { type Fields, isFields } from "../base/fields.ts";
+import { type Fields, isFields, parseJson } from "../base/fields.ts";
 import { netnsOfProcess } from "./netns.ts";
 
 // Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
@@ -86,7 +86,7 @@ export function watchDocker(filters: object, take: (event: Fields) => void): Pro
         const lines = (rest + chunk).split("\n");
         rest = lines.pop() ?? "";
         if (rest.length > answerBytesMax) end();
-        for (const event of lines.map(parsed).filter(isFields)) take(event);
+        for (const event of lines.map(parseJson).filter(isFields)) take(event);
       });
       response.on("error", end);
       resolve({ ended: new Promise((ended) => response.once("close", ended)), end });
@@ -95,12 +95,4 @@ export function watchDocker(filters: object, take: (event: Fields) => void): Pro
     asked.on("close", () => resolve(undefined));
     asked.end();
   });
-}
-
-function parsed(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
 }

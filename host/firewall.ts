@@ -14,7 +14,7 @@ import { netnsIdentityIfAny, ownNetnsIdentity } from "./netns.ts";
 import { bridgeOf, separateBridgePrefix, separateNetworks } from "./network-devices.ts";
 import { hasChain, hasTable, listRules } from "./nftables/listing.ts";
 import type { Table } from "./nftables/transaction.ts";
-import { run } from "./run.ts";
+import { anyStatus, run } from "./run.ts";
 import { oneAtATime } from "./turns.ts";
 
 /** A `bridge` argument that matches all separate networks in iptables and firewalld. network-isolation.ts keeps them apart. */
@@ -99,7 +99,6 @@ export async function hasAddress(bridge: string, netns?: string): Promise<boolea
 const trustedZone = ["--zone=trusted"];
 /** Runtime and permanent configuration: otherwise it refuses new connections from its restart to our next check. */
 const firewalldsMemories = [[], ["--permanent"]];
-const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 
 /** From port to port of the bridge. */
 function ruleFor(bridge: string): readonly string[] {

@@ -3,7 +3,7 @@
  * `flags` on x86 (`aes`, with `pclmulqdq` or `vpclmulqdq`) and as `Features` on arm64 (`aes`, `pmull`). Without them AES-GCM
  * is several times slower than ChaCha20-Poly1305, with them faster. Processors of one machine are alike: the first counts.
  */
-import { readFileSync } from "node:fs";
+import { readText } from "./text-file.ts";
 
 /** @param cpuinfo the text of /proc/cpuinfo */
 export function hasHardwareAes(cpuinfo: string): boolean {
@@ -14,9 +14,5 @@ export function hasHardwareAes(cpuinfo: string): boolean {
 
 /** Checks this machine; false if /proc/cpuinfo cannot be read. */
 export function readHardwareAes(): boolean {
-  try {
-    return hasHardwareAes(readFileSync("/proc/cpuinfo", "utf8"));
-  } catch {
-    return false;
-  }
+  return hasHardwareAes(readText("/proc/cpuinfo") ?? "");
 }

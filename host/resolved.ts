@@ -1,6 +1,8 @@
 /** systemd-resolved, which can send the questions for one domain to the DNS server of one interface (resolvectl(1)). */
+
 import { readFileSync } from "node:fs";
 import { run } from "./run.ts";
+import { readText } from "./text-file.ts";
 
 /** It lists the host's real servers, and the search domains of all interfaces. */
 export const resolvedConf = "/run/systemd/resolve/resolv.conf";
@@ -15,11 +17,8 @@ export function resolvedInstance(): string | undefined {
 
 /** Undefined if the file cannot be read. */
 export function resolvedSearches(domain: string): boolean | undefined {
-  try {
-    return /^search (.*)/m.exec(readFileSync(resolvedConf, "utf8"))?.[1]?.split(" ").includes(domain) ?? false;
-  } catch {
-    return undefined;
-  }
+  const text = readText(resolvedConf);
+  return text === undefined ? undefined : (/^search (.*)/m.exec(text)?.[1]?.split(" ").includes(domain) ?? false);
 }
 
 const resolvectl = (...words: string[]) => run("resolvectl", words, { timeoutMs: 5_000 });

@@ -8,6 +8,7 @@
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import type { Server, Socket } from "node:net";
 import { constants } from "node:os";
@@ -31,6 +32,9 @@ export interface RunResult {
   readonly stdout: string;
   readonly stderr: string;
 }
+
+/** For `acceptStatus`. */
+export const anyStatus: readonly number[] = Array.from({ length: 256 }, (_, status) => status);
 
 const timeoutMsDefault = 10_000;
 /** A listing of 10,000 interfaces in JSON takes about 8 MB. */
@@ -56,12 +60,7 @@ export async function run(command: string, args: readonly string[], options: Run
 
 /** Whether a program can be started at all. */
 export async function isInstalled(command: string, args: readonly string[] = ["--version"]): Promise<boolean> {
-  try {
-    await run(command, args, { acceptStatus: Array.from({ length: 256 }, (_, status) => status) });
-    return true;
-  } catch {
-    return false;
-  }
+  return run(command, args, { acceptStatus: anyStatus }).then(Boolean, () => false);
 }
 
 export interface BackgroundOptions {
@@ -93,15 +92,22 @@ export async function runInBackground(
       cwd: options.workingDirectory,
       env: { ...process.env, ...options.environment },
     });
-    await new Promise<void>((resolve, reject) => {
-      child.once("spawn", resolve);
-      child.once("error", (error) => reject(missing(program, error)));
-    });
+    await once(child, "spawn").catch((error: Error) => Promise.reject(missing(program, error)));
     if (options.server !== undefined) await handOver(child, options.server);
     child.unref();
     return child.pid as number;
   } finally {
     if (typeof log === "number") closeSync(log);
+  }
+}
+
+/** False if there is no such process any more. */
+export function signalProcess(pid: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+    return false;
   }
 }
 
@@ -162,14 +168,9 @@ export async function runInForeground(
   // Listen before the start: the program's first output may trigger a signal.
   for (const signal of passed) process.on(signal, pass);
   try {
-    const started = spawn(command, args, { stdio: "inherit", env: { ...process.env, ...environment } });
-    child = started;
-    return await new Promise<number>((resolve, reject) => {
-      started.once("error", (error) => reject(missing(command, error)));
-      started.once("exit", (status, signal) =>
-        resolve(status ?? 128 + (signal === null ? 0 : constants.signals[signal])),
-      );
-    });
+    child = spawn(command, args, { stdio: "inherit", env: { ...process.env, ...environment } });
+    const [status, signal] = await once(child, "exit").catch((error: Error) => Promise.reject(missing(command, error)));
+    return status ?? 128 + constants.signals[signal as NodeJS.Signals];
   } finally {
     for (const signal of passed) process.off(signal, pass);
   }

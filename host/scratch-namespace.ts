@@ -3,7 +3,7 @@
  * process id, so that runs side by side do not meet, and the namespace goes whatever happens in the test.
  */
 import { netnsOfName } from "./netns.ts";
-import { run } from "./run.ts";
+import { anyStatus, run } from "./run.ts";
 
 export interface ScratchNamespace extends AsyncDisposable {
   readonly name: string;
@@ -12,7 +12,6 @@ export interface ScratchNamespace extends AsyncDisposable {
   run(command: string, ...args: readonly string[]): Promise<{ status: number; stdout: string; stderr: string }>;
 }
 
-const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 let made = 0;
 
 export async function scratchNamespace(label: string): Promise<ScratchNamespace> {

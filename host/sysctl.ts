@@ -6,12 +6,14 @@
  * The router keeps what it sets: `sysctl --system`, cloud-init or a hardening script may reset a setting at any time. The
  * reconciler restores them (kernel/sysctls.ts).
  */
-import { existsSync, readFileSync } from "node:fs";
+
+import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { loadAddon } from "./addon.ts";
 import { hostError } from "./error.ts";
 import { describeErrno } from "./netlink/socket.ts";
 import { netnsIdentity } from "./netns.ts";
+import { readText } from "./text-file.ts";
 import { oneAtATime } from "./turns.ts";
 
 const root = "/proc/sys";
@@ -42,12 +44,8 @@ export function slowNeighbourSettings(device: string, mtu: number): Readonly<Rec
 
 /** Undefined when the kernel has no such setting (a module is not loaded). */
 export async function readSysctl(name: string): Promise<string | undefined> {
-  try {
-    // An asynchronous read would wake a thread of the pool four times, and the router repeats these reads.
-    return readFileSync(`${root}/${name}`, "utf8").trim();
-  } catch {
-    return undefined;
-  }
+  // An asynchronous read would wake a thread of the pool four times, and the router repeats these reads.
+  return readText(`${root}/${name}`)?.trim();
 }
 
 /**

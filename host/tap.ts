@@ -6,7 +6,7 @@
 
 import { gsoMaxSizes } from "./bridge.ts";
 import { hostError } from "./error.ts";
-import { addLink, deleteLink, getLink, setLink } from "./netlink/link.ts";
+import { addLink, getLink, setLink } from "./netlink/link.ts";
 import { switchOffIpv6 } from "./sysctl.ts";
 
 export const overlayTap = "weave-tap";
@@ -32,8 +32,4 @@ export async function ensureTap(name: string, mtu: number, netns?: string): Prom
   await setLink(name, { mtu, gsoMaxSize: gsoMaxSizes.kernel, txQueueLength: framesPerQueue }, netns);
   // Or the host would send neighbour discovery of its own over the overlay.
   await switchOffIpv6([name], netns);
-}
-
-export async function removeTap(name: string, netns?: string): Promise<void> {
-  await deleteLink(name, netns);
 }

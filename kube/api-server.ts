@@ -2,11 +2,12 @@
  * Requests to the Kubernetes API server: JSON over HTTPS, an answer or a stream of lines. Every call has a time limit and a
  * limit on the answer; every failure is a `WeaveError`. One connection a call; the agent makes few.
  */
+
 import type { IncomingMessage } from "node:http";
 import type { SecureContext } from "node:tls";
 import { WeaveError } from "../base/error.ts";
+import { fieldsIn } from "../base/fields.ts";
 import { kubeError, refusal } from "./error.ts";
-import type { Status } from "./objects.ts";
 
 /** How to reach the API server. */
 export interface Access {
@@ -71,7 +72,7 @@ export class ApiServer {
       if (status >= 200 && status < 300) return yield* response as AsyncIterable<string>;
       let text = "";
       for await (const chunk of response as AsyncIterable<string>) text = (text + chunk).slice(0, 10_000);
-      throw refusal(status, wordsOf(text), path);
+      throw refusal(status, String(fieldsIn(text)["message"] ?? text.slice(0, 200)), path);
     } catch (error) {
       if (error instanceof WeaveError) throw error;
       const why = call.signal.aborted ? "no answer in time" : (error as Error).message;
@@ -124,13 +125,5 @@ function parsed<T>(text: string, path: string): T {
     return JSON.parse(text) as T;
   } catch (cause) {
     throw kubeError("KUBE_ANSWER_INVALID", `the API server's answer to ${path} is not valid JSON`, { path }, cause);
-  }
-}
-
-function wordsOf(text: string): string {
-  try {
-    return (JSON.parse(text) as Status).message ?? text;
-  } catch {
-    return text.slice(0, 200);
   }
 }

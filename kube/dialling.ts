@@ -1,9 +1,11 @@
 /** Makes the router dial the other nodes. Targets from other sources stay; the agent stores its own on disk. */
-import { readFileSync } from "node:fs";
+
 import { join } from "node:path";
 import type { StatusView } from "../api/status.ts";
 import { parseHostPort } from "../base/address.ts";
+import { parseJson } from "../base/fields.ts";
 import { placeFile } from "../host/place-file.ts";
+import { readText } from "../host/text-file.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 import { dialledBy, type MeshView, Targets } from "./targets.ts";
 
@@ -57,10 +59,6 @@ function viewOf({ peers, connections, targets }: StatusView): MeshView {
 }
 
 function readTargets(file: string): readonly string[] {
-  try {
-    const read: unknown = JSON.parse(readFileSync(file, "utf8"));
-    return Array.isArray(read) ? read.filter((one) => typeof one === "string") : [];
-  } catch {
-    return [];
-  }
+  const read = parseJson(readText(file) ?? "");
+  return Array.isArray(read) ? read.filter((one) => typeof one === "string") : [];
 }

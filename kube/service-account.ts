@@ -1,7 +1,8 @@
 /** A pod's access to its API server: the address from the environment, the rest from files that kubelet keeps fresh. */
-import { readFileSync } from "node:fs";
+
 import { join } from "node:path";
 import { familyOf } from "../base/ip.ts";
+import { readText } from "../host/text-file.ts";
 import type { Access } from "./api-server.ts";
 import { kubeError } from "./error.ts";
 
@@ -32,9 +33,5 @@ export function namespaceOfPod(): string | undefined {
 }
 
 function read(name: string): string | undefined {
-  try {
-    return readFileSync(join(folder, name), "utf8").trim();
-  } catch {
-    return undefined;
-  }
+  return readText(join(folder, name))?.trim();
 }

@@ -49,10 +49,10 @@ import { removeAllLinks } from "../host/kernel/links.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { removeAllRouting } from "../host/kernel/routing.ts";
 import { removeAllTables } from "../host/kernel/tables.ts";
-import { getLink, setLink } from "../host/netlink/link.ts";
+import { deleteLink, getLink, setLink } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
-import { ensureTap, overlayTap, removeTap } from "../host/tap.ts";
+import { ensureTap, overlayTap } from "../host/tap.ts";
 import type { RouterLog } from "./log.ts";
 
 /** The same for the bridges of all networks. */
@@ -121,7 +121,7 @@ export async function ensureSeparateDevices(
 /** An interface of another type that has one of the names is not ours, and stays. */
 export async function removeSeparateDevices(network: number): Promise<void> {
   const kindOf = async (name: string) => (await getLink(name))?.kind;
-  if ((await kindOf(tapOf(network))) === "tun") await removeTap(tapOf(network));
+  if ((await kindOf(tapOf(network))) === "tun") await deleteLink(tapOf(network));
   if ((await kindOf(bridgeOf(network))) === "bridge") await removeBridge(bridgeOf(network));
 }
 

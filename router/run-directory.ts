@@ -3,12 +3,13 @@
  * Both are only hints; its socket shows whether a router runs.
  */
 
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { problemOf } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
 import type { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { tapSocketOf } from "../datapath/process-client.ts";
+import { readText } from "../host/text-file.ts";
 
 export function announce(paths: RunPaths): void {
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
@@ -25,7 +26,7 @@ export function announceReady(paths: RunPaths): void {
  * its server closed, so any socket there is the next router's.
  */
 export function withdraw(paths: RunPaths): void {
-  if (readPid(paths.routerPid) === process.pid) rmSync(paths.routerPid, { force: true });
+  if (Number(readText(paths.routerPid)) === process.pid) rmSync(paths.routerPid, { force: true });
 }
 
 /** Removes the files of a killed router. Call it only when no router runs. */
@@ -41,14 +42,6 @@ export function clearRunDirectory(paths: RunPaths): void {
   const { datapathSocket, mapKey, failure, datapathFlags, token } = paths;
   for (const file of [datapathSocket, mapKey, failure, datapathFlags, token]) rmSync(file, { force: true });
   rmSync(tapSocketOf(datapathSocket), { force: true });
-}
-
-function readPid(file: string): number | undefined {
-  try {
-    return Number(readFileSync(file, "utf8").trim());
-  } catch {
-    return undefined;
-  }
 }
 
 /** An error here is ignored, because it must not hide the failure itself. */

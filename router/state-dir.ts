@@ -10,10 +10,12 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, st
 import { apiError } from "../api/error.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { fromHex, toHex } from "../base/bytes.ts";
+import { fieldsIn } from "../base/fields.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { newIdentityRemedy } from "../base/remedies.ts";
 import { takeFileLock } from "../host/file-lock.ts";
 import { placeFile } from "../host/place-file.ts";
+import { readText } from "../host/text-file.ts";
 
 export interface StateDirectory extends Disposable {
   readonly path: string;
@@ -170,14 +172,10 @@ function readIdentity(file: string): { readonly seed: Uint8Array; readonly recor
 }
 
 function parseIdentity(text: string): IdentityRecord | undefined {
-  try {
-    const record = JSON.parse(text) as Partial<IdentityRecord> | null;
-    if (record?.version !== identityVersion || typeof record.seed !== "string") return undefined;
-    if (typeof record.machine !== "object" || record.machine === null) return undefined;
-    return record as IdentityRecord;
-  } catch {
-    return undefined;
-  }
+  const record: Partial<IdentityRecord> = fieldsIn(text);
+  if (record.version !== identityVersion || typeof record.seed !== "string") return undefined;
+  if (typeof record.machine !== "object" || record.machine === null) return undefined;
+  return record as IdentityRecord;
 }
 
 function writeIdentity(file: string, record: IdentityRecord): void {
@@ -189,7 +187,7 @@ function takeLock(path: string): Disposable {
   return usable(file, () => {
     const lock = takeFileLock(file);
     if (lock === undefined) {
-      const pid = readHolder(path);
+      const pid = Number(readText(`${path}/${lockPidFile}`)) || undefined;
       throw apiError(
         "STATE_IN_USE",
         `another router${pid === undefined ? "" : ` (process ${pid})`} uses ${path}; stop it, or use another --state-dir`,
@@ -204,14 +202,6 @@ function takeLock(path: string): Disposable {
     }
     return lock;
   });
-}
-
-function readHolder(path: string): number | undefined {
-  try {
-    return Number(readFileSync(`${path}/${lockPidFile}`, "utf8").trim()) || undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 function describe(machine: HardwareFacts): string {
@@ -251,13 +241,9 @@ export function changedFacts(remembered: HardwareFacts, found: HardwareFacts): r
 }
 
 function readLine(path: string): string | undefined {
-  try {
-    // Texts of the device tree end with a zero byte.
-    const line = readFileSync(path, "utf8").replaceAll("\0", "").trim();
-    return line === "" || line.length > 256 ? undefined : line;
-  } catch {
-    return undefined; // not on this kind of machine, or not for us to read
-  }
+  // Texts of the device tree end with a zero byte.
+  const line = readText(path)?.replaceAll("\0", "").trim() ?? "";
+  return line === "" || line.length > 256 ? undefined : line;
 }
 
 /** The UUID of the root file system, if it is on a disk of its own. */

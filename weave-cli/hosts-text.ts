@@ -1,8 +1,10 @@
 /** `weave status` as text: whether this host is ready, the table of hosts, then warnings. Pure. */
+
 import { hostLabels } from "../api/host-label.ts";
 import { pathText } from "../api/host-path.ts";
 import type { HostView } from "../api/hosts.ts";
 import type { ReadyView, StatusView } from "../api/status.ts";
+import { abridged } from "../base/lists.ts";
 import { newIdentityRemedy } from "../base/remedies.ts";
 import { areBehindNats, failedInTunnel, failingConnections, failureText, needsTunnel } from "./connection-troubles.ts";
 import { policyStateText } from "./policy-text.ts";
@@ -78,8 +80,7 @@ function hostWarnings({ hosts, router, peers }: Summary): readonly string[] {
   const label = hostLabels(hosts);
   const about = (has: (host: HostView) => boolean, text: (names: string) => string) => {
     const names = hosts.filter((host) => host.path !== "self" && has(host)).map(label);
-    const more = names.length > namesShown ? ` and ${names.length - namesShown} more` : "";
-    return names.length === 0 ? [] : [text(names.slice(0, namesShown).join(", ") + more)];
+    return names.length === 0 ? [] : [text(abridged(names, namesShown))];
   };
   return [
     ...about(

@@ -64,7 +64,8 @@ async function follow(file: string, from: number, write: (line: string) => void)
       lines.forEach(write);
       continue;
     }
-    const rotated = inodeAt(file);
+    // For a moment there is no file.
+    const rotated = statSync(file, { throwIfNoEntry: false })?.ino;
     if (rotated !== undefined && rotated !== fstatSync(descriptor).ino) {
       closeSync(descriptor);
       descriptor = openSync(file, "r");
@@ -73,13 +74,5 @@ async function follow(file: string, from: number, write: (line: string) => void)
       continue;
     }
     await sleep(pollMs);
-  }
-}
-
-function inodeAt(file: string): number | undefined {
-  try {
-    return statSync(file).ino;
-  } catch {
-    return undefined; // between two files
   }
 }

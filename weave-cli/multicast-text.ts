@@ -1,6 +1,8 @@
 /** `weave status multicast` as text. Pure. */
+
 import { hostLabel } from "../api/host-label.ts";
 import type { MulticastView } from "../api/multicast.ts";
+import { abridged } from "../base/lists.ts";
 import { rate, table } from "./render.ts";
 
 const namesShownMax = 4;
@@ -28,7 +30,4 @@ export function multicastText({ groups, unfiltered }: MulticastView): string {
   return `${text}\n\nThese hosts receive all groups, because they have just started or have too many groups: ${some(hosts)}`;
 }
 
-function some(names: readonly string[]): string {
-  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : "";
-  return names.length === 0 ? "-" : `${names.slice(0, namesShownMax).join(", ")}${more}`;
-}
+const some = (names: readonly string[]) => abridged(names, namesShownMax) || "-";

@@ -1,6 +1,8 @@
 /** `weave network create`, `ls` and `rm`. */
+
 import { WeaveClient } from "../api/client.ts";
 import type { NetworkView } from "../api/networks.ts";
+import { abridged } from "../base/lists.ts";
 import { explainingWait } from "./address-wait.ts";
 import { note, print } from "./output.ts";
 import { table } from "./render.ts";
@@ -35,7 +37,5 @@ export async function remove(name: string, { json = false }: Options): Promise<v
 const hostsShownMax = 8;
 
 function hostsText({ hosts }: NetworkView): string {
-  if (hosts === null) return "all";
-  const more = hosts.length > hostsShownMax ? ` and ${hosts.length - hostsShownMax} more` : "";
-  return hosts.slice(0, hostsShownMax).join(" ") + more || "-";
+  return hosts === null ? "all" : abridged(hosts, hostsShownMax, " ") || "-";
 }

@@ -1,8 +1,10 @@
 /** The processes that a launch leaves running. Their ids are in the run directory, but the kernel may have reused an id. */
-import { readFileSync } from "node:fs";
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunPaths } from "../api/paths.ts";
 import { isProgram } from "../host/program.ts";
+import { signalProcess } from "../host/run.ts";
+import { readText } from "../host/text-file.ts";
 import { cliError } from "./error.ts";
 
 const endMsMax = 15_000;
@@ -21,7 +23,7 @@ export function routerPid(paths: RunPaths): number | undefined {
 
 /** Asks it to end, with the router under it, and waits. @throws ROUTER_DOES_NOT_END */
 export async function endSupervisor(pid: number): Promise<void> {
-  signal(pid);
+  signalProcess(pid, "SIGTERM");
   await awaitEnd(pid);
 }
 
@@ -39,29 +41,13 @@ export async function awaitEnd(pid: number | undefined): Promise<void> {
 }
 
 function pidIn(file: string, program: string): number | undefined {
-  try {
-    const pid = Number(readFileSync(file, "utf8").trim());
-    const words = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
-    return words.some((word) => isProgram(word, program)) ? pid : undefined;
-  } catch {
-    return undefined;
-  }
+  const pid = Number(readText(file));
+  const words = readText(`/proc/${pid}/cmdline`)?.split("\0") ?? [];
+  return words.some((word) => isProgram(word, program)) ? pid : undefined;
 }
 
 /** False as well for a zombie. */
 export function isAlive(pid: number): boolean {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    return !/^\) [ZX]/.test(stat.slice(stat.lastIndexOf(")")));
-  } catch {
-    return false;
-  }
-}
-
-function signal(pid: number): void {
-  try {
-    process.kill(pid, "SIGTERM");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
+  const stat = readText(`/proc/${pid}/stat`);
+  return stat !== undefined && !/^\) [ZX]/.test(stat.slice(stat.lastIndexOf(")")));
 }

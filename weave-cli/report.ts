@@ -15,7 +15,7 @@ import { dirname, join, resolve } from "node:path";
 import { WeaveClient } from "../api/client.ts";
 import type { ReportView } from "../api/report.ts";
 import { listChains, listRules } from "../host/nftables/listing.ts";
-import { run } from "../host/run.ts";
+import { anyStatus, run } from "../host/run.ts";
 import { assertRoot, cliError } from "./error.ts";
 import { logFile } from "./logs.ts";
 import { print, printLines } from "./output.ts";
@@ -35,7 +35,6 @@ const commands: Readonly<Record<string, readonly string[]>> = {
 };
 const logBytesMax = 4 * 1024 * 1024;
 const timeoutMs = 60_000;
-const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 
 export async function report(file: string | undefined, { json = false }: { readonly json?: boolean }): Promise<void> {
   if (json) return print({ json }, await reportOfRouter(), () => "");

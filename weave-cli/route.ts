@@ -4,14 +4,10 @@ import type { RoutesView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { explainingWait } from "./address-wait.ts";
-import { note, print } from "./output.ts";
+import { note, type OutputOptions, print } from "./output.ts";
 import { routesText } from "./routes-text.ts";
 
-interface Json {
-  readonly json?: boolean;
-}
-
-export async function add(network: string, { json = false, twoWay = false }: Json & { twoWay?: boolean }) {
+export async function add(network: string, { json = false, twoWay = false }: OutputOptions & { twoWay?: boolean }) {
   const route = await explainingWait(new WeaveClient().call("PUT /v1/routes", { network, twoWay }), json);
   print({ json }, route, () => `${route.network}: ${route.state}`);
   if (route.state !== "unapproved" || json) return;
@@ -19,11 +15,11 @@ export async function add(network: string, { json = false, twoWay = false }: Jso
   note(`  weave route approve ${route.network} ${route.host.id}`);
 }
 
-export async function remove(network: string, { json = false }: Json): Promise<void> {
+export async function remove(network: string, { json = false }: OutputOptions): Promise<void> {
   print({ json }, await new WeaveClient().call("DELETE /v1/routes", { network }), () => "");
 }
 
-export async function approve(network: string, host: string, { json = false }: Json): Promise<void> {
+export async function approve(network: string, host: string, { json = false }: OutputOptions): Promise<void> {
   print(
     { json },
     await new WeaveClient().call("PUT /v1/routes/approvals", { network, host }),
@@ -31,11 +27,11 @@ export async function approve(network: string, host: string, { json = false }: J
   );
 }
 
-export async function revoke(network: string, host: string, { json = false }: Json): Promise<void> {
+export async function revoke(network: string, host: string, { json = false }: OutputOptions): Promise<void> {
   print({ json }, await new WeaveClient().call("DELETE /v1/routes/approvals", { network, host }), () => "");
 }
 
-export async function list({ json = false, bird = false }: Json & { bird?: boolean }): Promise<void> {
+export async function list({ json = false, bird = false }: OutputOptions & { bird?: boolean }): Promise<void> {
   const client = new WeaveClient();
   const view = await client.call("GET /v1/routes");
   if (bird) return print({ json }, view, birdText);

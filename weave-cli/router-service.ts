@@ -1,4 +1,5 @@
 /** Starts and ends the router: under systemd or, without systemd, under the supervisor (`router/supervisor.sh`). */
+
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
@@ -7,6 +8,7 @@ import type { LaunchOrders } from "../api/launch-orders.ts";
 import { runPaths } from "../api/paths.ts";
 import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
+import { parseJson } from "../base/fields.ts";
 import { placeFile } from "../host/place-file.ts";
 import { installation, routerProgram } from "../host/program.ts";
 import { run, runInBackground } from "../host/run.ts";
@@ -102,10 +104,7 @@ async function awaitReady(supervisor: number | undefined): Promise<StatusView> {
 }
 
 function errorIn(text: string): WeaveError | undefined {
-  try {
-    const problem: unknown = JSON.parse(text);
-    return isProblem(problem) ? new WeaveError(problem.code, problem.detail, problem.facts) : undefined;
-  } catch {
-    return undefined; // empty, or not yet whole
-  }
+  // The file may be empty, or not yet whole.
+  const problem = parseJson(text);
+  return isProblem(problem) ? new WeaveError(problem.code, problem.detail, problem.facts) : undefined;
 }

@@ -29,7 +29,7 @@ const client = new WeaveClient({ socket });
 
 beforeAll(async () => {
   server = createApiServer(handlers, () => {});
-  await listenOn(server, socket, "no-such-group");
+  await listenOn(server, socket);
 });
 afterAll(() => {
   server.close();

@@ -4,6 +4,7 @@
  *
  * Limits: `connectionsMax` connections; headers and body within `requestMs`.
  */
+import { once } from "node:events";
 import { chmodSync, chownSync, readFileSync, rmSync } from "node:fs";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { connect } from "node:net";
@@ -55,22 +56,16 @@ export function answererOf(
  * Listens on the socket's path. Replaces a socket that a dead router left.
  * @throws ROUTER_ALREADY_RUNNING
  */
-export async function listenOn(server: Server, socket: string, group: string = "weave"): Promise<void> {
+export async function listenOn(server: Server, socket: string): Promise<void> {
   await assertUnanswered(socket);
   rmSync(socket, { force: true });
   const umask = process.umask(0o177);
   try {
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen(socket, () => {
-        server.off("error", reject);
-        resolve();
-      });
-    });
+    await once(server.listen(socket), "listening");
   } finally {
     process.umask(umask);
   }
-  const id = groupId(group);
+  const id = groupId("weave");
   if (id === undefined) return;
   chownSync(socket, 0, id);
   chmodSync(socket, 0o660);
@@ -151,16 +146,11 @@ function send(response: ServerResponse, type: string, { status, text, headers }:
   response.end(text);
 }
 
-function isAnswered(socket: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = connect(socket);
-    const settle = (answers: boolean) => {
-      probe.destroy();
-      resolve(answers);
-    };
-    probe.once("connect", () => settle(true));
-    probe.once("error", () => settle(false));
-  });
+async function isAnswered(socket: string): Promise<boolean> {
+  const probe = connect(socket);
+  return once(probe, "connect")
+    .then(Boolean, () => false)
+    .finally(() => probe.destroy());
 }
 
 /** Undefined when the host has no such group. */

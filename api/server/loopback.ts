@@ -1,5 +1,6 @@
 /** Shared code of the servers that listen on TCP loopback, where every local user and web page can send requests. */
 
+import { once } from "node:events";
 import type { Server } from "node:http";
 import type { Endpoint } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
@@ -15,16 +16,10 @@ export function isAskedByAddress(host: string | undefined): boolean {
 }
 
 /** @throws the system's error when it cannot listen */
-export function listenAt(server: Server, { host, port }: Endpoint): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ host, port, exclusive: true }, () => {
-      server.off("error", reject);
-      // A failed accept (no memory, too many files) must not end the router. The client retries.
-      server.on("error", () => ignoreError("loopback-accept-failed"));
-      resolve();
-    });
-  });
+export async function listenAt(server: Server, { host, port }: Endpoint): Promise<void> {
+  await once(server.listen({ host, port, exclusive: true }), "listening");
+  // A failed accept (no memory, too many files) must not end the router. The client retries.
+  server.on("error", () => ignoreError("loopback-accept-failed"));
 }
 
 export function closeNow(server: Server): void {

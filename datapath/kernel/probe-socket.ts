@@ -6,6 +6,7 @@
  */
 
 import { createSocket, type Socket } from "node:dgram";
+import { once } from "node:events";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Probe } from "./route-probes.ts";
 
@@ -62,21 +63,16 @@ export class RangeSocket {
   }
 }
 
-function bound(address: string, port: number): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    const socket = createSocket("udp4");
-    socket.once("error", (error) => {
-      socket.close();
-      reject(error);
-    });
-    socket.bind(port, address, () => {
-      socket.removeAllListeners("error");
-      // Errors come from a failed path, which the next probe detects.
-      socket.on("error", () => ignoreError("probe-counts-as-lost"));
-      socket.unref();
-      resolve(socket);
-    });
-  });
+async function bound(address: string, port: number): Promise<Socket> {
+  const socket = createSocket("udp4");
+  try {
+    await once(socket.bind(port, address), "listening");
+  } catch (error) {
+    socket.close();
+    throw error;
+  }
+  // Errors come from a failed path, which the next probe detects.
+  return socket.on("error", () => ignoreError("probe-counts-as-lost")).unref();
 }
 
 function kindOf(message: Buffer): number | undefined {

@@ -10,6 +10,7 @@ import type { NetworkView } from "../../api/networks.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { abridged } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { dockerPid } from "../../host/docker.ts";
@@ -232,7 +233,9 @@ export class HostNetworks {
     // Their records keep its subnet, which another network must not get.
     const confined = this.#confinedTo(name);
     if (confined.length > 0)
-      throw refusal(`it is granted to ${listed(confined)}. Eject its hosts and cancel its invitations first`);
+      throw refusal(
+        `it is granted to ${abridged(confined.toSorted(), namedMax)}. Eject its hosts and cancel its invitations first`,
+      );
     await this.prune();
     await this.#inTurn(async () => {
       this.get(name);
@@ -358,7 +361,7 @@ export class HostNetworks {
     );
     const remedy =
       holders.length > 0 ? `Remove ${holders.join(" and ")} first` : "Detach its containers first; weave ps lists them";
-    const text = `cannot remove network ${name}: it is in use on ${listed(users.map((host) => this.#nameOf(host)))}. ${remedy}`;
+    const text = `cannot remove network ${name}: it is in use on ${abridged(users.map((host) => this.#nameOf(host)).toSorted(), namedMax)}. ${remedy}`;
     return apiError("NETWORK_IN_USE", text, { network: name });
   }
 
@@ -413,9 +416,4 @@ export class HostNetworks {
   #report(name: string, { message }: Error): void {
     this.#deps.event(event("warn", name, { reason: message }));
   }
-}
-
-function listed(names: readonly string[]): string {
-  const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
-  return names.toSorted().slice(0, namedMax).join(", ") + more;
 }

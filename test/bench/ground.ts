@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
-import { run, runInBackground } from "../../host/run.ts";
+import { run, runInBackground, signalProcess } from "../../host/run.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { prioritize } from "./priority.ts";
 
@@ -164,27 +164,18 @@ export class Ground implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const alive = this.#processes.filter((pid) => signal(pid, "SIGTERM"));
+    const alive = this.#processes.filter((pid) => signalProcess(pid, "SIGTERM"));
     for (const deadline = performance.now() + endMsMax; performance.now() < deadline; await sleep(50)) {
-      if (!alive.some((pid) => signal(pid, 0))) break;
+      if (!alive.some((pid) => signalProcess(pid, 0))) break;
     }
-    for (const pid of alive) signal(pid, "SIGKILL");
+    for (const pid of alive) signalProcess(pid, "SIGKILL");
     for (const name of this.#namespaces) {
       // A router that never became ready may have started a datapath process.
       const { stdout } = await run("ip", ["netns", "pids", name], { acceptStatus: [0, 1, 255] });
-      for (const pid of stdout.match(/\d+/g) ?? []) signal(Number(pid), "SIGKILL");
+      for (const pid of stdout.match(/\d+/g) ?? []) signalProcess(Number(pid), "SIGKILL");
       await run("ip", ["netns", "del", name], { acceptStatus: [0, 1] });
     }
     rmSync(this.folder, { recursive: true, force: true });
-  }
-}
-
-/** False when there is no such process any more. */
-function signal(pid: number, name: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(pid, name);
-  } catch {
-    return false;
   }
 }
 

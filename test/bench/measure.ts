@@ -1,6 +1,8 @@
 /** The figures of a row that is up, one after the other. A figure that a program could not take is left out. */
+
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { anyStatus } from "../../host/run.ts";
 import type { Condition, Ground } from "./ground.ts";
 import { runPrioritized } from "./priority.ts";
 import { usageOf } from "./process-usage.ts";
@@ -42,7 +44,6 @@ const datagramBytes = 64;
 const pingsPerSecond = 100;
 /** Until a TCP stream has found its speed. */
 const rampUpSeconds = 0.3;
-const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 
 /** Starts the receiving end of all figures. It ends with the ground. */
 export async function serve(way: Way, ground: Ground): Promise<void> {

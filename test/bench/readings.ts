@@ -2,6 +2,7 @@
  * Parses the programs' output: iperf3's JSON (3.12), iputils' ping, /proc/stat (proc(5)). Pure; a text that does not
  * hold the number gives undefined, which the table shows as a hole rather than as a zero.
  */
+import { fieldsIn } from "../../base/fields.ts";
 
 interface IperfSum {
   readonly bits_per_second?: number;
@@ -33,12 +34,8 @@ export function udpBytesPerSecond(json: string): number | undefined {
 }
 
 function reportOf(json: string): IperfReport | undefined {
-  try {
-    const report = JSON.parse(json) as IperfReport;
-    return report.error === undefined ? report : undefined;
-  } catch {
-    return undefined;
-  }
+  const report: IperfReport = fieldsIn(json);
+  return report.error === undefined ? report : undefined;
 }
 
 /** Milliseconds of each answer. */

@@ -1,9 +1,10 @@
 /** Names the firewall rule that stopped a probe, and the command that lets such packets pass. */
-import { readFileSync } from "node:fs";
+
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { familyOf } from "../../base/ip.ts";
 import type { Fate } from "../../host/probe/probe.ts";
 import { isWeaves, placeText, type RulePlace } from "../../host/probe/trace.ts";
+import { readText } from "../../host/text-file.ts";
 
 /** An exception for some packets, in the language of each firewall. */
 export interface Opening {
@@ -95,9 +96,5 @@ function isUfws({ table, chain, handle }: RulePlace): boolean {
 }
 
 function isUfwEnabled(): boolean {
-  try {
-    return /^ENABLED=yes/m.test(readFileSync("/etc/ufw/ufw.conf", "utf8"));
-  } catch {
-    return false;
-  }
+  return /^ENABLED=yes/m.test(readText("/etc/ufw/ufw.conf") ?? "");
 }

@@ -5,7 +5,7 @@
  * not answer.
  */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { access, constants, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { defaultCniFolders } from "../../api/defaults.ts";
@@ -16,6 +16,7 @@ import { isProgram } from "../../host/program.ts";
 import { routesOverlapping } from "../../host/route.ts";
 import { run } from "../../host/run.ts";
 import { readSysctl } from "../../host/sysctl.ts";
+import { readText } from "../../host/text-file.ts";
 import { underlayDevices } from "../../host/underlay-devices.ts";
 import { attachedHere } from "./attached.ts";
 import { cniFindings } from "./cni.ts";
@@ -102,7 +103,8 @@ async function forwardsForContainers(): Promise<boolean | undefined> {
 }
 
 async function readListeners(): Promise<readonly Listener[]> {
-  return listenersIn((await printed("ss", ["-H", "-l", "-n", "-t", "-u", "-p"])) ?? "");
+  const listed = await run("ss", ["-H", "-l", "-n", "-t", "-u", "-p"]).catch(() => undefined);
+  return listenersIn(listed?.stdout ?? "");
 }
 
 const datapathProgram = "build/weave-datapath";
@@ -112,7 +114,7 @@ function weavesAmong(listeners: readonly Listener[]): ReadonlyMap<string, number
   const found = new Map<string, number>();
   for (const { pid } of listeners) {
     if (pid === undefined) continue;
-    const words = (textOf(`/proc/${pid}/cmdline`) ?? "").split("\0");
+    const words = (readText(`/proc/${pid}/cmdline`) ?? "").split("\0");
     for (const program of ["router/main", datapathProgram])
       if (words.some((word) => isProgram(word, program))) found.set(program, pid);
   }
@@ -135,8 +137,8 @@ export function listenersIn(text: string): readonly Listener[] {
 
 async function resourceFacts(options: InspectOptions): Promise<ResourceFacts> {
   const [routerPid] = options.ours;
-  const available = /^MemAvailable:\s+(\d+) kB/m.exec(textOf("/proc/meminfo") ?? "")?.[1];
-  const limits = textOf(`/proc/${routerPid ?? "self"}/limits`) ?? textOf("/proc/self/limits") ?? "";
+  const available = /^MemAvailable:\s+(\d+) kB/m.exec(readText("/proc/meminfo") ?? "")?.[1];
+  const limits = readText(`/proc/${routerPid ?? "self"}/limits`) ?? readText("/proc/self/limits") ?? "";
   const files = /^Max open files\s+\S+\s+(\S+)/m.exec(limits)?.[1];
   return {
     running: routerPid !== undefined,
@@ -172,24 +174,5 @@ async function stateFacts({ stateDirectory: path, stateRefusals: refusals }: Ins
 }
 
 async function modeOf(path: string): Promise<number | undefined> {
-  return stat(path).then(
-    ({ mode }) => mode,
-    () => undefined,
-  );
-}
-
-function textOf(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return undefined;
-  }
-}
-
-/** A program's output, or undefined if it is missing or fails. */
-async function printed(command: string, args: readonly string[]): Promise<string | undefined> {
-  return run(command, args).then(
-    ({ stdout }) => stdout,
-    () => undefined,
-  );
+  return (await stat(path).catch(() => undefined))?.mode;
 }

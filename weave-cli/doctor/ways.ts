@@ -1,4 +1,5 @@
 /** Checks the paths to other hosts: their MTU, whether TCP passes, and whether this host's kernel drops packets. Pure. */
+import { abridged } from "../../base/lists.ts";
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface WayFacts {
@@ -120,10 +121,8 @@ const shownMax = 5;
 
 /** One finding that names all these hosts, or none if the list is empty. */
 function ofThose(ways: readonly WayFacts[], found: (names: string) => Finding): readonly Finding[] {
-  if (ways.length === 0) return [];
-  const names = ways.slice(0, shownMax).map(({ name }) => name);
-  const more = ways.length - names.length;
-  return [found(more > 0 ? `${names.join(", ")} and ${more} more` : names.join(", "))];
+  const names = ways.map(({ name }) => name);
+  return names.length === 0 ? [] : [found(abridged(names, shownMax))];
 }
 
 function hosts(count: number): string {

@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { type RunResult, run, runInForeground } from "../../host/run.ts";
+import { anyStatus, type RunResult, run, runInForeground } from "../../host/run.ts";
 import { hostEnvironment } from "./host-process.ts";
 import { containerNamed, hostNamed, labFolder, readLab } from "./state.ts";
 import { entryTo } from "./virtual-host.ts";
@@ -47,8 +47,6 @@ export async function labRun(
   const { args, environment } = await entryInto(request);
   return run("nsenter", args, { ...options, environment, acceptStatus: anyStatus });
 }
-
-const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 
 /** The arguments of `nsenter`, which becomes the program, and its environment. Throws as `labExec`. */
 export async function entryInto(

@@ -2,8 +2,10 @@
  * Processes of a lab, identified by id and start time, because ids are reused. Nothing is ever found or ended by its
  * name. Everything that runs in a host's namespaces is found through these.
  */
+
 import { readdir, readFile, readlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { signalProcess } from "../../host/run.ts";
 
 export interface ProcessRecord {
   readonly pid: number;
@@ -29,18 +31,10 @@ export async function isAlive(process: ProcessRecord): Promise<boolean> {
 
 /** Kills without any chance to clean up, and waits until it is gone. Does nothing when it is gone already. */
 export async function killAndWait(victims: readonly ProcessRecord[]): Promise<void> {
-  for (const victim of victims) if (await isAlive(victim)) signal(victim.pid, "SIGKILL");
+  for (const victim of victims) if (await isAlive(victim)) signalProcess(victim.pid, "SIGKILL");
   const deadline = performance.now() + 5_000;
   for (const victim of victims) {
     while ((await isAlive(victim)) && performance.now() < deadline) await sleep(5);
-  }
-}
-
-function signal(pid: number, name: NodeJS.Signals): void {
-  try {
-    process.kill(pid, name);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
   }
 }
 

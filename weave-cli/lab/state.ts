@@ -15,8 +15,10 @@
  *
  * Cuts are stored only in the switch's rules (`link.ts`).
  */
+
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { parseJson } from "../../base/fields.ts";
 import { invalidArgument, labError } from "./error.ts";
 import type { NatKind } from "./nat.ts";
 import type { ProcessRecord } from "./process.ts";
@@ -205,11 +207,7 @@ export async function writeHolder(host: LabHost, holder: ProcessRecord | undefin
 
 /** Undefined when there is no such file, or it is not JSON. */
 export async function readJson<T>(file: string): Promise<T | undefined> {
-  try {
-    return JSON.parse(await readFile(file, "utf8")) as T;
-  } catch {
-    return undefined;
-  }
+  return parseJson(await readFile(file, "utf8").catch(() => "")) as T | undefined;
 }
 
 let written = 0;

@@ -5,6 +5,7 @@
  *
  * The turn is an abstract unix socket: nothing on disk, and the kernel ends it with its process, however that ends.
  */
+import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { labError } from "./error.ts";
@@ -17,20 +18,17 @@ const patienceMs = 60_000;
 export async function takeTurn(): Promise<AsyncDisposable> {
   for (const deadline = performance.now() + patienceMs; performance.now() < deadline; await sleep(pollMs)) {
     const server = await listenIfFree();
-    if (server !== undefined)
-      return { [Symbol.asyncDispose]: () => new Promise((resolve) => server.close(() => resolve())) };
+    if (server !== undefined) return server;
   }
   throw labError("LAB_NOT_READY", `another weave lab command has been at work for ${patienceMs / 1_000} s`, {
     what: "turn",
   });
 }
 
-function listenIfFree(): Promise<Server | undefined> {
-  return new Promise((resolve, reject) => {
-    const server = createServer((socket) => socket.destroy());
-    server.once("error", (error: NodeJS.ErrnoException) =>
-      error.code === "EADDRINUSE" ? resolve(undefined) : reject(error),
-    );
-    server.listen(name, () => resolve(server));
-  });
+async function listenIfFree(): Promise<Server | undefined> {
+  const server = createServer((socket) => socket.destroy()).listen(name);
+  return once(server, "listening").then(
+    () => server,
+    (error: NodeJS.ErrnoException) => (error.code === "EADDRINUSE" ? undefined : Promise.reject(error)),
+  );
 }

@@ -1,6 +1,6 @@
 /** Streams and pings between two network namespaces. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { runInBackground } from "../../../host/run.ts";
+import { runInBackground, signalProcess } from "../../../host/run.ts";
 import { containerMtu } from "../ground.ts";
 import { prioritize, runPrioritized } from "../priority.ts";
 import { tcpReading } from "../readings.ts";
@@ -20,15 +20,7 @@ const setupSecondsMax = 120;
 /** A program that ends with its scope. */
 export async function background(netns: string, program: string, ...words: string[]): Promise<Disposable> {
   const pid = prioritize(await runInBackground(program, words, { netns }));
-  return {
-    [Symbol.dispose]() {
-      try {
-        process.kill(pid, "SIGTERM");
-      } catch {
-        // It has ended.
-      }
-    },
-  };
+  return { [Symbol.dispose]: () => void signalProcess(pid, "SIGTERM") };
 }
 
 /** Mbit/s of one TCP stream as they arrived; NaN if it failed. */
