@@ -39,30 +39,8 @@ import { type OverlayInput, overlayOf, type PeersInput, peersOf, samePeers } fro
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
-export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterStatus> {
-  /** Parts of the status, for frequent callers. */
-  ipamStatus(): RouterStatus["ipam"];
-  topology(): RouterStatus["topology"];
-  peerAddresses(): readonly string[];
-  targets(): ReadonlyMap<string, PeerKey | undefined>;
-  isAdmin(peer: PeerKey): boolean;
-  /** The values that hosts share with the whole mesh. */
-  readonly values: SharedValuesView;
-  /** The owners of addresses in a routed mesh; the same object while nothing changed. */
-  ownership(): Ownership | undefined;
-  /** Which hosts may use which addresses; undefined without a ring. */
-  addressUsers(): AddressUsers | undefined;
-  /** Other hosts' descriptions of themselves. */
-  survey(): SurveyStatus;
-  isMember(host: PeerKey): boolean;
-  /**
-   * Whether the host is a member that may use the network of this number. Cheap. After an
-   * answer changed, the step has the output `members-changed`.
-   */
-  mayUseNetwork(host: PeerKey, network: number): boolean;
-  /** The networks to which an admin confined the host; undefined: it did not. */
-  confinementOf(host: PeerKey): readonly GrantedNetwork[] | undefined;
-}
+/** The machines that have timers, in the order in which they are woken. */
+const timedMachines = ["members", "mesh", "gossip", "ipam", "founding", "survey", "datapath"] as const;
 
 /** Inner messages of one step; thousands of peers that come at once stay far below. */
 const innerMessagesMax = 1_000_000;
@@ -75,10 +53,10 @@ const ownershipPacing = { leastMs: 20, mostMs: 250 };
 
 /** A router as it was when `ports.durable` was last synced; feed it `wake` first. */
 export function createRouterCore(deps: RouterDeps, options: RouterOptions): RouterCore {
-  return new Core(machinesOf(deps, options));
+  return new RouterCore(machinesOf(deps, options));
 }
 
-class Core implements RouterCore {
+export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStatus> {
   readonly #machines: Machines;
   #inner: InnerMessage[] = [];
   #started = false;
@@ -141,6 +119,7 @@ class Core implements RouterCore {
     };
   }
 
+  /** Parts of the status, for frequent callers. */
   ipamStatus(): RouterStatus["ipam"] {
     return this.#machines.ipam.status();
   }
@@ -157,6 +136,7 @@ class Core implements RouterCore {
     return this.#machines.mesh.targets();
   }
 
+  /** The values that hosts share with the whole mesh. */
   get values(): SharedValuesView {
     return this.#machines.values;
   }
@@ -165,14 +145,17 @@ class Core implements RouterCore {
     return this.#machines.members.isAdmin(peer);
   }
 
+  /** The owners of addresses in a routed mesh; the same object while nothing changed. */
   ownership(): Ownership | undefined {
     return this.#machines.ipam.ownership();
   }
 
+  /** Which hosts may use which addresses; undefined without a ring. */
   addressUsers(): AddressUsers | undefined {
     return this.#machines.ipam.addressUsers();
   }
 
+  /** Other hosts' descriptions of themselves. */
   survey(): SurveyStatus {
     return this.#machines.survey.status();
   }
@@ -181,10 +164,15 @@ class Core implements RouterCore {
     return this.#machines.members.isMember(host);
   }
 
+  /**
+   * Whether the host is a member that may use the network of this number. Cheap. After an
+   * answer changed, the step has the output `members-changed`.
+   */
   mayUseNetwork(host: PeerKey, network: number): boolean {
     return this.#machines.members.mayUseNetwork(host, network);
   }
 
+  /** The networks to which an admin confined the host; undefined: it did not. */
   confinementOf(host: PeerKey): readonly GrantedNetwork[] | undefined {
     return this.#machines.members.termsOf(host).networks;
   }
@@ -210,15 +198,7 @@ class Core implements RouterCore {
   }
 
   #wake(now: Millis, all: boolean): void {
-    const wake = { kind: "wake" } as const;
-    const { members, founding, mesh, gossip, ipam, survey, datapath } = this.#wakeAts;
-    if (all || members <= now) this.#post({ to: "members", input: wake });
-    if (all || mesh <= now) this.#post({ to: "mesh", input: wake });
-    if (all || gossip <= now) this.#post({ to: "gossip", input: wake });
-    if (all || ipam <= now) this.#post({ to: "ipam", input: wake });
-    if (all || founding <= now) this.#post({ to: "founding", input: wake });
-    if (all || survey <= now) this.#post({ to: "survey", input: wake });
-    if (all || datapath <= now) this.#post({ to: "datapath", input: wake });
+    for (const to of timedMachines) if (all || this.#wakeAts[to] <= now) this.#post({ to, input: { kind: "wake" } });
   }
 
   /** Each connection that carries a message is checked, so an empty unicast tests the whole way to a distant host. */
@@ -291,14 +271,8 @@ class Core implements RouterCore {
           outputs.push(message.output);
       }
     }
-    if (stepped.has("members")) this.#wakeAts.members = members.wakeAt();
-    if (stepped.has("founding")) this.#wakeAts.founding = founding.wakeAt();
-    if (stepped.has("mesh")) this.#wakeAts.mesh = mesh.wakeAt();
-    if (stepped.has("gossip")) this.#wakeAts.gossip = gossip.wakeAt();
-    if (stepped.has("ipam")) this.#wakeAts.ipam = ipam.wakeAt();
+    for (const name of timedMachines) if (stepped.has(name)) this.#wakeAts[name] = this.#machines[name].wakeAt();
     this.#ownershipDue ||= stepped.has("ipam") || stepped.has("values");
-    if (stepped.has("survey")) this.#wakeAts.survey = survey.wakeAt();
-    if (stepped.has("datapath")) this.#wakeAts.datapath = datapath.wakeAt();
     this.#innerMost = Math.max(this.#innerMost, this.#inner.length);
     this.#inner = [];
   }
@@ -505,10 +479,7 @@ class Core implements RouterCore {
     this.#overlayPacing.took(now, peers.present.size);
     if (!this.#peers || !samePeers(peers, this.#peers)) {
       this.#peers = peers;
-      this.#post({ to: "members", input: peers });
-      this.#post({ to: "founding", input: peers });
-      this.#post({ to: "ipam", input: peers });
-      this.#post({ to: "survey", input: peers });
+      for (const to of ["members", "founding", "ipam", "survey"] as const) this.#post({ to, input: peers });
       this.#post({ to: "outside", output: { kind: "present-changed" } });
     }
     this.#overlay = overlayOf(view, (host) => this.confinementOf(host), this.#overlay);

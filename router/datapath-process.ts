@@ -12,18 +12,14 @@ import {
   ensureProcess,
   killProcess,
   ProcessClient,
+  type ProcessEvents,
   type ProcessOptions,
   processFlags,
 } from "../datapath/process-client.ts";
 import { run } from "../host/run.ts";
 import { overlayTap } from "../host/tap.ts";
 import type { RouterConfig } from "./config/config.ts";
-import {
-  type DatapathSupervision,
-  type ProcessConnection,
-  type ProcessEvents,
-  superviseDatapath,
-} from "./datapath-supervision.ts";
+import { DatapathSupervision, type ProcessConnection } from "./datapath-supervision.ts";
 import type { Drive } from "./drive.ts";
 import type { RouterLog } from "./log.ts";
 
@@ -81,7 +77,7 @@ export function superviseProcess(
     logFile: `${config.logFile === undefined ? paths.directory : dirname(config.logFile)}/datapath.log`,
   };
   const unit = environment["WEAVE_DATAPATH_UNIT"];
-  return superviseDatapath({
+  return new DatapathSupervision({
     wanted: { port: options.port, underlayMtu, fastPath: options.fastPath },
     open: (events) =>
       openDatapath(options, events, unit === undefined ? undefined : { name: unit, flagsFile: paths.datapathFlags }),

@@ -1,8 +1,10 @@
 /** The supervision of the datapath process, with a process of the test's own. */
+
 import { expect, onTestFinished, test, vi } from "vitest";
+import type { ProcessEvents } from "../datapath/process-client.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import type { RouterInput } from "./core-types.ts";
-import { type ProcessEvents, superviseDatapath } from "./datapath-supervision.ts";
+import { DatapathSupervision } from "./datapath-supervision.ts";
 
 function state(port: number): Extract<FromProcess, { readonly kind: "state" }> {
   return {
@@ -27,7 +29,7 @@ async function supervised(first: FromProcess) {
   const sent: ToProcess["kind"][] = [];
   const named: string[] = [];
   const opened: ProcessEvents[] = [];
-  const supervision = superviseDatapath({
+  const supervision = new DatapathSupervision({
     wanted: { port: 6783, underlayMtu: 1500, fastPath: false },
     open: async (events) => {
       opened.push(events);

@@ -4,22 +4,15 @@
  * The state machines see only `process-up`, messages and `process-down`. If processes die
  * repeatedly right after their start, the next one is started after at most `retryMsMax`.
  */
+
 import type { EventOutput } from "../base/machine.ts";
 import { event } from "../base/machine.ts";
+import type { ProcessClient, ProcessEvents } from "../datapath/process-client.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import type { RouterInput } from "./core-types.ts";
 
 /** A connection to a running process. */
-export interface ProcessConnection {
-  send(message: ToProcess): void;
-  close(): void;
-}
-
-export interface ProcessEvents {
-  message(message: FromProcess): void;
-  /** The connection is over; called once at most. */
-  closed(reason: string): void;
-}
+export type ProcessConnection = Pick<ProcessClient, "send" | "close">;
 
 export interface SupervisionDeps {
   /**
@@ -39,22 +32,6 @@ export interface SupervisionDeps {
   event(event: EventOutput): void;
 }
 
-export interface DatapathSupervision {
-  /**
-   * Resolves when the first connection is up.
-   * @throws the error of `open`, so that the launch fails if the datapath does not start
-   */
-  start(): Promise<void>;
-  /** Dropped while there is no process: the machine sends everything again after `process-up`. */
-  send(message: ToProcess): void;
-  /** How long packets the underlay carries, and the addresses that this host has in it. */
-  setUnderlay(mtu: number, addresses: readonly string[]): void;
-  /** How many processes were started. */
-  starts(): number;
-  /** Ends the supervision. The process continues. */
-  end(): void;
-}
-
 type State = Extract<FromProcess, { readonly kind: "state" }>;
 
 const retryMsFirst = 50;
@@ -67,11 +44,7 @@ const settledMs = 10_000;
 const checkEveryMs = 10_000;
 const silentChecksMax = 4;
 
-export function superviseDatapath(deps: SupervisionDeps): DatapathSupervision {
-  return new Supervision(deps);
-}
-
-class Supervision implements DatapathSupervision {
+export class DatapathSupervision {
   readonly #deps: SupervisionDeps;
   #connection: ProcessConnection | undefined;
   #underlayMtu: number;
@@ -88,6 +61,10 @@ class Supervision implements DatapathSupervision {
     this.#underlayMtu = deps.wanted.underlayMtu;
   }
 
+  /**
+   * Resolves when the first connection is up.
+   * @throws the error of `open`, so that the launch fails if the datapath does not start
+   */
   async start(): Promise<void> {
     await this.#open();
     this.#watchdog = setInterval(() => this.#killIfSilent(), checkEveryMs).unref();
@@ -98,10 +75,12 @@ class Supervision implements DatapathSupervision {
     this.#deps.event(event("error", "datapath-hangs", { killed: this.#deps.kill() }));
   }
 
+  /** Dropped while there is no process: the machine sends everything again after `process-up`. */
   send(message: ToProcess): void {
     this.#connection?.send(message);
   }
 
+  /** How long packets the underlay carries, and the addresses that this host has in it. */
   setUnderlay(mtu: number, addresses: readonly string[]): void {
     if (mtu === this.#underlayMtu && addresses.join() === this.#addresses.join()) return;
     if (mtu !== this.#underlayMtu) this.#deps.event(event("info", "underlay-mtu", { before: this.#underlayMtu, mtu }));
@@ -114,10 +93,12 @@ class Supervision implements DatapathSupervision {
     this.send({ kind: "underlay", mtu: this.#underlayMtu, addresses: this.#addresses });
   }
 
+  /** How many processes were started. */
   starts(): number {
     return this.#starts;
   }
 
+  /** Ends the supervision. The process continues. */
   end(): void {
     this.#ended = true;
     clearTimeout(this.#timer);

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { RouterInput, RouterOutput } from "./core-types.ts";
-import { drive, transportKinds } from "./drive.ts";
+import { Drive, transportKinds } from "./drive.ts";
 
 /** A core that answers each input with the result of `react`. */
 function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
@@ -12,7 +12,7 @@ function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
     wakeAt: () => Number.POSITIVE_INFINITY,
     status: () => 0,
   };
-  const driver = drive<number>(core, {
+  const driver = new Drive<number>(core, {
     now: () => performance.now(),
     persist: (writes) => done.push(["persist", ...writes.map(({ key }) => key)].join(" ")),
     allocated: () => {},

@@ -45,23 +45,6 @@ export interface RememberedInput {
   readonly input: unknown;
 }
 
-export interface Drive<Status> {
-  /** Calls `listener` for each output of these kinds, after earlier listeners. Outputs without a listener are dropped. */
-  on<Kind extends Output["kind"]>(kinds: Kind | readonly Kind[], listener: Listener<Kind>): void;
-  /** First step; then the timer runs. */
-  start(): void;
-  /** Hands over an input, now or right after the step that is under way. */
-  feed(input: RouterInput): void;
-  /**
-   * Asks the machines, and waits for their reply at most `timeoutMs`.
-   * @throws the reply's code, IPAM_TIMEOUT, API_TOO_MANY_REQUESTS, API_ROUTER_ENDING
-   */
-  request<R extends RouterRequest>(body: R, timeoutMs?: Millis, signal?: AbortSignal): Promise<ReplyOf<R>>;
-  status(): Status;
-  /** Stops the timer and ignores further inputs. Waiting callers get API_ROUTER_ENDING. */
-  end(): void;
-}
-
 type Granted = Extract<IpamReply, { readonly ok: true }>;
 
 /** A host that attaches more containers than this at once waits in its callers. */
@@ -72,16 +55,12 @@ const requestTimeoutMs: Millis = 55_000;
 /** Node's timers hold 31 bits; waking for nothing once an hour costs nothing. */
 const sleepMsMax = 3_600_000;
 
-export function drive<Status>(core: DrivenCore<Status>, deps: DriveDeps): Drive<Status> {
-  return new Driver(core, deps);
-}
-
 interface Waiting {
   readonly resolve: (reply: Granted) => void;
   readonly reject: (error: Error) => void;
 }
 
-class Driver<Status> implements Drive<Status> {
+export class Drive<Status> {
   readonly #core: DrivenCore<Status>;
   readonly #deps: DriveDeps;
   readonly #waiting = new Map<number, Waiting>();
@@ -101,19 +80,26 @@ class Driver<Status> implements Drive<Status> {
     this.#deps = deps;
   }
 
+  /** Calls `listener` for each output of these kinds, after earlier listeners. Outputs without a listener are dropped. */
   on<Kind extends Output["kind"]>(kinds: Kind | readonly Kind[], listener: Listener<Kind>): void {
     for (const kind of typeof kinds === "string" ? [kinds] : kinds)
       this.#listeners.set(kind, [...(this.#listeners.get(kind) ?? []), listener as (output: Output) => void]);
   }
 
+  /** First step; then the timer runs. */
   start(): void {
     this.feed({ kind: "wake" });
   }
 
+  /** Hands over an input, now or right after the step that is under way. */
   feed(input: RouterInput): void {
     this.#do((now) => this.#step(now, input));
   }
 
+  /**
+   * Asks the machines, and waits for their reply at most `timeoutMs`.
+   * @throws the reply's code, IPAM_TIMEOUT, API_TOO_MANY_REQUESTS, API_ROUTER_ENDING
+   */
   request<R extends RouterRequest>(
     body: R,
     timeoutMs: Millis = requestTimeoutMs,
@@ -166,6 +152,7 @@ class Driver<Status> implements Drive<Status> {
     return this.#core.status();
   }
 
+  /** Stops the timer and ignores further inputs. Waiting callers get API_ROUTER_ENDING. */
   end(): void {
     this.#ended = true;
     this.#held = [];

@@ -6,6 +6,7 @@ import type { Handlers } from "../api/routes.ts";
 import type { FloodFilterView, StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
 import { type Endpoint, formatCidr } from "../base/address.ts";
+import { toHex } from "../base/bytes.ts";
 import { cached } from "../base/cached.ts";
 import { formatTarget } from "../base/dial-target.ts";
 import { keyBytes } from "../base/host-id.ts";
@@ -37,7 +38,7 @@ import { explainView } from "./status/explain-view.ts";
 import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
 import { bridgeTrouble } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
-import { type ShellFacts, statusView } from "./status/status-view.ts";
+import { statusView } from "./status/status-view.ts";
 import { awaitAnswer, traceView } from "./status/trace.ts";
 import { tokenAddressesOf } from "./token-addresses.ts";
 
@@ -154,8 +155,8 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
 
     "GET /v1/ring": async (_request, signal) => {
       await context.awaitRing(signal);
-      const { state, range, meshId } = statusView(drive.status(), noShellFacts).ipam;
-      return { state, range, meshId };
+      const { state, range, meshId } = context.ipam();
+      return { state, range: range ? formatCidr(range) : null, meshId: meshId ? toHex(meshId) : null };
     },
     "GET /v1/ipam/explain": ({ about }) => explainView(drive.status(), about),
 
@@ -217,25 +218,6 @@ function meshMapOf(
     }),
   });
 }
-
-const noShellFacts: ShellFacts = {
-  now: 0,
-  pid: 0,
-  uptimeMs: 0,
-  mtu: 0,
-  bridge: "",
-  stateDirectory: "",
-  logFile: null,
-  configuredRange: "",
-  policy: { state: "unused", trouble: null },
-  warnings: [],
-  features: {},
-  datapathStarts: 0,
-  longestStallMs: 0,
-  portDrops: undefined,
-  floodFilter: { mode: "off", xdpInterfaces: [], trouble: null, flooded: [], dropped: 0 },
-  fastPath: null,
-};
 
 function optionsShown(config: RouterConfig): Readonly<Record<string, string | number | boolean>> {
   const shown: Record<string, string | number | boolean> = {};

@@ -42,7 +42,7 @@ import {
   rangeOverlapFeature,
 } from "./config/first-boot-options.ts";
 import { createRouterCore } from "./core.ts";
-import { type Drive, drive, type RememberedInput, transportKinds } from "./drive.ts";
+import { Drive, type RememberedInput, transportKinds } from "./drive.ts";
 import { meshContextOf } from "./feature-context.ts";
 import { FeatureList } from "./feature-list.ts";
 import { featuresOf } from "./features.ts";
@@ -130,7 +130,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const list = new FeatureList(report);
   const stalls = watchStalls(() => clock.now());
   const times = new Times();
-  const driver = drive(core, {
+  const driver = new Drive(core, {
     now: () => clock.now(),
     persist: (writes) => {
       store.write(writes);

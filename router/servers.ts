@@ -17,7 +17,7 @@ import { sourceStack } from "../host/source-stack.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterLog } from "./log.ts";
 import { MapServer } from "./map/map-server.ts";
-import { serveMetrics } from "./metrics/metrics-server.ts";
+import { type MetricsServer, serveMetrics } from "./metrics/metrics-server.ts";
 import type { Reading } from "./metrics/reading.ts";
 
 interface ServersParts {
@@ -32,8 +32,7 @@ const callMs = 60_000;
 export class Servers {
   readonly name = "servers";
   readonly #parts: ServersParts;
-  readonly #warnings: string[] = [];
-  readonly #beside: { close(): void }[] = [];
+  #metrics: MetricsServer | undefined;
   #map: MapServer | undefined;
   #api: Server | undefined;
   #notReady = () => {};
@@ -44,7 +43,7 @@ export class Servers {
   }
 
   warnings(): readonly string[] {
-    return this.#warnings;
+    return [this.#metrics?.warning ?? []].flat();
   }
 
   /** Sets the one listener for HTTP probes that find the router not ready. */
@@ -73,11 +72,11 @@ export class Servers {
       cpuSeconds: cpuSeconds(),
       ...(await further()),
     });
-    this.#add(await serveMetrics(config.metricsAt, { ready, reading }));
+    this.#metrics = await serveMetrics(config.metricsAt, { ready, reading });
+    for (const warning of this.warnings()) log.logger.warn(warning);
     const onFault = (error: unknown) => log.logger.error({ error: sourceStack(error) }, "api-fault");
     const { id: self } = (await status()).router;
     this.#map = new MapServer({ port: defaultMapPort, self, keyFile: paths.mapKey }, handlers, onFault);
-    this.#beside.push(this.#map);
     await this.#map.resume();
     this.#api = createApiServer(handlers, onFault);
     await listenOn(this.#api, paths.socket);
@@ -94,15 +93,9 @@ export class Servers {
 
   /** Done when callers have their answers. */
   async end(): Promise<void> {
-    for (const server of this.#beside) server.close();
+    this.#metrics?.close();
+    this.#map?.close();
     if (this.#api !== undefined) await closeServer(this.#api);
-  }
-
-  #add(server: { readonly warning: string | undefined; close(): void }): void {
-    this.#beside.push(server);
-    if (server.warning === undefined) return;
-    this.#warnings.push(server.warning);
-    this.#parts.log.logger.warn(server.warning);
   }
 }
 

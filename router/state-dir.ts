@@ -18,7 +18,6 @@ import { placeFile } from "../host/place-file.ts";
 import { readText } from "../host/text-file.ts";
 
 export interface StateDirectory extends Disposable {
-  readonly path: string;
   /** Ed25519 seed, 32 bytes. */
   readonly identitySeed: Uint8Array;
   /** Path of the durable store. */
@@ -47,7 +46,7 @@ export function openStateDirectory(options: OpenStateOptions): StateDirectory {
   const lock = takeLock(path);
   try {
     const { seed, fresh } = openIdentity(options);
-    return { path, identitySeed: seed, store: storeIn(path), fresh, [Symbol.dispose]: () => lock[Symbol.dispose]() };
+    return { identitySeed: seed, store: storeIn(path), fresh, [Symbol.dispose]: () => lock[Symbol.dispose]() };
   } catch (error) {
     lock[Symbol.dispose]();
     throw error;
@@ -226,13 +225,14 @@ export type HardwareFacts = Readonly<Record<string, string>>;
 export function readHardwareFacts(environment: Readonly<Record<string, string | undefined>>): HardwareFacts {
   const injected = environment["WEAVE_MACHINE_FACTS"];
   if (injected !== undefined && injected !== "") return { injected };
-  return withoutUndefined({
+  const facts = {
     "machine-id": readLine("/etc/machine-id"),
     "firmware-uuid": readLine("/sys/class/dmi/id/product_uuid"),
     // A Raspberry Pi has no firmware UUID, and a copy of its card has the same machine id and disk.
     "serial-number": readLine("/sys/firmware/devicetree/base/serial-number"),
     "boot-disk": bootDisk(),
-  });
+  };
+  return Object.fromEntries(Object.entries(facts).filter((fact): fact is [string, string] => fact[1] !== undefined));
 }
 
 /** The names of facts that both have and that differ. A fact that only one of them has is ignored. */
@@ -255,10 +255,4 @@ function bootDisk(): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-function withoutUndefined(facts: Readonly<Record<string, string | undefined>>): HardwareFacts {
-  const known: Record<string, string> = {};
-  for (const [name, value] of Object.entries(facts)) if (value !== undefined) known[name] = value;
-  return known;
 }

@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import { type ConfigFile, invalidSetting, optionNamed, parseConfigFile, type Setting } from "../../api/config-file.ts";
 import { defaultPort } from "../../api/defaults.ts";
 import { configFile, launchOptions } from "../../api/launch-options.ts";
-import { type Cidr, cidrContains, formatCidr, parseCidr } from "../../base/address.ts";
+import { type Cidr, cidrContains, type Endpoint, formatCidr, parseCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import { type Prefix, parseNetwork } from "../../base/ip.ts";
 import type { HttpProxy } from "../../base/proxy.ts";
@@ -24,17 +24,7 @@ import { type MeshMode, meshModes } from "../../ipam-crdt/genesis.ts";
 import { asHostName, isHostName } from "../../mesh/members/host-name.ts";
 import { parseToken, type Token } from "../../mesh/members/invitation.ts";
 import { readProxy } from "./proxy.ts";
-import {
-  choice,
-  flag,
-  integer,
-  readIfAny,
-  readPassword,
-  readToken,
-  type ServerOptions,
-  Settings,
-  serverOptions,
-} from "./settings.ts";
+import { checkMetrics, choice, flag, integer, readIfAny, readPassword, readToken, Settings } from "./settings.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
@@ -43,7 +33,7 @@ const restartWindowMs = 120_000;
 /** Short, because a container may move at any time and a query is cheap. */
 const dnsTtlSeconds = 1;
 
-export interface RouterConfig extends ServerOptions {
+export interface RouterConfig {
   /** As the user gave them: `h1`, `10.0.0.1:6783`. */
   readonly targets: readonly string[];
   readonly password: string | undefined;
@@ -76,6 +66,8 @@ export interface RouterConfig extends ServerOptions {
   readonly discovery: boolean;
   readonly proxy: HttpProxy | undefined;
   readonly connectionLimit: number;
+  /** Where metrics are served; undefined: nowhere. */
+  readonly metricsAt: Endpoint | undefined;
   readonly stateDirectory: string;
   readonly logLevel: LogLevel;
   /** Undefined: standard error. */
@@ -188,7 +180,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     relayKbits: checkRelay(settings.get("relay")),
     discovery: !flag(settings.get("no-discovery")),
     connectionLimit: connectionLimitOf(settings.get("conn-limit")),
-    ...serverOptions(settings),
+    metricsAt: checkMetrics(settings.get("metrics-addr")),
     stateDirectory: checkPath(settings.get("state-dir")),
     logLevel: choice(settings.get("log-level"), ["debug", "info", "warn", "error"]),
     logFile: logFile.value === "-" ? undefined : checkPath(logFile),

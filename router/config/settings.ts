@@ -135,19 +135,8 @@ export function choice<const Choice extends string>(setting: Setting, choices: r
   );
 }
 
-export interface ServerOptions {
-  /** Where metrics are served; undefined: nowhere. */
-  readonly metricsAt: Endpoint | undefined;
-}
-
 /** @throws CONFIG_INVALID */
-export function serverOptions(settings: Settings): ServerOptions {
-  return {
-    metricsAt: checkMetrics(settings.get("metrics-addr")),
-  };
-}
-
-function checkMetrics(setting: Setting): Endpoint | undefined {
+export function checkMetrics(setting: Setting): Endpoint | undefined {
   if (setting.value === "") return undefined;
   const endpoint = parseHostPort(setting.value, defaultMetricsPort);
   // Accept only addresses: the answer for a name could be forged.

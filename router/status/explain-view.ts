@@ -228,7 +228,6 @@ function peerTodo(found: PeerExplanation, status: RouterStatus, name: Shown): re
 function meaningOf(reason: string): string {
   if (reason === "signature") return "its signature is invalid";
   if (reason.endsWith("outside-range")) return "it contains addresses outside the range";
-  if (reason.startsWith("seed-claim")) return "it claims a seeded name that is not its signer's";
   return "it is malformed";
 }
 

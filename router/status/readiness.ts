@@ -11,7 +11,9 @@
  *
  * Only `bridgeTrouble` does I/O: it asks the kernel by netlink, and keeps the answer for a second.
  */
+
 import type { ReadyView } from "../../api/status.ts";
+import { cached } from "../../base/cached.ts";
 import type { Millis } from "../../base/time.ts";
 import { eagerPeersMax } from "../../datapath/control-peer.ts";
 import { isRoutedTap } from "../../datapath/kernel/routed.ts";
@@ -91,14 +93,9 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
 }
 
 const freshMs: Millis = 1_000;
-let looked: { readonly at: Millis; readonly trouble: Promise<string | undefined> } | undefined;
 
 /** Describes a problem with the bridge or the TAP device, if there is one. */
-export function bridgeTrouble(): Promise<string | undefined> {
-  const now = performance.now();
-  if (looked === undefined || now - looked.at > freshMs) looked = { at: now, trouble: checkBridge() };
-  return looked.trouble;
-}
+export const bridgeTrouble = cached(freshMs, () => performance.now(), checkBridge);
 
 async function checkBridge(): Promise<string | undefined> {
   try {
