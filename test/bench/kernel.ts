@@ -3,20 +3,17 @@ import { run } from "../../host/run.ts";
 import { bridge, containerMtu, type Ground, underlayLink } from "./ground.ts";
 import type { Row } from "./row.ts";
 
-const always = async () => undefined;
 const vxlan = "vxlan0";
 
 export const raw: Row = {
   name: "raw",
   what: "the underlay itself, between hosts, MTU 1500",
-  missing: always,
   start: async ({ places: [one, two] }) => ({ from: one.host, to: two.host, address: two.address, processes: [] }),
 };
 
 export const kernelVxlan: Row = {
   name: "vxlan",
   what: "kernel VXLAN on bridges, by hand, not encrypted",
-  missing: always,
   async start(ground: Ground) {
     await ground.bridgeContainers(["10.202.0.1/16", "10.202.0.2/16"]);
     for (const [index, { host, address }] of ground.places.entries()) {

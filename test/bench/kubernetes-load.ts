@@ -26,7 +26,6 @@ export interface Target {
 }
 
 export interface RunningPod extends Target {
-  readonly node: string;
   /** From its creation until the API server reported that it runs. */
   readonly startMs: number;
   /** By `performance.now()`. */
@@ -70,7 +69,7 @@ export class Pods {
       const pod = await this.#until(name, "start", () => this.#api.call("POST", podsPath, podOf(name, node)), runs);
       const runsAt = performance.now();
       const address = pod?.status.podIP;
-      if (address !== undefined) this.running.push({ name, node, address, runsAt, startMs: runsAt - since });
+      if (address !== undefined) this.running.push({ name, address, runsAt, startMs: runsAt - since });
     });
   }
 

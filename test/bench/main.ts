@@ -57,10 +57,8 @@ const someOf =
     if (unknown !== undefined) throw new InvalidArgumentError(`there is no ${kind} ${unknown}`);
     return wanted;
   };
-const names = someOf(
-  "row",
-  rows.map(({ name }) => name),
-);
+
+const namesOf = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
 
 const list = (entries: Readonly<Record<string, string>>) =>
   Object.entries(entries)
@@ -80,7 +78,11 @@ const program = new Command("test/bench/run")
         seconds: 1,
       }),
   )
-  .option("--only <names>", "these rows, separated by commas (ratios are to vxlan and to wireguard-go)", names)
+  .option(
+    "--only <names>",
+    "these rows, separated by commas (ratios are to vxlan and to wireguard-go)",
+    someOf("row", namesOf(rows)),
+  )
   .option("--figures <names>", "only these figures, separated by commas", someOf("figure", Object.keys(figures)))
   .option("--against <commit|folder>", "measure our rows also at this commit, or in this clone")
   .option("--seconds <n>", "of each figure that takes time", whole, 5)
@@ -90,10 +92,7 @@ const program = new Command("test/bench/run")
   .option(
     "--bad-link [names]",
     "instead: these situations on bad links, separated by commas; all take an hour",
-    someOf(
-      "situation",
-      situations.map(({ name }) => name),
-    ),
+    someOf("situation", namesOf(situations)),
   )
   .addOption(
     new Option("--cni [way]", "instead: an ADD of our CNI plugin beside Debian's bridge with host-local, so called")
@@ -132,46 +131,24 @@ root, 130 ended by a signal; what it has started and made is gone in each case.`
 
 async function main(): Promise<number> {
   program.parse();
-  const {
-    figures: wanted,
-    seconds,
-    rounds,
-    condition,
-    json,
-    badLink,
-    cni,
-    policy,
-    names: ask,
-  } = program.opts<Options>();
-  if (program.opts<Options>().kubernetes === true) return measureCluster(program.opts<Options>());
-  if (badLink !== undefined) return measureBadLinks(program.opts<Options>());
-  if (cni !== undefined) return measurePlugins(cni, rounds, json);
-  if (policy === true) return measurePolicies(rounds, json);
-  if (ask === true) return measureQuestions(seconds, json);
-  const chosen = await chooseRows(program.opts<Options>());
+  const options = program.opts<Options>();
+  const { figures: wanted, seconds, rounds, condition } = options;
+  if (options.kubernetes === true) return measureCluster(options);
+  if (options.badLink !== undefined) return measureBadLinks(options);
+  if (options.cni !== undefined) return measurePlugins(options.cni, options);
+  if (options.policy === true) return measurePolicies(options);
+  if (options.names === true) return measureQuestions(options);
+  const chosen = await chooseRows(options);
   if (lacks(await missingInstruments())) return 69;
-  const interrupt = interruption();
-  const results = await playRounds({
-    rows: chosen,
-    figures: wanted,
-    condition,
-    seconds,
-    rounds,
-    say,
-    signal: interrupt.signal,
-  });
+  const signal = interruption();
+  const results = await playRounds({ rows: chosen, figures: wanted, condition, seconds, rounds, say, signal });
   const reports = rowReports(chosen, results);
   const congestion = condition === "cubic" ? "cubic" : congestionControl();
   const set = `${condition} (${conditions[condition]}), TCP by ${congestion}, ${rounds} rounds, ${seconds} s a figure`;
   const mtus = `underlay MTU ${underlayMtu}, containers ${containerMtu}`;
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}; ${mtus}\n${set}\n\n`);
-  process.stdout.write(`${tableText(reports)}\n\n${mediansText(reports)}\n`);
-  if (json !== undefined)
-    writeFileSync(
-      json,
-      `${JSON.stringify({ machine, condition, congestion, seconds, rounds, rows: reports }, null, 2)}\n`,
-    );
-  if (interrupt.signal.aborted) return 130;
+  process.stdout.write(`${machineText}; ${mtus}\n${set}\n\n${tableText(reports)}\n\n${mediansText(reports)}\n`);
+  save(options, { condition, congestion, seconds, rounds, rows: reports });
+  if (signal.aborted) return 130;
   return reports.some(({ name, trouble }) => trouble !== null && results.readings.has(name)) ? 1 : 0;
 }
 
@@ -195,45 +172,51 @@ async function programOf(version: string): Promise<string> {
   return existsSync(program) ? program : await installCommit(version);
 }
 
-async function measurePlugins(way: CniWay, rounds: number, json: string | undefined): Promise<number> {
-  const report = await measureCni(way, rounds, say, interruption().signal);
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n${cniText(report)}\n`);
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
+async function measurePlugins(way: CniWay, options: Options): Promise<number> {
+  const report = await measureCni(way, options.rounds, say, interruption());
+  publish(options, cniText(report), report);
   return 0;
 }
 
-async function measurePolicies(rounds: number, json: string | undefined): Promise<number> {
+async function measurePolicies(options: Options): Promise<number> {
   if (lacks(await missingForPolicy())) return 69;
-  const report = await measurePolicy(rounds, say, interruption().signal);
+  const { rounds } = options;
+  const report = await measurePolicy(rounds, say, interruption());
   if (report === undefined) return 130;
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
-  process.stdout.write(`${rounds} rounds\n\n${policyText(report)}\n`);
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, rounds, ...report }, null, 2)}\n`);
+  publish(options, `${rounds} rounds\n\n${policyText(report)}`, { rounds, ...report });
   return 0;
 }
 
-async function measureQuestions(seconds: number, json: string | undefined): Promise<number> {
+async function measureQuestions(options: Options): Promise<number> {
   if (lacks(await missingForNames())) return 69;
-  const report = await measureNames(seconds, say, interruption().signal);
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n${namesText(report)}\n`);
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
+  const report = await measureNames(options.seconds, say, interruption());
+  publish(options, namesText(report), report);
   return 0;
 }
 
-async function measureCluster({ pods, services, minutes, json }: Options): Promise<number> {
-  const { signal } = interruption();
-  const report = await measureKubernetes({ pods, services, minutes, say, signal });
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
-  process.stdout.write(`${kubernetesText(report)}\n`);
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
+async function measureCluster(options: Options): Promise<number> {
+  const signal = interruption();
+  const report = await measureKubernetes({ ...options, say, signal });
+  publish(options, kubernetesText(report), report);
   return signal.aborted ? 130 : Number(report.networks["weave"]?.errors.length !== 0);
 }
 
+function publish(options: Options, text: string, report: object): void {
+  process.stdout.write(`${machineText}\n${text}\n`);
+  save(options, report);
+}
+
+/** Writes the file of `--json`. */
+function save({ json }: Options, report: object): void {
+  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
+}
+
 /** Prints each situation as soon as it is measured, because all of them take an hour. */
-async function measureBadLinks({ badLink: wanted = true, rounds, seconds, json }: Options): Promise<number> {
+async function measureBadLinks(options: Options): Promise<number> {
+  const { badLink: wanted = true, rounds, seconds } = options;
   if (lacks(await missingInstruments())) return 69;
-  const { signal } = interruption();
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}; ${rounds} rounds\n`);
+  const signal = interruption();
+  process.stdout.write(`${machineText}; ${rounds} rounds\n`);
   const results = [];
   for (const { name, what, measure } of situations.filter(({ name }) => wanted === true || wanted.includes(name))) {
     say(`measuring ${name}`);
@@ -244,7 +227,7 @@ async function measureBadLinks({ badLink: wanted = true, rounds, seconds, json }
     process.stdout.write(`\n${name}: ${what}\n${figuresText(taken)}\n`);
     results.push({ name, figures: taken });
   }
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, rounds, seconds, results }, null, 2)}\n`);
+  save(options, { rounds, seconds, results });
   return Number(results.some((result) => result.figures.some(({ value }) => value === null)));
 }
 
@@ -254,10 +237,10 @@ function lacks(missing: string | undefined): boolean {
   return missing !== undefined;
 }
 
-function interruption(): AbortController {
+function interruption(): AbortSignal {
   const interrupt = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => interrupt.abort());
-  return interrupt;
+  return interrupt.signal;
 }
 
 const say = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -268,6 +251,8 @@ const machine = {
   kernel: release(),
   memory: totalmem(),
 };
+
+const machineText = `${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}`;
 
 const congestionControl = () => readFileSync("/proc/sys/net/ipv4/tcp_congestion_control", "utf8").trim();
 

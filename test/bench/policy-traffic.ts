@@ -2,14 +2,16 @@
  * The cost of policies for an allowed connection between pods of two hosts, in interleaved rounds. Connections are tracked, as on
  * every node with kube-proxy; one condition shows the cost of that alone.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
+import { shuffled } from "../../base/random.ts";
+import { systemRandom } from "../../crypto/primitives.ts";
 import { run, runInBackground } from "../../host/run.ts";
 import { atOnce } from "../../weave-cli/lab/at-once.ts";
 import { acceptConnections, type ConnectionReading, connectionReading, isLetThrough } from "./connections.ts";
 import { forbiddenPort, policyCounts, servicePort, someOf } from "./policy-cluster.ts";
 import type { PolicyGround } from "./policy-ground.ts";
 import { tcpReading } from "./readings.ts";
-import { shuffled } from "./rounds.ts";
 
 export interface TrafficReading extends ConnectionReading {
   /** The throughput of one stream. */
@@ -60,7 +62,7 @@ export async function measureTraffic(
     for (const host of ground.hosts) await host.replace({ ...ground.objects, policies: [] });
     await awaitFastPath(ground);
     for (let round = 1; round <= rounds; round++)
-      for (const condition of shuffled(conditions)) {
+      for (const condition of shuffled(systemRandom, conditions)) {
         signal.throwIfAborted();
         await enter(condition, ground);
         const reading = await readingOf(ground);

@@ -1,4 +1,7 @@
 /** Interleaved rounds: each takes every row once, in another order, so that other load on the machine affects all alike. */
+
+import { shuffled } from "../../base/random.ts";
+import { systemRandom } from "../../crypto/primitives.ts";
 import { countedSeconds, measureAtRest, settleSeconds } from "./at-rest.ts";
 import { awaitDirect, measureFailover } from "./failover.ts";
 import { Ground } from "./ground.ts";
@@ -33,7 +36,7 @@ export async function playRounds(options: RoundsOptions): Promise<Results> {
   await using grounds = new AsyncDisposableStack();
   for (const row of rows) {
     if (signal.aborted) break;
-    const missing = await row.missing();
+    const missing = await row.missing?.();
     if (missing !== undefined) {
       troubles.set(row.name, missing);
       continue;
@@ -66,7 +69,7 @@ export async function playRounds(options: RoundsOptions): Promise<Results> {
   }
   for (let round = 0; round < rounds && !signal.aborted; round++) {
     say(`round ${round + 1} of ${rounds}`);
-    for (const started of shuffled(ways))
+    for (const started of shuffled(systemRandom, ways))
       await take(started, round, (way, ground) => awaitDirect(way, ground, signal).then(() => measure(way, options)));
   }
   const failovers = figures.includes("failover") ? Math.min(rounds, failoversMax) : 0;
@@ -75,11 +78,4 @@ export async function playRounds(options: RoundsOptions): Promise<Results> {
     await Promise.all(ways.map((started) => take(started, round, measureFailover)));
   }
   return { readings, troubles };
-}
-
-export function shuffled<Item>(items: readonly Item[]): readonly Item[] {
-  return items
-    .map((item) => ({ item, order: Math.random() }))
-    .sort((a, b) => a.order - b.order)
-    .map(({ item }) => item);
 }

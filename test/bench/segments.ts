@@ -22,7 +22,6 @@ async function separate({ places }: Ground): Promise<void> {
 const byHand: Row = {
   name: "vxlan-routed",
   what: "kernel VXLAN with routes, by hand, not encrypted",
-  missing: async () => undefined,
   async start(ground) {
     const networks = ["10.202.1", "10.202.2"] as const;
     const [, address] = await ground.routeContainers(networks);
