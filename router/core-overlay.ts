@@ -88,7 +88,9 @@ export function tunnelledPeers({ peers, self }: TopologyView): ReadonlySet<PeerK
 
 /** Whether address management would see no difference. */
 export function samePeers(a: PeersInput, b: PeersInput): boolean {
-  return a.present.size === b.present.size && a.present.isSubsetOf(b.present);
+  if (a.present.size !== b.present.size) return false;
+  for (const key of a.present) if (!b.present.has(key)) return false;
+  return true;
 }
 
 function isPresent(peer: PeerView): boolean {

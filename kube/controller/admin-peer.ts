@@ -10,7 +10,7 @@ import { noPort } from "../../mesh/wire.ts";
 import type { RouterConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore } from "../../router/core.ts";
-import { type Drive, drive, transportKinds } from "../../router/drive.ts";
+import { Drive, transportKinds } from "../../router/drive.ts";
 import { validateValue } from "../../router/shared-values.ts";
 import type { RouterStatus } from "../../router/status/router-status.ts";
 import type { Keys } from "./keys.ts";
@@ -52,7 +52,7 @@ export function startAdminPeer(
       founds,
     },
   );
-  const driver = drive(core, {
+  const driver = new Drive(core, {
     now: () => performance.now(),
     crash(error) {
       throw error;
