@@ -49,7 +49,7 @@ export async function listDockerContainers(filters: object, timeoutMs = 5_000): 
   const answer = await askDocker(`/containers/json?all=1&filters=${encodeURIComponent(JSON.stringify(filters))}`, {
     timeoutMs,
   });
-  const listed = answer?.status === 200 ? parsed(answer.text) : undefined;
+  const listed = answer?.status === 200 ? parseJson(answer.text) : undefined;
   return Array.isArray(listed) ? listed.filter(isFields) : undefined;
 }
 
