@@ -41,32 +41,19 @@ export type SessionMessage =
     };
 
 export function encode(message: SessionMessage): Uint8Array {
+  return plain(wire.SessionMessage.encode(bodyOf(message)).finish());
+}
+
+function bodyOf(message: SessionMessage): wire.SessionMessage.$Properties {
   switch (message.kind) {
     case "init":
-      return finish(
-        wire.SessionMessage.encode({
-          init: { ...message.init, suites: [...message.init.suites], settings: someOf(message.init.settings) },
-        }),
-      );
+      return { init: { ...message.init, suites: [...message.init.suites], settings: someOf(message.init.settings) } };
     case "reply":
-      return finish(
-        wire.SessionMessage.encode({
-          reply: { ...message.reply, initIndex: message.initIndex, settings: someOf(message.reply.settings) },
-        }),
-      );
+      return { reply: { ...message.reply, initIndex: message.initIndex, settings: someOf(message.reply.settings) } };
     case "close":
-      return finish(wire.SessionMessage.encode({ close: { index: message.index } }));
+      return { close: message };
     case "refusal":
-      return finish(
-        wire.SessionMessage.encode({
-          refusal: {
-            initIndex: message.initIndex,
-            reason: message.reason,
-            suites: [...message.suites],
-            sequence: message.sequence || null,
-          },
-        }),
-      );
+      return { refusal: { ...message, suites: [...message.suites], sequence: message.sequence || null } };
   }
 }
 
@@ -147,8 +134,4 @@ function sequenceOf(message: { readonly sequence?: number | null | undefined }):
 /** An empty field is not sent. */
 function someOf(bytes: Uint8Array): Uint8Array | null {
   return bytes.length > 0 ? bytes : null;
-}
-
-function finish(writer: { finish(): Uint8Array }): Uint8Array {
-  return plain(writer.finish());
 }

@@ -183,7 +183,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     return statusOf({
       now: this.#now,
       state: this.#state(),
-      self: this.#self,
       replica: this.#replica,
       assigned: this.#assigned,
       present: this.#present,

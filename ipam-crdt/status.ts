@@ -11,7 +11,7 @@ import { duplicatesIn } from "./duplicates.ts";
 import { explainAddress, explainPeer } from "./explain.ts";
 import type { ForeignMeshes } from "./foreign-meshes.ts";
 import type { IpamState, IpamStatus, RingPart } from "./ipam-types.ts";
-import { firstEndingAfter, type Range, sizeOf } from "./range.ts";
+import { firstEndingAfter, sizeOf } from "./range.ts";
 import { usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
@@ -19,7 +19,6 @@ export interface StatusParts {
   /** The time of the last step. */
   readonly now: Millis;
   readonly state: IpamState;
-  readonly self: PeerKey;
   readonly replica: Replica;
   readonly assigned: AssignedAddresses;
   readonly present: ReadonlySet<PeerKey>;
@@ -119,7 +118,7 @@ function ringParts({ ring }: Replica): readonly RingPart[] {
   const parts = [
     ...[...owned].flatMap(([owner, ranges]) => ranges.map((one) => ({ ...one, owner, isDisputed: false }))),
     ...disputes.map(({ start, end, owners }) => ({ start, end, owner: owners[0] as PeerKey, isDisputed: true })),
-  ].toSorted(inOrder);
+  ].toSorted((a, b) => a.start - b.start);
   const used = parts.map(() => 0);
   for (const [peer, { blocks }] of ring.usages()) {
     for (const address of blocks.flatMap(usedIn)) {
@@ -128,8 +127,4 @@ function ringParts({ ring }: Replica): readonly RingPart[] {
     }
   }
   return parts.map((part, at) => ({ ...part, used: used[at] ?? 0 }));
-}
-
-function inOrder(a: Range, b: Range): number {
-  return a.start - b.start;
 }

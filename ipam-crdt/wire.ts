@@ -86,30 +86,13 @@ function messageBody(message: KnownMessage): ipam.Message.$Properties {
       return { spaceRequest: { number, address, prefixLength, ...(sparesLeases && { sparesLeases }) } };
     }
     case "space-answer":
-      return {
-        spaceAnswer: {
-          number: message.number,
-          records: message.records,
-          inUse: message.inUse,
-          busy: message.busy,
-          holder: holderText(message.holder),
-        },
-      };
+      return { spaceAnswer: { ...message, holder: holderText(message.holder) } };
     case "record-question":
-      return { recordQuestion: { number: message.number, digest: message.digest } };
+      return { recordQuestion: message };
     case "record-answer":
-      return {
-        recordAnswer: {
-          number: message.number,
-          genesis: message.genesis,
-          records: message.records,
-          part: message.part,
-          more: message.more,
-          digest: message.digest,
-        },
-      };
+      return { recordAnswer: message };
     case "hand-over":
-      return { handOver: { number: message.number, records: message.records } };
+      return { handOver: message };
     case "merged":
       return { merged: { number: message.number, leaves: message.leaves ? true : null } };
   }

@@ -3,37 +3,12 @@
  * failure, and each stale neighbour. A dial to a host that is cut off takes seconds, and the reason stays visible meanwhile.
  */
 import { formatEndpoint } from "../base/address.ts";
-import { toHex } from "../base/bytes.ts";
 import type { Millis } from "../base/time.ts";
 import type { Connection } from "./connections/connection.ts";
 import type { ConnectionMaker } from "./connections/connection-maker.ts";
 import { type Destination, isPeerFull, needsUserAction } from "./connections/destination.ts";
 import type { Neighbours } from "./connections/neighbours.ts";
-import type { ConnectionStatus, MeshOptions, MeshStatus, TopologyView } from "./mesh-types.ts";
-import { protocolVersion } from "./wire.ts";
-
-/** The part of the status about this router itself. */
-export function ownStatus(
-  options: MeshOptions,
-  encrypted: boolean,
-  meshId: Uint8Array,
-): Pick<
-  MeshStatus,
-  "id" | "key" | "port" | "protocolMin" | "protocolMax" | "encrypted" | "discovery" | "connectionLimit" | "meshId"
-> {
-  const { identity, port, discovery, connectionLimit } = options;
-  return {
-    id: identity.id,
-    key: identity.key,
-    port,
-    protocolMin: protocolVersion,
-    protocolMax: protocolVersion,
-    encrypted,
-    discovery,
-    connectionLimit,
-    meshId: meshId.length > 0 ? toHex(meshId) : undefined,
-  };
-}
+import type { ConnectionStatus, TopologyView } from "./mesh-types.ts";
 
 export function connectionStatuses(
   now: Millis,

@@ -5,8 +5,10 @@
  * and view), `ConnectionLimit` (which connections to keep) and `ReachabilityCheck`. Each input goes to one of them.
  * Then everything runs that is due: heartbeats and deadlines, publication, routes, dials.
  */
+
 import { formatEndpoint, parseHostPort } from "../base/address.ts";
 import { assert, unreachable } from "../base/assert.ts";
+import { toHex } from "../base/bytes.ts";
 import { parseTarget } from "../base/dial-target.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { event, type Machine } from "../base/machine.ts";
@@ -25,10 +27,10 @@ import { StaleNeighbours } from "./connections/stale-neighbours.ts";
 import { StoredTargets } from "./connections/stored-targets.ts";
 import { Fence } from "./fence.ts";
 import { KnownMesh } from "./known-mesh.ts";
-import { connectionStatuses, ownStatus } from "./mesh-status.ts";
+import { connectionStatuses } from "./mesh-status.ts";
 import type { MeshDeps, MeshInput, MeshOptions, MeshOutput, MeshStatus, TopologyView } from "./mesh-types.ts";
 import { throughMapping } from "./peer-endpoints.ts";
-import { alternativesMax, gossipBytesMax, type LaunchProof } from "./wire.ts";
+import { alternativesMax, gossipBytesMax, type LaunchProof, protocolVersion } from "./wire.ts";
 
 /** A wake-up that is later than this means that this host lacked processor time, so silent neighbours get more time. */
 const starvedMs = 1_000;
@@ -158,9 +160,19 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   }
 
   status(): MeshStatus {
+    const { identity, port, discovery, connectionLimit } = this.#options;
+    const { meshId } = this.#admission;
     return {
-      ...ownStatus(this.#options, this.#deps.secrets().length > 0, this.#admission.meshId),
-      name: this.#deps.nameOf(this.#options.identity.key),
+      id: identity.id,
+      key: identity.key,
+      port,
+      encrypted: this.#deps.secrets().length > 0,
+      discovery,
+      connectionLimit,
+      protocolMin: protocolVersion,
+      protocolMax: protocolVersion,
+      meshId: meshId.length > 0 ? toHex(meshId) : undefined,
+      name: this.#deps.nameOf(identity.key),
       shortId: this.#known.own.shortId,
       roundTripMs: this.roundTripMs(),
       sparse: this.#limit.isSparse,
@@ -173,7 +185,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         ...this.#failures.refusals(this.#now),
       ].filter(({ target }) => target === undefined || !this.#targets.ejected.has(target)),
       refusedRecords: this.#known.rejected.all(),
-      otherMeshes: this.#failures.foreignMeshes(this.#now, this.#admission.meshId),
+      otherMeshes: this.#failures.foreignMeshes(this.#now, meshId),
       peers: this.view.peers,
       counters: Object.fromEntries([...this.#counters, ["unknown-peer-dial-delayed", this.#maker.unknownPeersDelayed]]),
     };
