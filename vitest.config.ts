@@ -16,7 +16,7 @@ const labFiles = (names: string) =>
 /** The lab tests of `./test/run`: every module with real packets, and every real client. */
 const labs = labFiles(`
   clients cni cni-plugins commands datapath dns docker fast-path-bulk ipam kubernetes-sites lan map-page members
-  multicast-stream netavark networks policy-mesh routes runtime-table-core runtimes services tls
+  multicast-stream netavark networks policy-mesh reference-core routes runtime-table-core runtimes services tls
 `);
 /** These count every packet or byte of memory, or keep all processors busy. */
 const labsAlone = labFiles("faults join map-large reach restart strangers");
@@ -25,7 +25,8 @@ const labsNightly = labFiles(`
   addresses bgp compose-files datapath-nat dialled docker-options failover fast-path-meshes faults finding-again
   flood-filter https idle-paths interrupt kill-under-load lan-failover last-address line members-away members-ejection
   members-kernel-path members-replacement multicast odd-links podman port-mapping public-host refused
-  range-overlap routed-tunnels runtime-table-rest slow-control small-hosts sparse two-releases vm-pod
+  range-overlap reference-dockerd reference-runtimes routed-tunnels
+  runtime-table-rest slow-control small-hosts sparse two-releases vm-pod
 `);
 const skipped = process.env["WEAVE_TEST_FULL"] === "1" ? [] : labsNightly;
 /** Only `./test/run --slow`. Each takes 7 to 45 seconds. */

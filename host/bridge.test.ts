@@ -69,9 +69,12 @@ test("Docker's chain gets our rules once, more for a gateway, and they go again"
   for (let i = 0; i < 2; i++) {
     await allowForwarding("weave", host.path);
   }
-  const ours = "-A DOCKER-USER -i weave -o weave -j ACCEPT";
+  const ours = [
+    "-A DOCKER-USER -i weave -o weave -j ACCEPT",
+    "-A DOCKER-USER -i docker_gwbridge -o docker_gwbridge -m conntrack --ctstate DNAT -j ACCEPT",
+  ];
   const rules = async () => (await host.run("iptables", "-S", "DOCKER-USER")).stdout.trim().split("\n").slice(1);
-  expect(await rules()).toEqual([ours]);
+  expect(await rules()).toEqual(ours);
   await ensureBridge(options, host.path);
   await host.run("ip", "address", "add", "10.32.0.1/12", "dev", "weave");
   // The administrator's own, and the end that older releases of Docker give the chain.
@@ -87,10 +90,10 @@ test("Docker's chain gets our rules once, more for a gateway, and they go again"
   const [drop = "", end = ""] = others;
   const listed = "-A DOCKER-USER -d 192.0.2.0/24 -i weave -j DROP";
   for (let i = 0; i < 2; i++) await allowForwarding("weave", host.path);
-  expect(await rules()).toEqual([ours, listed, ...gateway, end]);
+  expect(await rules()).toEqual([...ours, listed, ...gateway, end]);
   await host.run("iptables", "-D", "DOCKER-USER", "-i", "weave", "-o", "br-+", "-j", "RETURN");
   await allowForwarding("weave", host.path);
-  expect(await rules()).toEqual([ours, listed, ...gateway, end]);
+  expect(await rules()).toEqual([...ours, listed, ...gateway, end]);
   // Two networks of Docker whose bridges have names of their own. Then it removes one.
   await host.run("iptables", "-N", "DOCKER-BRIDGE");
   for (const name of ["old", "shop", "br-1"])
@@ -99,10 +102,10 @@ test("Docker's chain gets our rules once, more for a gateway, and they go again"
   await host.run("iptables", "-D", "DOCKER-BRIDGE", "1");
   await allowForwarding("weave", host.path);
   const named = "-A DOCKER-USER -i weave -o shop -m comment --comment weave -j RETURN";
-  expect(await rules()).toEqual([ours, listed, ...gateway.toSpliced(3, 0, named), end]);
+  expect(await rules()).toEqual([...ours, listed, ...gateway.toSpliced(3, 0, named), end]);
   await host.run("ip", "address", "flush", "dev", "weave");
   await allowForwarding("weave", host.path);
-  expect(await rules()).toEqual([ours, listed, end]);
+  expect(await rules()).toEqual([...ours, listed, end]);
   for (const rule of [drop, end]) await host.run("iptables", ...rule.replace("-A", "-D").split(" "));
   // In a routed mesh, packets on the bridge also come from and go to other interfaces.
   await allowForwarding("weave", host.path, true);

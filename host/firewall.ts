@@ -29,11 +29,12 @@ interface Chain {
   readonly netns?: string | undefined;
 }
 
+const dockerUser: Chain = { family: "ip", name: "DOCKER-USER" };
 const ufwInput: Chain = { family: "ip", name: "ufw-after-input" };
 /** firewalld has it with its back end iptables. */
 const firewalldDirect: Chain = { family: "ip", name: "INPUT_direct" };
 const forwardChains: readonly Chain[] = [
-  { family: "ip", name: "DOCKER-USER" },
+  dockerUser,
   { family: "ip6", name: "DOCKER-USER" },
   { family: "ip", name: "ufw-after-forward" },
   { family: "ip6", name: "ufw6-after-forward" },
@@ -42,6 +43,11 @@ const forwardChains: readonly Chain[] = [
 const dnsRules: Rules = ["udp", "tcp"].map((protocol) =>
   `-d ${linkLocalAddress}/32 -p ${protocol} -m ${protocol} --dport 53 -j ACCEPT`.split(" "),
 );
+/**
+ * Docker drops all packets between the containers on its gateway bridge. Without its proxy (`--userland-proxy=false`), these include
+ * connections to their published ports.
+ */
+const publishedPortsRule = "-i docker_gwbridge -o docker_gwbridge -m conntrack --ctstate DNAT -j ACCEPT".split(" ");
 /** Two changes at once would each add the missing rules. */
 const inTurn = oneAtATime();
 
@@ -56,7 +62,8 @@ export function allowForwarding(bridge: string, netns?: string, isRouted = false
     const last = isGateway ? gatewayRulesFor(bridge) : [];
     for (const chain of forwardChains) {
       const first = isRouted && chain.family === "ip" ? routedRulesFor(bridge) : [ruleFor(bridge)];
-      await allowIn({ ...chain, netns }, bridge, { first, last });
+      const more = !isRouted && bridge === overlayBridge && chain === dockerUser ? [publishedPortsRule] : [];
+      await allowIn({ ...chain, netns }, bridge, { first: [...more, ...first], last });
     }
     if (netns === undefined) await allowInFirewalld(bridge);
   });
@@ -80,6 +87,7 @@ export async function firewallsRevision(): Promise<string> {
 /** Takes our rules out of the others' chains again. */
 export async function withdrawForwarding(bridge: string, netns?: string): Promise<void> {
   if (bridge === overlayBridge) await withdraw({ ...ufwInput, netns }, dnsRules);
+  if (bridge === overlayBridge) await withdraw({ ...dockerUser, netns }, [publishedPortsRule]);
   for (const chain of forwardChains.map((one) => ({ ...one, netns }))) {
     if ((await rulesIn(chain)) === undefined) continue;
     await withdraw(chain, [ruleFor(bridge), ...gatewayRulesFor(bridge)]);

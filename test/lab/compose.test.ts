@@ -151,12 +151,6 @@ test("a service has a fixed address", async () => {
   await Promise.all(hosts.map((host) => type(host, "docker compose -p fixed down -t 0")));
 });
 
-test("a container of an internal network has no interface on Docker's gateway bridge", async () => {
-  await lab.ok("h1", dockerClient, ..."network create -d weave --ipam-driver null --internal inner".split(" "));
-  const interfaces = await lab.ok("h1", dockerClient, ..."run --rm --network inner busybox ip -o -4 addr".split(" "));
-  expect(interfaces.match(/eth\w+(?= +inet)/g)).toEqual(["eth0"]);
-});
-
 test("a container that is also on another Docker network finds the names of both", async () => {
   await lab.ok("h1", "weave", "dns-add", "192.0.2.7", "--name", "printer");
   await until(async () => (await lab.ok("h1", "weave", "status", "dns")).includes("printer"), { what: "the name" });

@@ -14,7 +14,7 @@ import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
 export const dockerClient = "/usr/bin/docker";
 
 const releases = [20, 26, 28, 29] as const;
-/** 20 is Debian 12's, which is installed. 26 is Debian 13's, and 28 is from Debian's next release. 29 needs Go, so CI does not run it. */
+/** 20 is Debian 12's, which is installed. 26 is Debian 13's, and 28 is from Debian's next release. 29 needs Go, so only `--full` runs it. */
 export type DockerRelease = (typeof releases)[number];
 
 function chosenRelease(): DockerRelease {

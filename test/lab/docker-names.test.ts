@@ -111,12 +111,6 @@ test.each(hosts)("a container on %s gets the setting for neighbours behind slow 
   await expect.poll(setting, { timeout: 30_000 }).toBe("3");
 });
 
-test("questions by TCP are answered and passed on", async () => {
-  const pid = await docker("h1", "inspect --format {{.State.Pid}} client-h1");
-  const dig = (name: string) => lab.ok("h1", "nsenter", "-n", "-t", pid, "dig", "+short", "+tcp", "@127.0.0.11", name);
-  expect([await dig("far"), await dig("example.org")]).toEqual([expect.stringMatching(/^10\./), `${outside}\n`]);
-});
-
 test("answers have the replicas of all hosts, and lose an unhealthy one within 2 seconds of Docker's event", async () => {
   const check = ["--network-alias=web", "--health-cmd=test -e /well", "--health-interval=300ms", "--health-retries=1"];
   const [near = "", far = ""] = await Promise.all(hosts.map((host) => start(host, `web-${host}`, "weave", ...check)));

@@ -1,5 +1,5 @@
 /**
- * The table of Docker's options in docs/docker.md, in a mesh whose hosts run different releases of Docker. Each host has the
+ * Options of Docker that have no counterpart on its bridge (see reference/), in a mesh whose hosts run different releases of Docker. Each host has the
  * container `web-HOST` on `weave`, and tests use that of the next host. The tests of a host build on each other.
  */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -57,7 +57,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
 });
 
-describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, number, next }) => {
+describe.concurrent.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
   const type = async (...lines: string[]) => (await shell(host, lines.join("; "))).split("\n");
   const run = (flags: string, ...script: string[]) =>
     type(`docker run --rm ${flags} ${busyboxImage} sh -c '${script.join("; ")}'`);
@@ -65,12 +65,11 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
   const [near, far] = [`${underlay(number)}:8080`, `${underlay(next)}:8080`];
 
   describe("options", { concurrent: false }, () => {
-    test("--link, --mac-address, --network container:, and --link-local-ip with its label", async () => {
-      const [mac, linkLocal] = [`02:00:00:00:08:0${number}`, `169.254.9.${number}`];
-      const flags = `--mac-address ${mac} --link-local-ip ${linkLocal} --label weave.allow-address=${linkLocal}`;
-      await type(`docker run -d --name all --network weave --link web-${host}:near ${flags} ${webImage}`);
-      const script = [get("near"), get(`web-h${next}`), "cat /sys/class/net/eth0/address", multicast];
-      expect(await run("--network container:all", ...script)).toEqual(["hello", "hello", mac, "eth0"]);
+    test("--link-local-ip with its label", async () => {
+      const linkLocal = `169.254.9.${number}`;
+      await type(
+        `docker run -d --network weave --link-local-ip ${linkLocal} --label weave.allow-address=${linkLocal} ${webImage}`,
+      );
       const route = `ip route add ${linkLocal} dev eth0`;
       expect(await run("--network weave --cap-add NET_ADMIN", route, get(linkLocal))).toEqual(["hello"]);
     });
@@ -86,14 +85,7 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
       expect(await type(get("127.0.0.1:8081"))).toEqual(["hello"]);
     });
 
-    test.runIf(release >= 28)("--driver-opt and --gw-priority", async () => {
-      const option = "driver-opt=com.docker.network.endpoint";
-      const flags = `--network name=weave,gw-priority=1,${option}.sysctls=net.ipv4.conf.IFNAME.log_martians=1`;
-      expect(await run(flags, "cat /proc/sys/net/ipv4/conf/eth0/log_martians", get(far))).toEqual(["1", "hello"]);
-      await expect(run(`--network name=weave,${option}.ifname=mesh`, "true")).rejects.toThrow("`interface_name`");
-    });
-
-    test("--publish works from everywhere, also on a host with a separate network", async () => {
+    test("published ports work from other networks, and are the only way in", async () => {
       const [gateway] = await type(
         "weave expose",
         "docker network create -d weave --ipam-driver null apart",
@@ -102,7 +94,6 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
         "weave attach attached",
       );
       const both = [get(near), get(`${underlay(number)}:8082`)];
-      expect(await type(...both, get("127.0.0.1:8080"))).toEqual(["hello", "hello", "hello"]);
       expect(await inside("attached", get(`${gateway}:8080`), get(`${gateway}:8082`))).toEqual(["hello", "hello"]);
       for (const name of [`web-${host}`, "apart", "guest"])
         expect(await inside(name, ...both), name).toEqual(["hello", "hello"]);

@@ -1,0 +1,12 @@
+/** Docker's bridge is the reference: the usual scenarios, with Debian's Docker. */
+import { expect, test } from "vitest";
+import { dockerRelease } from "./docker-host.ts";
+import { scenarios } from "./reference/scenarios.ts";
+import { compareWithBridge, listedDifferences } from "./reference/table.ts";
+
+test("docs/docker.md lists each difference, and no other", () => {
+  const differing = scenarios.filter((one) => one.differs !== undefined).map(({ name }) => name);
+  expect(listedDifferences().toSorted()).toEqual(differing.toSorted());
+});
+
+compareWithBridge({ runtime: "docker", release: dockerRelease, flags: [] }, "core");
