@@ -95,6 +95,7 @@ export const ExposureView = v.object({
   ...ExposedView.entries,
   name: about(v.nullable(v.string()), "The full DNS name of the addresses."),
   from: about(v.array(v.string()), "The interfaces and networks that may connect to containers through this host."),
+  warnings: v.array(v.string()),
 });
 
 /** Addresses belong to an interface of a container. */

@@ -1,6 +1,6 @@
 /** The routes of the API for DNS names. */
 import * as v from "valibot";
-import { NameApprovalRequest, NameRequest, NamesView, RegisteredName, RemoveNamesRequest } from "./names.ts";
+import { AddedName, NameApprovalRequest, NameRequest, NamesView, RemoveNamesRequest } from "./names.ts";
 import { about, done, integer, listOf, word } from "./schema.ts";
 
 export const namesRoutes = {
@@ -11,12 +11,16 @@ export const namesRoutes = {
   "POST /v1/names": {
     summary: "Add a DNS name for a container or for addresses",
     request: NameRequest,
-    answer: RegisteredName,
+    answer: AddedName,
     errors: ["NAME_INVALID", "NAME_REFUSED", "CONTAINER_UNKNOWN"],
   },
   "POST /v1/names/lookup": {
     summary: "Get the addresses that the mesh's DNS gives a container for a name",
-    request: v.object({ name: word, networks: about(listOf(word), "The container's networks, in its order.") }),
+    request: v.object({
+      name: word,
+      from: v.optional(about(word, "An address of the container.")),
+      networks: about(listOf(word), "The client's networks, unless `from` is a known container."),
+    }),
     answer: v.object({ addresses: v.array(v.string()) }),
   },
   "DELETE /v1/names": {

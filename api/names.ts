@@ -8,7 +8,7 @@ export const RegisteredName = v.object({
   network: v.optional(
     about(v.string(), "The separate network whose containers find the name. Absent: the default network."),
   ),
-  addresses: v.array(v.string()),
+  addresses: about(v.array(v.string()), "Empty: the container is stopped."),
   services: about(v.record(v.string(), integer), "Ports by service: `_http._tcp`."),
   alias: v.optional(about(v.boolean(), "Not the container's own name. Reverse look-ups leave it out.")),
   unhealthy: v.optional(
@@ -19,6 +19,9 @@ export const RegisteredName = v.object({
     "A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.",
   ),
 });
+
+export type AddedName = Json<typeof AddedName>;
+export const AddedName = v.object({ ...RegisteredName.entries, warnings: v.array(v.string()) });
 
 export type NamesView = Json<typeof NamesView>;
 export const NamesView = v.object({
@@ -39,6 +42,7 @@ export const NamesView = v.object({
         v.boolean(),
         "That host is not reachable. Its addresses are only used if no other host has the name.",
       ),
+      overridden: v.optional(about(v.boolean(), "It does not count, because the name belongs to another owner.")),
     }),
   ),
   approvals: about(

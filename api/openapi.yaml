@@ -1099,7 +1099,7 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/RegisteredName"}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/AddedName"}}}
         default:
           description: Failure, NAME_INVALID, NAME_REFUSED, CONTAINER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1143,11 +1143,12 @@ paths:
               type: object
               properties:
                 name: {type: string, minLength: 1, maxLength: 4096}
+                from: {type: string, minLength: 1, maxLength: 4096, description: An address of the container.}
                 networks:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
                   maxItems: 1000
-                  description: The container's networks, in its order.
+                  description: The client's networks, unless `from` is a known container.
               required: [name, networks]
       responses:
         "200":
@@ -1407,6 +1408,28 @@ components:
         detail: {type: string, description: "What failed, and what to do."}
         code: {type: string, description: Stable. `error.ts` has the meanings.}
         facts: {type: object}
+    AddedName:
+      type: object
+      properties:
+        name: {type: string, description: "`db.weave.internal`."}
+        network:
+          type: string
+          description: "The separate network whose containers find the name. Absent: the default network."
+        addresses: {type: array, items: {type: string}, description: "Empty: the container is stopped."}
+        services:
+          type: object
+          propertyNames: {type: string}
+          additionalProperties: {type: integer}
+          description: "Ports by service: `_http._tcp`."
+        alias: {type: boolean, description: Not the container's own name. Reverse look-ups leave it out.}
+        unhealthy:
+          type: boolean
+          description: The container's health check has not passed. It is only used if no healthy one has the name.
+        owner:
+          type: string
+          description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
+        warnings: {type: array, items: {type: string}}
+      required: [name, addresses, services, owner, warnings]
     AddressesView:
       type: object
       properties:
@@ -1957,7 +1980,8 @@ components:
           type: array
           items: {type: string}
           description: The interfaces and networks that may connect to containers through this host.
-      required: [addresses, name, from]
+        warnings: {type: array, items: {type: string}}
+      required: [addresses, name, from, warnings]
     FastTrafficView:
       type: object
       properties:
@@ -2365,7 +2389,7 @@ components:
               network:
                 type: string
                 description: "The separate network whose containers find the name. Absent: the default network."
-              addresses: {type: array, items: {type: string}}
+              addresses: {type: array, items: {type: string}, description: "Empty: the container is stopped."}
               services:
                 type: object
                 propertyNames: {type: string}
@@ -2386,6 +2410,7 @@ components:
               away:
                 type: boolean
                 description: That host is not reachable. Its addresses are only used if no other host has the name.
+              overridden: {type: boolean, description: "It does not count, because the name belongs to another owner."}
             required: [name, addresses, services, owner, host, away]
         approvals:
           type: array
@@ -2847,7 +2872,7 @@ components:
         network:
           type: string
           description: "The separate network whose containers find the name. Absent: the default network."
-        addresses: {type: array, items: {type: string}}
+        addresses: {type: array, items: {type: string}, description: "Empty: the container is stopped."}
         services:
           type: object
           propertyNames: {type: string}

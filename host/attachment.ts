@@ -38,6 +38,8 @@ export interface Attachment {
   readonly isPending?: boolean | undefined;
   /** All networks of its container are Docker's `--internal` ones. */
   readonly isInternal?: boolean | undefined;
+  /** Docker's `--gw-priority`. The container searches a separate network with a higher one first. Absent: 0. */
+  readonly priority?: number | undefined;
   /** Counts from 0, and differs between the interfaces of a sandbox. */
   readonly rank?: number | undefined;
   /** Traffic that leaves the host from its subnet gets the host's address. */

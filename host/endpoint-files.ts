@@ -27,6 +27,7 @@ export const AttachmentSchema = v.object({
   runtimeId: text,
   isPending: flag,
   isInternal: flag,
+  priority: v.optional(v.number()),
   rank: v.optional(v.number()),
   masquerade: flag,
   usesRoutes: flag,

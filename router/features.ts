@@ -14,6 +14,7 @@ import { HostAddress } from "../features/containers/host-address.ts";
 import { HostRecord } from "../features/containers/host-record.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
+import { StoredContainers } from "../features/containers/stored-containers.ts";
 import { StoredNames } from "../features/containers/stored-names.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
@@ -48,10 +49,11 @@ export function featuresOf(
   const networks = networksFeature(context, config);
   const table = context.endpoints;
   const storedNames = new StoredNames(context.store);
-  const record = new HostRecord(context, table, storedNames);
+  const stored = new StoredContainers(context, table);
+  const record = new HostRecord(context, table, storedNames, stored);
   const directory = new Directory(context, record);
   const policy = policyFeature({ ...context, directory }, config, restAfterWork);
-  const containers = new Containers({ ...context, networks, table, record, storedNames }, config.dns.domain);
+  const containers = new Containers({ ...context, networks, table, record, stored, storedNames }, config.dns.domain);
   const names = namesFeature(context, config.dns, { networks, directory, own: containers.names });
   const entrances = new Entrances(
     { ...context, networks, policy },

@@ -105,7 +105,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/docker": {
     job: "the router as Docker's network and address plugin",
-    imports: ["features/containers", "features/dns"],
+    imports: ["features/containers", "features/dns", "features/networks"],
   },
   "cni/netavark": {
     job: "the router as podman's network plugin (netavark)",
@@ -116,6 +116,7 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["features/containers", "features/networks"],
     shells: {
       "dns-address.ts": [],
+      "local-names.ts": [],
       "feature.ts": [],
       "datagram-socket.ts": ["node:dgram"],
       "mesh-names.ts": [],

@@ -6,7 +6,7 @@ import { invalidField } from "../api/error.ts";
 import type { NameRequest, NamesView } from "../api/names.ts";
 import { ipOf, isIp } from "../base/ip.ts";
 import { cliError } from "./error.ts";
-import { print } from "./output.ts";
+import { note, print } from "./output.ts";
 import { table } from "./render.ts";
 
 export interface NameOptions {
@@ -25,6 +25,7 @@ export async function add(words: readonly string[], { json = false, name, servic
   const services = service && Object.fromEntries(service.map(splitService));
   const registered = await new WeaveClient().call("POST /v1/names", { ...requestOf(words, name), services });
   print({ json }, registered, (view) => `${view.name} ${view.addresses.join(" ")}`);
+  if (!json) for (const warning of registered.warnings) note(`weave: warning: ${warning}`);
 }
 
 export async function remove(words: readonly string[], { json = false, name }: NameOptions): Promise<void> {
@@ -46,16 +47,15 @@ export async function revoke(name: string, host: string, { json = false }: NameO
  */
 export async function lookup(name: string, { json = false, network }: LookupOptions): Promise<void> {
   const view = await new WeaveClient().call("GET /v1/names");
-  const answer = network === undefined ? await resolved(name, view) : listed(name, network, view);
+  const answer = network === undefined ? await resolved(name, view) : await onNetwork(name, network, view);
   print({ json }, answer, ({ addresses }) => addresses.join("\n"));
 }
 
 /** The DNS server gives the host only the names of the default network. */
-function listed(text: string, network: string, { names, domain }: NamesView) {
+async function onNetwork(text: string, network: string, { domain }: NamesView) {
   const short = text.toLowerCase().replace(/\.$/, "");
   const name = short.endsWith(`.${domain}`) ? short : `${short}.${domain}`;
-  const found = names.filter((one) => one.name === name && (one.network ?? "weave") === network);
-  return { name, addresses: found.flatMap(({ addresses }) => addresses) };
+  return { name, ...(await new WeaveClient().call("POST /v1/names/lookup", { name, networks: [network] })) };
 }
 
 async function resolved(name: string, { listening, domain }: NamesView) {
@@ -100,10 +100,10 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
   );
   const containerOf = (owner: string, host: string) =>
     (/^([0-9a-f]{64}$|\+docker:)/.test(owner) ? own.get(`${host} ${owner}`) : undefined) ?? owner;
-  const rows = names.map(({ name, network, addresses, owner, host, away, unhealthy }) => [
+  const rows = names.map(({ name, network, addresses, owner, host, away, unhealthy, overridden }) => [
     short(name),
     ...(hasSeparate ? [network ?? "weave"] : []),
-    addresses.join(" "),
+    `${addresses.join(" ") || "(stopped)"}${overridden ? " (overridden)" : ""}`,
     containerOf(owner, host.id),
     `${host.name}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}`,
   ]);

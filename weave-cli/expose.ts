@@ -23,6 +23,7 @@ export async function expose(
     note(`weave: containers and other hosts can connect to this host as ${exposed.name}, if its firewall allows that`);
   if (!json && exposed.from.length > 0)
     note(`weave: machines of ${exposed.from.join(", ")} can connect to containers through this host`);
+  if (!json) for (const warning of exposed.warnings) note(`weave: warning: ${warning}`);
   print({ json }, exposed, addressesText);
 }
 

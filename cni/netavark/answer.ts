@@ -122,7 +122,7 @@ async function lesseeOfStarting(
 ): Promise<string | undefined> {
   const [id, [name = ""]] = [setup.owner.container, setup.names];
   if (!stored.mayHaveLease({ id, name })) return undefined;
-  const created = stored.get(id) ? {} : await createdInPodman(id);
+  const created = stored.get(id)?.lessee ? {} : await createdInPodman(id);
   const lessee = created && (await stored.lesseeFor({ id, name, runtime: "podman", ...created }));
   return lessee && lesseeOn(networks.get(setup.network.name ?? defaultNetworkName).number, lessee);
 }

@@ -10,9 +10,11 @@ import type { Millis } from "../../base/time.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
+import type { Task } from "../../host/periodic.ts";
 import { inspectPod, type PodmanEvent, watchPodman } from "../../host/podman.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
-import { atMost, queuesByName } from "../../host/turns.ts";
+import { atMost, queuesByName, sharedTurns } from "../../host/turns.ts";
+import { StoppedContainers } from "./stopped.ts";
 
 /** In the rows of podman's interfaces. No CNI network can have this name. */
 export const podmanTag: string = recordTag("netavark:");
@@ -21,6 +23,7 @@ const firstRetryMs: Millis = 100;
 const retryMsMax: Millis = 10_000;
 /** Each is a process of podman. */
 const readsAtOnce = 4;
+const stoppedEveryMs: Millis = 20_000;
 const fastArpMs: Millis = 50;
 
 /**
@@ -59,7 +62,14 @@ interface Watched {
 
 export class PodmanContainers {
   readonly name = "podman";
+  readonly tasks: readonly Task[] = [{ everyMs: stoppedEveryMs, run: () => this.#reconcileStopped() }];
   readonly #deps: Deps;
+  readonly #stopped: StoppedContainers;
+  /** podman does not run on a host whose containers have never used it. A container may be removed while it answers. */
+  readonly #reconcileStopped = sharedTurns(async () => {
+    if (this.#isClosed || this.#deps.overlay.containers.stored.withNames("podman").length === 0) return;
+    await this.#stopped.reconcile().catch(() => ignoreError("podman-is-asked-again"));
+  });
   readonly #byContainer = queuesByName();
   readonly #limited = atMost(readsAtOnce);
   readonly #watched = new Map<string, Watched>();
@@ -72,6 +82,7 @@ export class PodmanContainers {
 
   constructor(deps: Deps) {
     this.#deps = deps;
+    this.#stopped = new StoppedContainers(deps.overlay);
   }
 
   begin(): void {
@@ -83,7 +94,7 @@ export class PodmanContainers {
     // Later, because labels need all features, and the launch must not wait for podman.
     for (const id of new Set(ids)) this.#retry(id, firstRetryMs, undefined);
     endpoints.watch(({ removed }) => {
-      for (const { containerId: id } of removed) if (this.#watched.has(id) || this.#retries.has(id)) this.reconcile(id);
+      for (const { containerId: id, tag } of removed) if (tag === podmanTag) this.reconcile(id);
     });
   }
 
@@ -129,6 +140,7 @@ export class PodmanContainers {
     const attachments = overlay.endpoints.all().filter((one) => one.containerId === id && one.tag === podmanTag);
     if (attachments.length === 0) {
       this.#unwatch(id);
+      void this.#reconcileStopped();
       return true;
     }
     const askedAtMs = Date.now();
@@ -145,6 +157,14 @@ export class PodmanContainers {
     }
     for (const { hostInterface } of attachments)
       overlay.containers.note(hostInterface, { isUnhealthy: !isHealthy || undefined });
+    const networks = attachments.map(({ network, names }) => ({
+      network,
+      names: names.flatMap((one) => (one.source === "runtime" ? one.name : [])),
+    }));
+    overlay.containers.noteNetworks(
+      { id, runtime: "podman" },
+      networks.filter(({ names }) => names.length > 0),
+    );
     return true;
   }
 

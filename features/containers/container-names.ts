@@ -4,7 +4,7 @@ import type { Container } from "../../host/container.ts";
 import { checkedName, invalid, nameFor, nameOf, outsideName } from "./dns-name.ts";
 import { addressesOn, type EndpointRow, idOf, type RowName } from "./endpoint-row.ts";
 import { hostsPrefix } from "./owners.ts";
-import { entriesOf, entryOfGiven, servicesMax } from "./record-entry.ts";
+import { entriesOf, entryOfGiven, type RecordEntry, servicesMax } from "./record-entry.ts";
 import { assertPublishable, type RowWriter } from "./row-writer.ts";
 import type { StoredNames } from "./stored-names.ts";
 
@@ -24,6 +24,15 @@ export class ContainerNames {
   ofRuntime(names: readonly string[]): readonly RowName[] {
     const forms = names.flatMap((name) => [nameFor(name, this.domain), outsideName(name, this.domain) ?? []].flat());
     return [...new Set(forms)].map((name, at) => ({ name, source: "runtime", ...(at > 0 && { isAlias: true }) }));
+  }
+
+  /** The names of `ofRuntime`, and those of a container's settings. @throws NAME_INVALID */
+  ofStopped(names: readonly string[], ofSettings: readonly string[]): RecordEntry["names"] {
+    const all = [
+      ...this.ofRuntime(names).map(({ name }) => name),
+      ...ofSettings.map((one) => checkedName(one, this.domain)),
+    ];
+    return Array.from(new Set(all), (name, at) => ({ name, ...(at > 0 && { isAlias: true }) }));
   }
 
   /** For `weave attach`: the container's name in its runtime, and its host name if that is in the domain. A process has none. */

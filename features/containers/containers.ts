@@ -30,7 +30,7 @@ import { type AddressOwner, hostOwner, hostsPrefix, isHostExposed, ownerBy, port
 import { interfaceFor } from "./placement.ts";
 import { displayName, RowWriter, withLabels } from "./row-writer.ts";
 import type { Settings } from "./settings.ts";
-import { lesseeOf, lesseeOn, StoredContainers } from "./stored-containers.ts";
+import { lesseeOf, lesseeOn, type StoredContainers } from "./stored-containers.ts";
 import type { StoredNames } from "./stored-names.ts";
 import { VanishedContainers } from "./vanished.ts";
 
@@ -38,6 +38,7 @@ export interface ContainersDeps extends FeatureContext {
   readonly networks: Networks;
   readonly table: EndpointTable;
   readonly record: HostRecord;
+  readonly stored: StoredContainers;
   readonly storedNames: StoredNames;
 }
 
@@ -75,7 +76,7 @@ export class Containers implements Feature {
     this.names = new ContainerNames(domain, this.#writer, deps.storedNames);
     this.#adoption = adoptionOf(deps);
     this.#attacher = new Attacher({ ...deps, writer: this.#writer, adoption: this.#adoption });
-    this.stored = new StoredContainers(deps, deps.table);
+    this.stored = deps.stored;
     this.#described = new DescribedInterfaces(deps, this.#writer, this.names, this.stored);
     this.#vanished = new VanishedContainers({ ...deps, attacher: this.#attacher });
   }
@@ -210,6 +211,20 @@ export class Containers implements Feature {
     this.#table.change(port, { ...facts, ...(names && { names }) });
   }
 
+  /**
+   * Notes the networks that a runtime's container is on, also a stopped one. `names`: as for `note`. The names of its labels count too.
+   * @throws STORE_FULL, NAME_INVALID
+   */
+  noteNetworks(
+    { id, runtime }: Pick<Reported, "id" | "runtime">,
+    networks: readonly { readonly network: number; readonly names: readonly string[] }[],
+  ): void {
+    const { description } = this.stored.get(id) ?? {};
+    const aliases = (description && settingsIn(description).names) ?? [];
+    const kept = networks.map(({ network, names }) => ({ network, names: this.names.ofStopped(names, aliases) }));
+    this.stored.keepNames({ id, runtime, networks: kept.toSorted((a, b) => a.network - b.network) });
+  }
+
   /** `weave detach`. @throws CONTAINER_UNKNOWN, DETACH_REFUSED, EXPOSE_REFUSED, NETWORK_UNKNOWN */
   async detach(text: string, interfaceName: string | undefined, networkName?: string): Promise<DetachedView> {
     const { networks, ipam } = this.#deps;
@@ -275,4 +290,6 @@ export class Containers implements Feature {
 }
 
 /** The fields of a row that a runtime may change without new rules. */
-export type RuntimeFacts = Partial<Pick<EndpointRow, "isUnhealthy" | "waits" | "sandbox" | "rank">>;
+export type RuntimeFacts = Partial<
+  Pick<EndpointRow, "isUnhealthy" | "waits" | "sandbox" | "rank" | "priority" | "hasMulticast">
+>;

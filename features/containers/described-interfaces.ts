@@ -66,7 +66,7 @@ export class DescribedInterfaces {
         this.#report(before, `container ${container.name} ${state}: ${(error as Error).message}`);
       // `holdRoutes` blocked the routes of all stored descriptions, because this container could have been any of them.
       // It has no stored description, so it is none of them, and the other containers must not stay blocked.
-      if (this.#stored.get(container.id) === undefined)
+      if (this.#stored.get(container.id)?.description === undefined)
         await this.#changeClosed(before.hostInterface, { heldRoutes: undefined });
       throw error;
     }

@@ -30,6 +30,8 @@ export interface EndpointRow extends Attachment, ContainerFacts {
   readonly isNew?: boolean | undefined;
   /** The interface's name in the container, if its runtime has renamed it. */
   readonly nameInside?: string | undefined;
+  /** Docker's container sends its multicast through this interface. */
+  readonly hasMulticast?: boolean | undefined;
   /** See `closed-ports.ts`. */
   readonly heldRoutes?: readonly string[] | undefined;
   /** A sentence about settings that are not in force. */
@@ -67,6 +69,7 @@ export const RowSchema: v.GenericSchema<unknown, EndpointRow> = v.object({
   isUnhealthy: v.optional(v.boolean()),
   names: v.array(RowNameSchema),
   nameInside: v.optional(v.string()),
+  hasMulticast: v.optional(v.boolean()),
   heldRoutes: v.optional(texts),
   trouble: v.optional(v.string()),
 });

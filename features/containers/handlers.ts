@@ -91,7 +91,12 @@ async function expose(
   // Most containers cannot reach an address outside the mesh, so it does not get the host's name.
   const isInMesh = texts.every((text) => ipam().addressOwners?.isOwner(self, text));
   const signed = isInMesh ? nameFor(host(self)?.name ?? "", names.domain) : null;
-  return { addresses: addresses.map(formatCidr), from, name: given ?? earlier ?? signed };
+  return {
+    addresses: addresses.map(formatCidr),
+    from,
+    name: given ?? earlier ?? signed,
+    warnings: dns.warningsOf(exposedOwner),
+  };
 }
 
 async function hide(

@@ -1,5 +1,5 @@
 /**
- * This host's record, and its publication. The record follows from the endpoint table, the host's own addresses and the stored names. It
+ * This host's record, and its publication. The record follows from the endpoint table, the host's own addresses and the names in the store. It
  * is never read back: if the mesh has other pages of this host, from before a restore or from a copy of it, they are replaced.
  */
 import { formatIpv4 } from "../../base/address.ts";
@@ -17,6 +17,12 @@ import type { StoredNames } from "./stored-names.ts";
 
 type Deps = Pick<FeatureContext, "self" | "values" | "share" | "ipam" | "store" | "confinement" | "event">;
 
+/** The names of containers that do not run. */
+interface Stopped {
+  entries(): readonly RecordEntry[];
+  watch(changed: () => void): void;
+}
+
 /** Why a page is not published, with the entries that it has. */
 type Failure = { readonly error: Error; readonly page: readonly RecordEntry[] };
 
@@ -27,6 +33,7 @@ export class HostRecord {
   readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
   readonly #deps: Deps;
   readonly #storedNames: Pick<StoredNames, "entries">;
+  readonly #stopped: Stopped;
   /** By port. */
   readonly #ofRow = new Map<string, readonly RecordEntry[]>();
   readonly #watchers: (() => void)[] = [];
@@ -39,17 +46,24 @@ export class HostRecord {
   #failures: readonly Failure[] = [];
   #hasBegun = false;
 
-  constructor(deps: Deps, table: EndpointsView<EndpointRow>, storedNames: Pick<StoredNames, "entries">) {
+  constructor(
+    deps: Deps,
+    table: EndpointsView<EndpointRow>,
+    storedNames: Pick<StoredNames, "entries">,
+    stopped: Stopped,
+  ) {
     this.#deps = deps;
     this.#storedNames = storedNames;
+    this.#stopped = stopped;
     this.update(Array.from(deps.values.all(), ([name]) => name));
     this.#takeRows({ put: table.all(), removed: [] });
-    table.watch((change) => {
-      if (!this.#takeRows(change)) return;
+    const changed = () => {
       this.#changed();
       // `warnings` reports a failure, and the task tries again.
       if (this.#hasBegun) void this.#publishPages();
-    });
+    };
+    table.watch((change) => this.#takeRows(change) && changed());
+    stopped.watch(changed);
   }
 
   /** A page that is refused does not stop the launch. */
@@ -60,7 +74,12 @@ export class HostRecord {
 
   /** O(entries). The objects of unchanged entries stay the same. */
   entries(): readonly RecordEntry[] {
-    return [...[...this.#ofRow.values()].flat(), ...this.#ofHost, ...this.#storedNames.entries()];
+    return [
+      ...[...this.#ofRow.values()].flat(),
+      ...this.#ofHost,
+      ...this.#storedNames.entries(),
+      ...this.#stopped.entries(),
+    ];
   }
 
   watch(changed: () => void): void {

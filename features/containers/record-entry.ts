@@ -17,15 +17,17 @@ import { addressesOn, type EndpointRow, idOf, type Labelled, type RowName } from
 export interface RecordEntry {
   /**
    * `container`: one interface of a container. `host`: addresses of the host itself. `name`: a name for addresses that a user gave; it
-   * does not say whose they are.
+   * does not say whose they are. `stopped`: the names of a container that does not run, without addresses.
    */
-  readonly kind: "container" | "host" | "name";
+  readonly kind: "container" | "host" | "name" | "stopped";
   /** The container's id; `weave:expose` for the host itself, and `weave:extern` for anything else. */
   readonly id: string;
   /** The container's name, as users know it. */
   readonly name?: string | undefined;
   /** The network's number. Only containers on this network find the names. */
   readonly network: number;
+  /** As `Attachment.priority`. */
+  readonly priority?: number | undefined;
   /** IPv4 and IPv6, without prefix lengths. */
   readonly addresses: readonly string[];
   readonly names: readonly Pick<RowName, "name" | "isAlias" | "services">[];
@@ -56,10 +58,11 @@ const LabelsSchema: v.GenericSchema<unknown, Labels> = v.pipe(
   v.maxEntries(itemsMax),
 );
 const Entry = v.object({
-  kind: v.picklist(["container", "host", "name"]),
+  kind: v.picklist(["container", "host", "name", "stopped"]),
   id: v.pipe(v.string(), v.regex(containerIdPattern)),
   name: v.optional(textThat((name) => isPrintable(name, nameBytesMax))),
   network: wholeNumber(0, 0xffff),
+  priority: v.optional(v.number()),
   addresses: v.pipe(v.array(textThat((text) => parseIp(text) === text)), v.maxLength(addressesMax)),
   // An invalid name must not cost a container its labels.
   names: validItems(Name, itemsMax),
@@ -76,7 +79,7 @@ export const recordPages = new SharedValue({
 });
 
 export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
-  const { name, network, labelled } = row;
+  const { name, network, priority, labelled } = row;
   const [id, isUnhealthy] = [idOf(row), row.isUnhealthy || undefined];
   // The container has not started yet, or has stopped while no router ran.
   const names = row.waits ? [] : row.names;
@@ -92,6 +95,7 @@ export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
       id,
       name,
       network,
+      priority,
       addresses,
       names: Array.from(own.values(), merged),
       labelled,

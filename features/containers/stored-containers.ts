@@ -1,5 +1,5 @@
 /**
- * This host stores a container until an hour after its removal: its description, and its right to its last
+ * This host stores a container until an hour after its removal: its description, its names, and its right to its last
  * addresses (decision 0113). The allocator has these addresses under the container's *lessee*, a digest of its name and labels.
  */
 import { createHash } from "node:crypto";
@@ -12,18 +12,27 @@ import { containerIdsOf } from "../../host/container.ts";
 import { restMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
-import type { ContainerFacts, EndpointRow } from "./endpoint-row.ts";
+import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
 import type { EndpointTable } from "./endpoint-table.ts";
+import type { RecordEntry } from "./record-entry.ts";
 import { displayName, withLabels } from "./row-writer.ts";
 import type { Settings } from "./settings.ts";
 
 export interface StoredContainer {
-  readonly name: string;
-  readonly lessee: string;
+  /** Both are absent until it has run. */
+  readonly name?: string | undefined;
+  readonly lessee?: string | undefined;
+  /** They end with its removal. */
+  readonly kept?: KeptNames | undefined;
   /** Only for a runtime's id, because other ids do not mean the same container later. */
   readonly description?: Description | undefined;
   /** The Unix time at which its removal was noticed. */
   readonly removedAtMs?: number | undefined;
+}
+
+/** The DNS names that stay a container's while it does not run (decision 0116). */
+export interface KeptNames extends Pick<Description, "id" | "runtime"> {
+  readonly networks: readonly Pick<RecordEntry, "network" | "names">[];
 }
 
 const keyPrefix = "containers/";
@@ -50,10 +59,20 @@ export class StoredContainers {
   readonly #all = new Map<string, StoredContainer>();
   /** By port, since when `assertMayUseAddresses` refuses it. */
   readonly #refusedSince = new Map<string, Millis>();
+  readonly #entries = new WeakMap<KeptNames, readonly RecordEntry[]>();
+  /** As `runningIn`. */
+  #running: ReadonlySet<string>;
+  readonly #watchers: (() => void)[] = [];
 
   constructor(deps: Pick<FeatureContext, "store" | "ipam" | "request" | "clock">, table: EndpointTable) {
     this.#deps = deps;
     this.#table = table;
+    this.#running = runningIn(table);
+    table.watch(() => {
+      const before = this.#running;
+      this.#running = runningIn(table);
+      if (before.symmetricDifference(this.#running).size > 0) for (const notify of this.#watchers) notify();
+    });
     for (const key of deps.store.keys(keyPrefix)) {
       const stored = jsonIn(deps.store.get(key)) as StoredContainer | undefined;
       if (stored !== undefined) this.#all.set(key.slice(keyPrefix.length), stored);
@@ -91,7 +110,7 @@ export class StoredContainers {
 
   /** Whether a container that starts may have a lease: its own, or that of a predecessor. */
   mayHaveLease({ id, name }: Pick<Reported, "id" | "name">): boolean {
-    return this.get(id) !== undefined || [...this.#all.values()].some((one) => one.name === name);
+    return this.get(id)?.lessee !== undefined || [...this.#all.values()].some((one) => one.name === name);
   }
 
   /** For a container that starts. Undefined: it is new and its labels are wrong or unknown, which its start reports later. */
@@ -133,7 +152,7 @@ export class StoredContainers {
     // Kubernetes has the labels of a pod, and never starts it again.
     if (row.pod !== undefined) return;
     const description = isRuntimeId(row.description?.id ?? "") ? row.description : undefined;
-    const stored = { name: row.name, lessee: lesseeOf(row), description };
+    const stored = { name: row.name, lessee: lesseeOf(row), description, kept: this.#all.get(identityOf(row))?.kept };
     this.#write([[identityOf(row), stored]]);
     const { leases } = this.#deps.ipam();
     for (const [lessee, rows] of Map.groupBy(this.#rowsWith(row), (one) => lesseeOn(one.network, stored.lessee))) {
@@ -141,6 +160,39 @@ export class StoredContainers {
       if (addresses.some((address) => leases.get(address) !== lessee))
         await this.#deps.request({ kind: "lease", lessee, addresses });
     }
+  }
+
+  /** Replaces the names of a container. Writes only a change. @throws STORE_FULL */
+  keepNames(names: KeptNames): void {
+    const [stored, kept] = [this.get(names.id), names.networks.length === 0 ? undefined : names];
+    if (stored === undefined && kept === undefined) return;
+    // `weave detach` counts as a removal, although the container may get a network of its runtime later.
+    const changes = { kept, ...(kept && { removedAtMs: undefined }) };
+    this.#write([[identityOf({ containerId: names.id }), { ...stored, ...changes }]]);
+  }
+
+  /** The full ids of a runtime's containers that have kept names. */
+  withNames(runtime: KeptNames["runtime"]): readonly string[] {
+    return [...this.#all.values()].flatMap(({ kept }) => (kept?.runtime === runtime ? kept.id : []));
+  }
+
+  /** For the host's record: the kept names on each network where the container's row does not have its names yet. O(containers). */
+  entries(): readonly RecordEntry[] {
+    const all = [...this.#all.values()].flatMap(({ kept }) => (kept ? this.#entriesOf(kept) : []));
+    return all.filter(({ id, network }) => !this.#running.has(`${id} ${network}`));
+  }
+
+  #entriesOf(kept: KeptNames): readonly RecordEntry[] {
+    const entries =
+      this.#entries.get(kept) ??
+      kept.networks.map((one): RecordEntry => ({ kind: "stopped", id: kept.id, addresses: [], ...one }));
+    this.#entries.set(kept, entries);
+    return entries;
+  }
+
+  /** `changed` is called after each change of `entries`. */
+  watch(changed: () => void): void {
+    this.#watchers.push(changed);
   }
 
   /** The row, which may be newer than the table, and the container's other rows. */
@@ -152,7 +204,12 @@ export class StoredContainers {
   removed(id: string): void {
     const stored = this.get(id);
     if (stored === undefined) return;
-    this.#write([[identityOf({ containerId: id }), { ...stored, description: undefined, removedAtMs: Date.now() }]]);
+    this.#write([
+      [
+        identityOf({ containerId: id }),
+        { ...stored, description: undefined, kept: undefined, removedAtMs: Date.now() },
+      ],
+    ]);
   }
 
   /** Notices the removals that no runtime reported, and ends what has expired. */
@@ -175,7 +232,9 @@ export class StoredContainers {
     const isIdle = ([identity, stored]: Entry) =>
       this.#all.get(identity) === stored && this.#table.ofContainer({ containerId: identity }).length === 0;
     this.#write([
-      ...removed.filter(isIdle).map(([identity, stored]) => [identity, { ...stored, removedAtMs: now }] as const),
+      ...removed
+        .filter(isIdle)
+        .map(([identity, stored]) => [identity, { ...stored, kept: undefined, removedAtMs: now }] as const),
       ...expired.filter(isIdle).map(([identity]) => [identity, undefined] as const),
     ]);
     const lessees = new Set(Array.from(this.#all.values(), ({ lessee }) => lessee));
@@ -193,20 +252,29 @@ export class StoredContainers {
     this.#deps.store.write(
       changed.map(([identity, one]) => ({ key: keyPrefix + identity, value: one && Buffer.from(JSON.stringify(one)) })),
     );
+    const haveNamesChanged = changed.some(([identity, one]) => one?.kept !== this.#all.get(identity)?.kept);
     for (const [identity, one] of changed)
       if (one === undefined) this.#all.delete(identity);
       else this.#all.set(identity, one);
+    if (haveNamesChanged) for (const notify of this.#watchers) notify();
   }
+}
+
+/** The id and the network of each interface that is in its container, whose row then has the names. */
+function runningIn(table: EndpointTable): ReadonlySet<string> {
+  const inside = table.all().filter(({ nameInside, waits }) => nameInside !== undefined && !waits);
+  return new Set(inside.map((row) => `${idOf(row)} ${row.network}`));
 }
 
 type Entry = readonly [identity: string, stored: StoredContainer];
 
 /** `idle`: containers without an interface. Only Docker and podman can say that one still exists. */
 async function removedOf(idle: readonly Entry[]): Promise<readonly Entry[]> {
-  const runtimes = new Set(idle.map(([, { description }]) => description?.runtime));
+  const runtimes = new Set(idle.map(([, { description, kept }]) => (description ?? kept)?.runtime));
   const listed = new Map<Description["runtime"] | undefined, readonly string[] | undefined>();
   for (const runtime of runtimes) listed.set(runtime, await containerIdsOf(runtime));
-  return idle.filter(
-    ([, { description }]) => listed.get(description?.runtime)?.includes(description?.id ?? "") === false,
-  );
+  return idle.filter(([, { description, kept }]) => {
+    const { runtime, id = "" } = description ?? kept ?? {};
+    return listed.get(runtime)?.includes(id) === false;
+  });
 }

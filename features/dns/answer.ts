@@ -58,6 +58,17 @@ export function answerTo(
   return { isName: true, answers: isStart ? [authorityOf(zone)] : found(holdings), additionals: [] };
 }
 
+/** For a name that has these addresses, and nothing else. */
+export function answerWith({ name, type }: Question, addresses: readonly string[], zone: Zone): OwnAnswer {
+  const answers = addressRecords(name, [{ addresses }], zone).filter((answer) => answer.type === type);
+  return { isName: true, answers, additionals: [] };
+}
+
+/** A resolver with a search list adds the domain to a name. */
+export function withoutDomain(name: string, { domain }: Zone): string {
+  return name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name;
+}
+
 /** The SOA record, which sets how long a negative answer may be cached (RFC 2308). */
 export function authorityOf({ domain, ttl }: Zone): Answer {
   const data = {
@@ -85,7 +96,11 @@ function serviceAnswer(asked: string, whole: string, index: Names, zone: Zone, r
   return { isName: true, answers, additionals: shuffled(random, addressRecords(target, holdings, zone)) };
 }
 
-function addressRecords(name: string, holdings: readonly Holding[], { ttl }: Zone): readonly StringAnswer[] {
+function addressRecords(
+  name: string,
+  holdings: readonly Pick<Holding, "addresses">[],
+  { ttl }: Zone,
+): readonly StringAnswer[] {
   const addresses = new Set<string>();
   for (const holding of holdings) {
     if (addresses.size >= recordsMax) break;

@@ -16,7 +16,7 @@ import type { Holding, Level } from "./name-index.ts";
 export interface Publisher {
   readonly isAdmin: boolean;
   /** An admin has approved the name for it. */
-  hasApproval(name: string): boolean;
+  readonly hasApproval: (name: string) => boolean;
 }
 
 /** Only its existence counts. */
@@ -53,7 +53,7 @@ export function countedNames(
     const isApproved = isAdmin || hasApproval(name);
     if (needsApproval && !isApproved) return [];
     const addresses = isInside && isApproved ? [...entry.addresses, ...entry.outside] : entry.addresses;
-    if (addresses.length === 0) return [];
+    if (addresses.length === 0 && entry.kind !== "stopped") return [];
     const isOfContainer = !owner.startsWith(hostsPrefix);
     // The containers of an admin are replicas of other hosts' containers.
     const isChosen = hasApproval(name) || (isAdmin && (needsApproval || !isOfContainer));
@@ -82,6 +82,18 @@ export function refusalOf(
   const reason = isWildcard(name) ? "it is a wildcard" : `${outside} is outside the mesh`;
   const text = `the name ${name} needs an admin's approval, because ${reason}. First run this on an admin: weave dns approve '${name}' ${host}`;
   return apiError("NAME_REFUSED", text, { name });
+}
+
+/** The warning for the host that published `loser`. `host`: the name of the winner's host. */
+export function lossOf(loser: Holding, { level, addresses }: Holding, host: string): string {
+  const container = addresses.length === 0 ? "a stopped container" : "a container";
+  const owner =
+    level === "host"
+      ? `the host ${host}`
+      : level === "approved"
+        ? `an admin's choice on ${host}`
+        : `${container} on ${host}`;
+  return `the name ${loser.name} does not lead to ${loser.addresses.join(" and ")}, because it belongs to ${owner}. Choose another name`;
 }
 
 function isWildcard(name: string): boolean {

@@ -1,7 +1,7 @@
 /** The API's handlers for DNS names. */
 
 import { apiError } from "../../api/error.ts";
-import type { NameRequest, RegisteredName, RemoveNamesRequest } from "../../api/names.ts";
+import type { AddedName, NameRequest, RegisteredName, RemoveNamesRequest } from "../../api/names.ts";
 import type { Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { resolveContainer } from "../../host/container.ts";
@@ -26,7 +26,7 @@ export function namesHandlers(parts: NamesParts): Pick<Handlers, NamesRoute> {
   return {
     "GET /v1/names": () => names.started().then(() => names.status()),
     "POST /v1/names": (request) => add(parts, request),
-    "POST /v1/names/lookup": ({ name, networks }) => ({ addresses: names.lookUp(name, networks) }),
+    "POST /v1/names/lookup": ({ name, networks, from }) => ({ addresses: names.lookUp(name, networks, from) }),
     "DELETE /v1/names": (request) => remove(parts, request),
     "PUT /v1/names/approvals": ({ name, host }) =>
       names.approve(peerKeyOf(host), approvable(name)).then(() => ({ done: true })),
@@ -62,13 +62,14 @@ export async function addName(
   });
 }
 
-async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Promise<RegisteredName> {
+async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Promise<AddedName> {
   const owner = await ownerOf(request.container);
   const addresses = request.addresses.map(checkedAddress);
   const name = checkedName(request.name ?? owner.name ?? "", parts.own.domain);
   const services = Object.fromEntries(Object.entries(request.services).map(([one, port]) => checkedService(one, port)));
   if (addresses.length === 0 && owner.id.startsWith(hostsPrefix)) throw missing("addresses", "container or addresses");
-  return addName(parts, owner.id, { name, services }, addresses);
+  const added = await addName(parts, owner.id, { name, services }, addresses);
+  return { ...added, warnings: parts.names.warningsOf(owner.id, name) };
 }
 
 async function remove(

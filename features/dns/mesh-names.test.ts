@@ -45,6 +45,58 @@ test("a name belongs to an approval, then to an exposed host, then to containers
   expect(office.find("office")).toEqual(["192.0.2.1"]);
 });
 
+test("a name that loses gives a warning on its host, is marked in the list, and is not in reverse look-ups", async () => {
+  const { home, office } = twoHosts();
+  const reverse = (address: string, ...networks: number[]) => home.dns.index.seenFrom(networks).at(address);
+  const overridden = () => home.dns.status().names.flatMap((one) => (one.overridden ? one.addresses : []));
+  await office.add(`db.${domain}`, "10.40.0.9");
+  expect([office.dns.warnings(), overridden(), reverse("10.40.0.9", 0)]).toEqual([[], [], [`db.${domain}`]]);
+  await home.put(rowOf("db", "10.32.0.1"));
+  await office.put(rowOf("db", "10.40.0.1", { isUnhealthy: true }));
+  const warning = expect.stringMatching(
+    /db.weave.internal does not lead to 10.40.0.9, because it belongs to a container/,
+  );
+  expect([office.dns.warnings(), office.dns.warningsOf(externOwner)]).toEqual([[warning], [warning]]);
+  expect([home.dns.warnings(), office.dns.warningsOf("db"), overridden()]).toEqual([[], [], ["10.40.0.9"]]);
+  expect([reverse("10.40.0.9", 0), reverse("10.40.0.1", 0)]).toEqual([[], [`db.${domain}`]]);
+  // For a client on both networks the name leads to the separate one.
+  await office.put(rowOf("other", "10.40.7.1", { name: "db", network: 7 }));
+  expect([reverse("10.32.0.1", 7, 0), reverse("10.40.7.1", 7, 0)]).toEqual([[], [`db.${domain}`]]);
+});
+
+test("a stopped container keeps its name from later networks and levels, also over a reboot, until it is removed", async () => {
+  const { home, office, launch } = twoHosts();
+  const id = "d".repeat(64);
+  const named = (...networks: number[]) =>
+    home.dns.index
+      .seenFrom(networks)
+      .named(`db.${domain}`)
+      ?.flatMap(({ addresses }) => addresses);
+  const keep = (...networks: number[]) =>
+    office.containers.keepNames({
+      id,
+      runtime: "docker",
+      networks: networks.map((network) => ({ network, names: [{ name: `db.${domain}` }] })),
+    });
+  await home.add(`db.${domain}`, "10.32.0.9");
+  const row = rowOf(id, "10.40.7.1", { name: "db", network: 7, nameInside: "eth0" });
+  keep(7);
+  await office.put(row);
+  expect([named(7, 0), home.directory.of(b).length]).toEqual([["10.40.7.1"], 1]);
+  office.table.remove([row.hostInterface]);
+  await office.record.publish(id);
+  expect([named(7, 0), named(0)]).toEqual([[], ["10.32.0.9"]]);
+  keep(0, 7);
+  await home.put(rowOf("replica", "10.32.7.1", { name: "db", network: 7, isUnhealthy: true }));
+  const rebooted = launch(b, office.stored);
+  await rebooted.record.begin();
+  expect([named(7, 0), named(0)]).toEqual([["10.32.7.1"], []]);
+  expect(home.dns.warnings()).toEqual([expect.stringContaining("a stopped container on office")]);
+  rebooted.containers.removed(id);
+  await rebooted.record.publish(id);
+  expect(named(0)).toEqual(["10.32.0.9"]);
+});
+
 test("an exposed host has the name that an admin signed last", async () => {
   const { mesh, home, office } = twoHosts();
   const owner = { container: exposedOwner, interface: "weave" };

@@ -18,8 +18,16 @@ import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containe
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
-import { approvalKey, approvedName, countedNames, nameApprovals, type Publisher, refusalOf } from "./approval.ts";
-import { type Clients, clientsOf, networkAt, noClients } from "./clients.ts";
+import {
+  approvalKey,
+  approvedName,
+  countedNames,
+  lossOf,
+  nameApprovals,
+  type Publisher,
+  refusalOf,
+} from "./approval.ts";
+import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
 import type { Holding } from "./name-index.ts";
 import { NameService } from "./service.ts";
 
@@ -57,6 +65,8 @@ export class MeshNames {
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
   /** With the rows that they follow from. */
   #clients: { readonly rows: readonly Attachment[]; readonly clients: Clients } | undefined;
+  readonly #networkName = (number: number) =>
+    number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
   #failures = "";
   #started: Promise<void> | undefined;
 
@@ -67,7 +77,7 @@ export class MeshNames {
     this.#service = new NameService(options, {
       onUse: (hosts) => deps.check(hosts),
       clients: () => this.#currentClients(),
-      networkName: (number) => (number === defaultNetwork ? defaultNetworkName : deps.networks.find(number)?.name),
+      networkName: this.#networkName,
     });
     for (const host of new Set(deps.directory.all().map((entry) => entry.host))) this.#readHost(host);
     deps.directory.watch((change) => this.#take(change));
@@ -79,7 +89,7 @@ export class MeshNames {
   }
 
   /** The DNS server in the namespaces of Docker's containers. */
-  get inContainers(): Pick<NameService, "serveIn" | "setLocalNames" | "stopIn"> {
+  get inContainers(): Pick<NameService, "serveIn" | "localNames" | "stopIn"> {
     return this.#service;
   }
 
@@ -121,28 +131,43 @@ export class MeshNames {
     return networkAt(this.#currentClients(), address);
   }
 
-  /** The answer that a container on these networks gets, on any host. */
-  lookUp(name: string, networks: readonly string[]): readonly string[] {
-    return this.#service.lookUp(name.replace(/\.$/, ""), networks.map(numberOf));
+  /** The answer that the container with the address `from` gets, on any host. Other clients are on `networks`. */
+  lookUp(name: string, networks: readonly string[], from = ""): readonly string[] {
+    const { directory } = this.#deps;
+    const client = directory.at(from);
+    const interfaces =
+      client?.kind === "container"
+        ? directory.of(client.host).filter(({ kind, id }) => kind === "container" && id === client.id)
+        : networks.map((one) => ({ network: numberOf(one) }));
+    const { sandbox } = this.#currentClients().addresses.get(from) ?? {};
+    return this.#service.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
   }
 
-  /** Names of this host's containers that other hosts ignore, because they are outside the domain. */
+  /** Names of this host that other hosts ignore: they are outside the domain, or belong to another owner. */
   warnings(): readonly string[] {
-    const [{ self }, { domain }] = [this.#deps, this.#options];
-    const ignored = this.#uncounted().filter(({ name }) => !name.endsWith(`.${domain}`));
-    return [...new Set(ignored.map(({ name }) => name))].map(
+    const [{ self, directory }, { domain }] = [this.#deps, this.#options];
+    const entries = directory.of(self).filter(({ kind }) => kind !== "stopped");
+    const counts = (entry: DirectoryEntry, name: string) =>
+      name.endsWith(`.${domain}`) || this.#holdingsOf(entry).some((one) => one.name === name);
+    const ignored = entries.flatMap((entry) => entry.names.flatMap(({ name }) => (counts(entry, name) ? [] : name)));
+    const unapproved = [...new Set(ignored)].map(
       (name) =>
         `other hosts do not find ${name}, because it is outside ${domain}. Use a separate network, or run this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
     );
+    return [...unapproved, ...this.#lossesOf(entries)];
   }
 
-  /** Why DNS servers ignore names of one owner on this host, or some of their addresses. */
-  warningsOf(owner: string): readonly string[] {
-    const entries = this.#deps.directory.of(this.#deps.self).filter(({ id }) => id === owner);
+  /** Why DNS servers ignore names of one owner on this host, or some of their addresses. With `name`, only about that one. */
+  warningsOf(owner: string, name?: string): readonly string[] {
+    const entries = this.#deps.directory
+      .of(this.#deps.self)
+      .filter(({ kind, id }) => id === owner && kind !== "stopped");
     const refusals = entries.flatMap(({ names, addresses, outside }) =>
-      names.flatMap(({ name }) => this.refusalOf(name, [...addresses, ...outside])?.message ?? []),
+      names
+        .filter((one) => one.name === (name ?? one.name))
+        .flatMap((one) => this.refusalOf(one.name, [...addresses, ...outside])?.message ?? []),
     );
-    return [...new Set(refusals)];
+    return [...new Set(refusals), ...this.#lossesOf(entries, name)];
   }
 
   /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
@@ -182,7 +207,12 @@ export class MeshNames {
     const { addresses, failures, counts, upstream } = this.#service.state;
     const names = [...this.#hosts].flatMap(([, { holdings, isAway: away }]) =>
       [...holdings].flatMap(([{ hostId, hostName }, list]) =>
-        list.map((holding) => ({ ...this.viewOf(holding), host: { id: hostId, name: hostName }, away })),
+        list.map((holding) => ({
+          ...this.viewOf(holding),
+          host: { id: hostId, name: hostName },
+          away,
+          ...(this.index.winnerOver(holding) && { overridden: true }),
+        })),
       ),
     );
     const approvals = this.#approvals.all().flatMap(([{ host, id }]) => {
@@ -225,13 +255,18 @@ export class MeshNames {
     this.#take({ host, added: this.#deps.directory.of(host), removed: [] });
   }
 
-  /** The names of this host's entries that are not in the index. */
-  #uncounted(): readonly { readonly name: string }[] {
-    const { self, directory } = this.#deps;
-    const holdings = this.#hosts.get(self)?.holdings;
-    return directory
-      .of(self)
-      .flatMap((entry) => entry.names.filter(({ name }) => !holdings?.get(entry)?.some((one) => one.name === name)));
+  #holdingsOf(entry: DirectoryEntry): readonly Holding[] {
+    return this.#hosts.get(entry.host)?.holdings.get(entry) ?? [];
+  }
+
+  #lossesOf(entries: readonly DirectoryEntry[], name?: string): readonly string[] {
+    const holdings = entries
+      .flatMap((entry) => this.#holdingsOf(entry))
+      .filter((one) => one.name === (name ?? one.name));
+    return holdings.flatMap((holding) => {
+      const winner = this.index.winnerOver(holding);
+      return winner === undefined ? [] : lossOf(holding, winner, this.#hostView(winner.host).name);
+    });
   }
 
   #hostView(key: PeerKey): { readonly id: string; readonly name: string } {
@@ -256,11 +291,11 @@ export class MeshNames {
     const { ipv6Prefix } = this.#deps.ipam();
     const subnets = this.#deps.networks
       .usedHere()
-      .flatMap(({ number, name, subnet }) => [
-        { network: number, name, range: formatCidr(subnet) },
-        ...(ipv6Prefix === undefined ? [] : [{ network: number, name, range: ipv6Of(ipv6Prefix, subnet) }]),
+      .flatMap(({ number, subnet }) => [
+        { network: number, range: formatCidr(subnet) },
+        ...(ipv6Prefix === undefined ? [] : [{ network: number, range: ipv6Of(ipv6Prefix, subnet) }]),
       ]);
-    this.#clients = { rows, clients: subnets.length === 0 ? noClients : clientsOf(rows, subnets) };
+    this.#clients = { rows, clients: clientsOf(rows, subnets, this.#networkName) };
     return this.#clients.clients;
   }
 

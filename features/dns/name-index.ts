@@ -9,7 +9,7 @@ import type { RecordEntry } from "../containers/record-entry.ts";
 const levels = ["approved", "host", "container", "other"] as const;
 export type Level = (typeof levels)[number];
 
-/** One name of an entry of the directory. */
+/** One name of an entry of the directory. That of a stopped container has no address. */
 export interface Holding extends Pick<RecordEntry, "network" | "addresses" | "isUnhealthy">, Name {
   readonly host: PeerKey;
   /** As `RecordEntry.id`. */
@@ -32,18 +32,18 @@ export interface Names {
   outside(name: string, domain: string): readonly Holding[];
   /** Whether the address is in the mesh's range. */
   isOwn(address: string): boolean;
-  /** The names of an address. */
+  /** The names of an address, without those that lead this client to another owner. */
   at(address: string): readonly string[];
 }
 
 /** The limit for one name or address: an answer of 64 KiB has no room for more records. */
 export const recordsMax = 2_048;
 
-/** Within a level: healthy, unhealthy, and on an unreachable host. */
-const ranksInLevel = 3;
+/** Within a level: healthy, unhealthy, on an unreachable host, and stopped. */
+const ranksInLevel = 4;
 
-function healthRank({ isAway, isUnhealthy }: Holding): number {
-  return isAway ? 2 : isUnhealthy ? 1 : 0;
+function healthRank({ addresses, isAway, isUnhealthy }: Holding): number {
+  return addresses.length === 0 ? 3 : isAway ? 2 : isUnhealthy ? 1 : 0;
 }
 
 /** Holdings by a key, kept separately for each rank. */
@@ -58,6 +58,11 @@ class Ranked {
 
   has(key: string): boolean {
     return this.#ranks.some((rank) => rank.has(key));
+  }
+
+  first(key: string): Holding | undefined {
+    const [first] = this.#ranks.find((rank) => rank.has(key))?.get(key) ?? [];
+    return first;
   }
 
   /** The holdings of the best rank that has any. */
@@ -111,7 +116,7 @@ export class NameIndex {
   }
 
   /**
-   * For a client on these networks. If several of them have a name, the first one counts, as with Docker's own networks.
+   * For a client on these networks. If several of them have a name, the first one counts, also without an address.
    * `used` collects the hosts whose names were found.
    */
   seenFrom(networks: readonly number[], used?: Set<PeerKey>): Names {
@@ -137,11 +142,21 @@ export class NameIndex {
       isOwn: (address) => this.#deps.isOwn(address),
       at: (address) => {
         const holdings = networks.flatMap((network) => this.#byAddress.find(keyOf(address, network)));
-        return [...new Set(holdings.flatMap(({ name, isAlias }) => (isAlias ? [] : name)))].filter(
-          (name) => !name.startsWith("*"),
-        );
+        const leadsHere = (holding: Holding) =>
+          networks.find((network) => this.#named(keyOf(holding.name, network))?.length) === holding.network &&
+          this.winnerOver(holding) === undefined;
+        const own = holdings.filter(({ name, isAlias }) => !isAlias && !name.startsWith("*"));
+        return [...new Set(own.filter(leadsHere).map(({ name }) => name))];
       },
     };
+  }
+
+  /** A holding of an earlier level that takes the name. Undefined: there is none, or it has the same addresses. */
+  winnerOver({ name, network, level, addresses }: Holding): Holding | undefined {
+    const key = keyOf(name, network);
+    const winner = this.#byName.first(key);
+    if (winner === undefined || winner.level === level) return undefined;
+    return addresses.length > 0 && addresses.every((one) => winner.addresses.includes(one)) ? undefined : winner;
   }
 
   #named(key: string): readonly Holding[] | undefined {

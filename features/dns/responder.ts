@@ -16,10 +16,11 @@ import {
   TRUNCATED_RESPONSE,
 } from "dns-packet";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Random } from "../../base/random.ts";
-import { answerTo, authorityOf, type OwnAnswer, type Zone } from "./answer.ts";
+import { type Random, shuffled } from "../../base/random.ts";
+import { answerTo, answerWith, authorityOf, type OwnAnswer, withoutDomain, type Zone } from "./answer.ts";
+import type { LocalLookUp } from "./local-names.ts";
 import type { NameIndex } from "./name-index.ts";
-import { isPlainQuery, numberedAs, questionEnd } from "./question.ts";
+import { isPlainQuery, nameAsked, numberedAs, questionEnd } from "./question.ts";
 
 export type Response =
   | { readonly kind: "answer"; readonly bytes: Uint8Array; readonly isName: boolean }
@@ -81,6 +82,18 @@ export class Responder {
     const response = { kind: "answer", bytes, isName: answer.isName } as const;
     if (key !== undefined && answer.answers.length <= 1) this.#keep(key, { response, hosts });
     return response;
+  }
+
+  /** Undefined: the query is not for a local name. */
+  respondLocally(query: Buffer, isStream: boolean, lookUp: LocalLookUp): Response | undefined {
+    const addresses = isPlainQuery(query) ? lookUp(withoutDomain(nameAsked(query), this.#zone)) : undefined;
+    if (addresses === undefined) return undefined;
+    if (addresses === "link") return { kind: "forward" };
+    const packet = read(query);
+    const [question] = packet?.questions ?? [];
+    if (packet === undefined || question === undefined) return undefined;
+    const answer = answerWith(question, shuffled(this.#random, addresses), this.#zone);
+    return { kind: "answer", bytes: this.#encode(packet, question, answer, isStream), isName: true };
   }
 
   #find(key: string) {

@@ -8,11 +8,12 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { ClientQuota } from "./client-quota.ts";
-import { type Clients, networksOf, networksOfSandbox } from "./clients.ts";
+import { type Clients, networksOf } from "./clients.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { dnsPort, excessPort, socketPort } from "./dns-address.ts";
 import { FairQueue } from "./fair-queue.ts";
-import { isPlainQuery, nameAsked } from "./question.ts";
+import { LocalNames } from "./local-names.ts";
+import { isPlainQuery } from "./question.ts";
 import { failure, type Responder } from "./responder.ts";
 import type { SandboxSockets } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
@@ -44,11 +45,6 @@ interface Sockets {
 /** A container that asks in its own namespace. */
 interface Sandbox {
   readonly netns: string;
-  /** Names that Docker's resolver answers, although the mesh may have them. Undefined: not known yet. */
-  localNames?: ReadonlySet<string>;
-  /** Resolves when they are known, or when the first question has waited for `localNamesMsMax`. */
-  readonly known: PromiseWithResolvers<void>;
-  timer?: NodeJS.Timeout;
   close(): void;
 }
 
@@ -61,10 +57,6 @@ interface Asked {
   readonly send: (answer: Uint8Array) => void;
 }
 
-/** Docker reports a container's networks only after its first process has started. Clients wait 5 seconds. */
-const localNamesMsMax = 4_000;
-/** Questions that wait for that report, of all containers. */
-const earlyQuestionsMax = 1_024;
 const idleMs = 10_000;
 /** The limit for all clients together. */
 const connectionsMax = 256;
@@ -73,6 +65,7 @@ const unreadBytesMax = 256 * 1024;
 
 export class DnsServer {
   readonly counts: QuestionCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
+  readonly localNames = new LocalNames();
   readonly #clients: () => Clients;
   readonly #responder: Responder;
   readonly #upstream: Upstream;
@@ -84,7 +77,6 @@ export class DnsServer {
   readonly #inTurn = oneAtATime();
   readonly #binding = oneAtATime();
   readonly #queue = new FairQueue();
-  readonly #early = new ClientQuota(earlyQuestionsMax);
 
   constructor(
     responder: Responder,
@@ -142,20 +134,12 @@ export class DnsServer {
     });
     udp.on("error", () => ignoreError("dns-client-retries")).bind({ fd: sockets.udp });
     tcp.on("error", () => ignoreError("dns-client-retries")).listen({ fd: sockets.tcp });
-    const known = Promise.withResolvers<void>();
     const close = () => {
       udp.close();
       tcp.close();
       for (const connection of connections) connection.destroy();
     };
-    this.#sandboxes.set(id, { netns: sockets.netns, known, close });
-  }
-
-  setLocalNames(id: string, names: readonly string[]): void {
-    const sandbox = this.#sandboxes.get(id);
-    if (sandbox === undefined) return;
-    sandbox.localNames = new Set(names);
-    sandbox.known.resolve();
+    this.#sandboxes.set(id, { netns: sockets.netns, close });
   }
 
   async #bind(address: string): Promise<Sockets> {
@@ -231,26 +215,18 @@ export class DnsServer {
     this.#answer(asked).catch(() => this.counts.failed++);
   }
 
-  /** The name may belong to a private network of the container. If that stays unknown, the client asks again. */
-  async #awaitLocalNames(sandbox: Sandbox, asked: Asked): Promise<void> {
-    const leave = this.#early.take(asked.client);
-    if (leave === undefined) return;
-    sandbox.timer ??= setTimeout(sandbox.known.resolve, localNamesMsMax);
-    await sandbox.known.promise;
-    leave();
-    if (sandbox.localNames !== undefined) this.#admit(asked);
-  }
-
   async #answer(asked: Asked): Promise<void> {
     const { query, isStream, client, send } = asked;
-    const sandbox = this.#sandboxes.get(client);
+    const [sandbox, clients] = [this.#sandboxes.get(client), this.#clients()];
     // The container has left while its question waited.
-    if (sandbox === undefined && asked.isInSandbox) return;
-    const networks = sandbox ? networksOfSandbox(this.#clients(), client) : networksOf(this.#clients(), client);
-    let response = this.#responder.respond(query, isStream, networks);
-    if (sandbox !== undefined && response.kind === "answer") {
-      if (sandbox.localNames === undefined) return this.#awaitLocalNames(sandbox, asked);
-      if (sandbox.localNames.has(nameAsked(query))) response = { kind: "forward" };
+    if (sandbox === undefined ? asked.isInSandbox : !clients.containers.has(client)) return;
+    let response = this.#responder.respond(query, isStream, networksOf(clients, client));
+    const sandboxId = sandbox ? client : clients.addresses.get(client)?.sandbox;
+    if (sandboxId !== undefined && response.kind === "answer") {
+      const lookUp = this.localNames.of(sandboxId);
+      // Without an answer the client asks again.
+      if (lookUp === undefined) return (await this.localNames.areReported(sandboxId)) ? this.#admit(asked) : undefined;
+      if (response.isName) response = this.#responder.respondLocally(query, isStream, lookUp) ?? response;
     }
     if (response.kind === "ignore") return;
     if (response.kind === "answer") {
@@ -258,7 +234,8 @@ export class DnsServer {
       send(response.bytes);
       return;
     }
-    const answer = this.#clients().internal.has(client)
+    // For a container without a way out, a forwarded question would be one.
+    const answer = clients.addresses.get(client)?.isInternal
       ? undefined
       : await this.#upstream.ask(query, isStream, this.#quotaKey(client), sandbox?.netns);
     if (answer !== undefined && !isRefusal(answer)) {

@@ -5,7 +5,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { type Random, seededRandom, shuffled } from "../../base/random.ts";
 import { resolvConf } from "../../host/resolv-conf.ts";
-import { answerTo, type Zone } from "./answer.ts";
+import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import type { Clients } from "./clients.ts";
 import { type IndexDeps, NameIndex } from "./name-index.ts";
 import { Responder } from "./responder.ts";
@@ -46,8 +46,14 @@ export class NameService {
     return { ...this.listening, counts: { ...this.#server.counts }, upstream };
   }
 
-  /** The addresses of a name, IPv4 first, for a client on these networks. */
-  lookUp(name: string, networks: readonly number[]): readonly string[] {
+  get localNames(): DnsServer["localNames"] {
+    return this.#server.localNames;
+  }
+
+  /** The addresses of a name, IPv4 first, for a client on these networks. `sandbox`: that of a Docker container of this host. */
+  lookUp(name: string, networks: readonly number[], sandbox = ""): readonly string[] {
+    const local = this.localNames.of(sandbox)?.(withoutDomain(name.toLowerCase(), this.#zone));
+    if (local !== undefined && local !== "link") return local;
     return (["A", "AAAA"] as const).flatMap((type) =>
       (answerTo({ name, type }, this.index.seenFrom(networks), this.#zone, seededRandom(0))?.answers ?? [])
         .flatMap((answer) => (answer.type === type ? answer.data : []))
@@ -68,11 +74,6 @@ export class NameService {
       this.stopIn(id);
       throw error;
     }
-  }
-
-  /** Names that Docker's resolver answers for this container, although the mesh may have them. In lower case. */
-  setLocalNames(id: string, names: readonly string[]): void {
-    this.#server.setLocalNames(id, names);
   }
 
   stopIn(id: string): void {

@@ -26,7 +26,7 @@ import { firstRoutes, groupDestinations, reconcileRoutes } from "./network-route
 import { lesseeOfStarting } from "./starting.ts";
 import { ensureWayOut } from "./way-out.ts";
 
-/** The shortest prefix of `onLinkRoutes`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
+/** The shortest prefix of `routeToServer`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
 const ranks = Array.from({ length: 16 }, (_, rank) => rank);
 const hostsNetns = "/proc/self/ns/net";
 const interfaceNameOption = "com.docker.network.endpoint.ifname";
@@ -112,17 +112,20 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
     throw dockerError("DOCKER_ENDPOINT_UNKNOWN", `there is no interface for endpoint ${endpoint}`, { endpoint });
   }
   const sandbox = recordTag(textAt(request, "SandboxKey") ?? "");
-  const siblings = attached.filter((one) => one.sandbox === sandbox && one !== attachment);
-  const rank = ranks.find((free) => !siblings.some((one) => one.rank === free));
+  const siblings = () => overlay.endpoints.all().filter((one) => one.sandbox === sandbox && one.tag !== attachment.tag);
+  // Rank 0 has the most specific route to the host, and only `weave` has routes through the host.
+  const preferred = attachment.network === defaultNetwork ? ranks : [...ranks.slice(1), 0];
+  const rank = preferred.find((free) => !siblings().some((one) => one.rank === free));
   if (rank === undefined)
     throw dockerError("DOCKER_TOO_MANY_NETWORKS", `a container can be on at most ${ranks.length} networks of weave`);
   overlay.containers.note(attachment.hostInterface, { sandbox, rank });
-  if (siblings.length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
-  const container = await containerOfEndpoint(
-    textAt(request, "NetworkID") ?? "",
-    endpointOf(request),
-    overlay.isDockerUp(),
-  );
+  if (siblings().length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
+  const network = textAt(request, "NetworkID") ?? "";
+  const container = await containerOfEndpoint(network, endpointOf(request), overlay.isDockerUp());
+  // Programs join their groups at once. `reconcileMulticast` corrects a guess after the start.
+  const isFirst = container === undefined || (!container.isGuest && container.firstNetwork === network);
+  const hasMulticast = isFirst && !siblings().some((one) => one.hasMulticast);
+  overlay.containers.note(attachment.hostInterface, { hasMulticast });
   const destinations = await openIfKnown(container, attachment, overlay);
   const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
   return {
@@ -130,10 +133,12 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
     ...(throughHost.length < destinations.length && { Gateway: linkLocalAddress }),
     InterfaceName: { SrcName: waitingName(ownerBy(attachment)), DstPrefix: interfacePrefix },
     StaticRoutes: [
-      ...[...onLinkRoutes(rank, container?.isGuest), ...firstRoutes(attachment, overlay)].map((Destination) => ({
-        Destination,
-        RouteType: 1,
-      })),
+      ...[routeToServer(rank), ...(hasMulticast ? groupDestinations : []), ...firstRoutes(attachment, overlay)].map(
+        (Destination) => ({
+          Destination,
+          RouteType: 1,
+        }),
+      ),
       ...throughHost.map((Destination) => ({ Destination, RouteType: 0, NextHop: linkLocalAddress })),
     ],
   };
@@ -169,13 +174,11 @@ async function openIfKnown(
 }
 
 /**
- * To the DNS server, and for multicast. Docker fails if a container has two routes to one destination. So each rank has another prefix
- * around the server's address, and the container keeps a route whichever network it leaves. The multicast of a guest stays on its
- * own network.
+ * To the DNS server. Docker fails if a container has two routes to one destination. So each rank has another prefix around the
+ * server's address, and the container keeps a route whichever network it leaves.
  */
-function onLinkRoutes(rank: number, isGuest = false): readonly string[] {
-  const toServer = subnetOf({ address: parseIpv4(linkLocalAddress) as Ipv4, prefixLength: 32 - rank });
-  return [formatCidr(toServer), ...(rank === 0 && !isGuest ? groupDestinations : [])];
+function routeToServer(rank: number): string {
+  return formatCidr(subnetOf({ address: parseIpv4(linkLocalAddress) as Ipv4, prefixLength: 32 - rank }));
 }
 
 /** An address of the address plugin stays until Docker releases it. The interface may have ended with its container. */

@@ -14,7 +14,7 @@ import { answerDockersCall } from "./docker.ts";
 import { HostDocker } from "./host-docker.ts";
 import { containerNamed } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
-import { reconcileRoutes, removeMulticastRoute } from "./network-routes.ts";
+import { reconcileMulticast, reconcileRoutes } from "./network-routes.ts";
 
 /** `socket`: the path of the router's API. */
 export function dockerFeature(
@@ -35,9 +35,10 @@ export function dockerFeature(
           .then(async (running) => {
             const { isInternal, isGuest } = (await containerNamed(running.name)) ?? {};
             if (isPending && isInternal === undefined) throw new Error(`Docker did not list ${running.name}`);
-            if (isPending && isGuest) await removeMulticastRoute(running.netns);
             await overlay.containers.describe({ container, interface: name }, { ...running, isInternal });
             if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, served);
+            if (sandbox !== undefined && isGuest !== undefined)
+              await reconcileMulticast({ sandbox, netns: running.netns, isGuest }, served);
             // The container may have ended already.
             void allowSlowNeighbours(running.netns).catch(() => ignoreError("arp-setting-of-ended-container"));
           })

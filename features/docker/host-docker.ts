@@ -4,23 +4,25 @@
  * interruption.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt } from "../../base/fields.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, recordTag } from "../../host/attachment.ts";
-import { dockerPid, watchDocker } from "../../host/docker.ts";
+import { dockerPid, listDockerContainers, watchDocker } from "../../host/docker.ts";
 import { removeDockerNetworks } from "../../host/docker-network.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
-import { oneAtATime, queuesByName } from "../../host/turns.ts";
+import { atMost, oneAtATime, queuesByName } from "../../host/turns.ts";
 import type { Containers } from "../containers/containers.ts";
 import { isDockers } from "../containers/owners.ts";
 import type { EndpointsView } from "../feature.ts";
+import { numberOf } from "../networks/network.ts";
 import { includesDockers } from "./docker.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
-import { containerOnMesh, containersOnMesh } from "./names.ts";
+import { containerIds, type DockerContainer, inspectContainer } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
 import { DockerNetworkNames, type NamesStore } from "./network-names.ts";
 import { DockerResolvers, type ResolverDeps } from "./resolvers.ts";
@@ -36,7 +38,7 @@ export interface DockerOptions {
 export interface DockerDeps {
   readonly names: ResolverDeps;
   readonly endpoints: EndpointsView;
-  readonly containers: Pick<Containers, "note" | "stored">;
+  readonly containers: Pick<Containers, "note" | "noteNetworks" | "stored">;
   /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
   subnet(): string | undefined;
   /** Creates a separate network of the mesh, unless it exists. */
@@ -51,6 +53,11 @@ export interface DockerDeps {
 /** `weave launch` waits for the network. Without Docker a check costs one system call. */
 const reconcileEveryMs: Millis = 1_000;
 const sweepMs: Millis = 20_000;
+/** One container that Docker does not report must not keep the ports of the others closed. */
+const readAllMsMax: Millis = 2_000;
+const readsAtOnce = 16;
+/** Docker's resolver has no names on these networks. */
+const withoutNames = ["bridge", "host", "none"];
 const followed = {
   type: ["container", "network"],
   event: ["start", "rename", "connect", "disconnect", "create", "destroy", "health_status"],
@@ -61,6 +68,7 @@ export class HostDocker {
   readonly tasks: readonly Task[] = [
     { everyMs: reconcileEveryMs, run: () => this.#reconcile() },
     { everyMs: sweepMs, run: (changed) => this.#sweep(changed) },
+    { everyMs: sweepMs, run: () => this.#reconcileStopped() },
   ];
   readonly networks: DockerNetworkNames;
   readonly #options: DockerOptions;
@@ -72,6 +80,8 @@ export class HostDocker {
   readonly #byContainer = queuesByName();
   /** Ids of containers whose ports are still closed. The next check tries again. */
   readonly #undescribed = new Set<string>();
+  /** Each stopped container's id and networks, at the last sweep. */
+  #stopped: ReadonlySet<string> = new Set();
   /** Ends the subscription to Docker's events; undefined: there is none. */
   #unsubscribe: (() => void) | undefined;
   /** When a container was last known to need the redirection of Docker's questions on the host. Undefined: there is none. */
@@ -149,36 +159,40 @@ export class HostDocker {
     void this.#retrying(async () => {
       await this.networks.read();
       void this.#retrying(() => this.#deps.allowForwarding());
-      await this.#resolvers?.networkChanged(undefined);
-      // One container must not keep the ports of the others closed.
-      await Promise.all(
-        (await containersOnMesh(this.#deps.endpoints)).map((id) => this.#retrying(() => this.#publish(id))),
-      );
+      await this.#readAll();
       await this.#redirectFor(this.#deps.endpoints.all());
     });
     return true;
   }
 
+  /** The names on Docker's own networks must be known before a container gets an answer from the mesh. */
+  async #readAll(): Promise<void> {
+    const limited = atMost(readsAtOnce);
+    const ids = new Set([
+      ...(await containerIds()),
+      ...(this.#resolvers?.known() ?? []),
+      ...this.#deps.containers.stored.withNames("docker"),
+    ]);
+    const reads = Array.from(ids, (id) => limited(() => this.#byContainer(id, () => this.#read(id))));
+    await Promise.race([Promise.allSettled(reads), sleep(readAllMsMax, undefined, { ref: false })]);
+    const publish = async (container: DockerContainer | undefined) => {
+      if (container !== undefined && this.#rowsOf(container).length > 0) await this.#publish(container.id);
+    };
+    await Promise.all(reads.map((read) => this.#retrying(() => read.then(publish))));
+  }
+
   #take(happened: Fields): void {
     void this.#retrying(async () => {
-      const actor = fieldsAt(happened, "Actor");
-      const { container } = fieldsAt(actor, "Attributes");
-      if (happened["Action"] === "create" || happened["Action"] === "destroy") {
-        if (happened["Type"] === "container" && happened["Action"] === "destroy")
-          this.#deps.containers.stored.removed(String(actor["ID"]));
-        if (happened["Type"] !== "network") return;
+      const [actor, isNetwork] = [fieldsAt(happened, "Actor"), happened["Type"] === "network"];
+      if (isNetwork && (happened["Action"] === "create" || happened["Action"] === "destroy")) {
         if (happened["Action"] === "destroy") this.#network.doubt();
         await this.#networkChanged(actor["ID"]);
+        this.#stopped = new Set();
         return this.#deps.allowForwarding();
       }
+      const id = isNetwork ? fieldsAt(actor, "Attributes")["container"] : actor["ID"];
       // The container may have a bridge that is new.
-      await this.#redirect();
-      const id = happened["Type"] === "network" ? container : actor["ID"];
-      const network = happened["Type"] === "network" ? String(actor["ID"]) : undefined;
-      await Promise.all([
-        (network !== undefined || happened["Action"] === "rename") && this.#resolvers?.networkChanged(network),
-        typeof id === "string" && this.#publish(id),
-      ]);
+      await Promise.all([this.#redirect(), typeof id === "string" && this.#publish(id)]);
     });
   }
 
@@ -201,12 +215,48 @@ export class HostDocker {
     }
   }
 
+  /** Notes the names that a container has also without a row. Undefined: it is removed. Call it in the container's turn. */
+  async #read(id: string): Promise<DockerContainer | undefined> {
+    const container = await inspectContainer(id);
+    const ours = await this.networks.namesWhenRead();
+    const memberships = container?.networks.filter(({ network }) => !withoutNames.includes(network)) ?? [];
+    this.#resolvers?.setOwnNetworks(
+      id,
+      memberships.filter(({ network }) => !ours.includes(network)),
+    );
+    const onMesh = memberships.filter(({ network }) => ours.includes(network));
+    const networks = onMesh.map(({ network, names }) => ({ network: numberOf(network), names }));
+    if (container === undefined) this.#deps.containers.stored.removed(id);
+    else this.#deps.containers.noteNetworks({ id, runtime: "docker" }, networks);
+    return container;
+  }
+
+  /** Docker has no event for a stopped container that joins or leaves a network. */
+  async #reconcileStopped(): Promise<void> {
+    const listed = this.isFollowed ? await listDockerContainers({ status: ["created", "exited"] }) : undefined;
+    if (listed === undefined) return;
+    const stateOf = (one: Fields) =>
+      JSON.stringify([one["Id"], Object.keys(fieldsAt(fieldsAt(one, "NetworkSettings"), "Networks"))]);
+    const changed = listed.filter((one) => !this.#stopped.has(stateOf(one)));
+    this.#stopped = new Set(listed.map(stateOf));
+    for (const { Id } of changed) await this.#retrying(() => this.#publish(String(Id)));
+  }
+
+  #rowsOf({ networks }: DockerContainer) {
+    const rows = this.#deps.endpoints.all().filter((one) => isDockers({ container: one.containerId }));
+    return networks.flatMap((membership) => {
+      const tag = recordTag(membership.endpoint);
+      return rows.filter((one) => one.tag === tag).map((attachment) => ({ ...membership, attachment }));
+    });
+  }
+
   #publish(id: string): Promise<void> {
     return this.#byContainer(id, async () => {
-      const container = await containerOnMesh(id, this.#deps.endpoints);
-      if (container === undefined || this.#isClosed) return;
-      const applied = container.endpoints.map(async ({ attachment, names }) => {
-        const facts = { isUnhealthy: !container.isHealthy || undefined, waits: undefined };
+      const container = await this.#read(id);
+      const rows = container === undefined ? [] : this.#rowsOf(container);
+      if (container === undefined || rows.length === 0 || this.#isClosed) return;
+      const applied = rows.map(async ({ attachment, names, priority }) => {
+        const facts = { isUnhealthy: !container.isHealthy || undefined, waits: undefined, priority };
         this.#deps.containers.note(attachment.hostInterface, facts, names);
         if (!(await this.#deps.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
       });

@@ -5,6 +5,7 @@
 import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
 import { askDocker, listDockerContainers } from "../../host/docker.ts";
 import type { Reported } from "../containers/descriptions.ts";
+import { inNetworkOrder } from "../networks/network-order.ts";
 
 /** A Docker that starts restarts its containers before its API answers. Each of them waits this long. */
 const startingMs = 2_000;
@@ -14,6 +15,8 @@ const busyMs = 10_000;
 export interface Joining extends Reported {
   /** It was created on a network of another driver, and is still on it. */
   readonly isGuest: boolean;
+  /** The id of the first of its networks whose driver is weave. */
+  readonly firstNetwork: string | undefined;
   /** One of its networks is `weave`. */
   readonly isOnWeave: boolean;
   /** One of its networks by which packets can leave the host without weave. */
@@ -42,15 +45,20 @@ export async function containerNamed(name: string, timeoutMs = startingMs): Prom
   if (!Array.isArray(known)) return undefined;
   const found = listed?.find((one) => reportedOf(one).name === name);
   if (found === undefined) return undefined;
-  const joined = Object.keys(fieldsAt(fieldsAt(found, "NetworkSettings"), "Networks"));
+  const joined = fieldsAt(fieldsAt(found, "NetworkSettings"), "Networks");
   const networks = known
     .filter(isFields)
-    .filter((one) => joined.some((key) => key === one["Name"] || key === one["Id"]));
+    .filter((one) => Object.keys(joined).some((key) => key === one["Name"] || key === one["Id"]));
+  const ours = networks
+    .filter((one) => one["Driver"] === "weave")
+    .map((one) => ({ id: String(one["Id"]), name: String(one["Name"]) }))
+    .map((one) => ({ ...one, priority: Number(fieldsAt(joined, one.name)["GwPriority"] ?? 0) }));
   const mode = textAt(fieldsAt(found, "HostConfig"), "NetworkMode")?.replace(/^default$/, "bridge");
   return {
     ...reportedOf(found),
     isInternal: networks.length > 0 && networks.every((one) => one["Internal"] === true),
     wayOut: textAt(networks.find((one) => one["Driver"] !== "weave" && one["Internal"] !== true) ?? {}, "Name"),
+    firstNetwork: inNetworkOrder(ours, (one) => one.name)[0]?.id,
     isOnWeave: networks.some((one) => one["Name"] === "weave"),
     isGuest: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),
   };

@@ -69,6 +69,11 @@ export class DockerNetworkNames {
     return this.#allStored().map(({ name }) => name);
   }
 
+  /** The same, when the calls of `read` that are under way have ended. */
+  namesWhenRead(): Promise<readonly string[]> {
+    return this.#inTurn(async () => this.names());
+  }
+
   #allStored(): readonly StoredNetwork[] {
     return Array.from(this.#store.keys(keyPrefix)).flatMap((key) => this.#stored(key) ?? []);
   }

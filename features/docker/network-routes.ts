@@ -13,6 +13,8 @@ import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { queuesByName } from "../../host/turns.ts";
 import { alignedBlocks, joined, rangeOf, without } from "../../ipam-crdt/range.ts";
+import { defaultNetworkName } from "../networks/network.ts";
+import { inNetworkOrder } from "../networks/network-order.ts";
 import type { DockerOverlay } from "./network-names.ts";
 
 /** Multicast, and the broadcast address of every link. Without these routes both would leave by the default route. */
@@ -61,11 +63,33 @@ export async function reconcileRoutes(sandbox: string, netns: string, overlay: D
   });
 }
 
-/** For a guest (`Joining.isGuest`) that Docker started before its API answered. */
-export async function removeMulticastRoute(netns: string): Promise<void> {
-  const routes = await listRoutes({ family: "IPv4", table: mainTable }, netns);
-  const ours = routes.filter((one) => groupDestinations.includes(one.destination));
-  await deleteListed(ours, netns);
+/**
+ * Routes a running container's multicast through the first of its networks. That of a guest (`Joining.isGuest`) stays on its own
+ * network. Does nothing until all interfaces are in the container, because Docker fails if it finds a route that it wants to add.
+ */
+export function reconcileMulticast(
+  { sandbox, netns, isGuest }: { readonly sandbox: string; readonly netns: string; readonly isGuest: boolean },
+  overlay: DockerOverlay,
+): Promise<void> {
+  return bySandbox(sandbox, async () => {
+    const rows = overlay.endpoints.all().filter((one) => one.sandbox === sandbox);
+    const [first] = isGuest
+      ? []
+      : inNetworkOrder(rows, ({ network }) => overlay.networks.find(network)?.name ?? defaultNetworkName);
+    if (rows.some((one) => one.nameInside === undefined) || rows.find((one) => one.hasMulticast) === first) return;
+    for (const row of rows) overlay.containers.note(row.hostInterface, { hasMulticast: row === first });
+    const wanted = groupDestinations.map((destination) => ({
+      table: mainTable,
+      destination,
+      device: first?.nameInside,
+    }));
+    if (first !== undefined) return replaceRoutes(wanted, netns);
+    const routes = await listRoutes({ family: "IPv4", table: mainTable }, netns);
+    await deleteListed(
+      routes.filter((one) => groupDestinations.includes(one.destination)),
+      netns,
+    );
+  });
 }
 
 /** The subnet of `weave` without `others`, in each family that the interface has. */

@@ -8,10 +8,11 @@ import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { oneAtATime, queuesByName } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/turns.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { EndpointsView } from "../feature.ts";
-import { type DockerContainer, namesOnNetwork } from "./names.ts";
+import { inNetworkOrder } from "../networks/network-order.ts";
+import type { DockerContainer, Membership } from "./names.ts";
 
 export type ResolverDeps = Pick<MeshNames, "inContainers">;
 
@@ -20,8 +21,7 @@ interface Sandbox {
   isLate: boolean;
   /** Why the server is not there. */
   failure?: string | undefined;
-  /** Known when it has started. */
-  container?: DockerContainer;
+  warning?: string | undefined;
 }
 
 export class DockerResolvers {
@@ -29,10 +29,9 @@ export class DockerResolvers {
   readonly #table: EndpointsView;
   /** By `Attachment.sandbox`. */
   readonly #sandboxes = new Map<string, Sandbox>();
-  /** The names on Docker's own networks, by the network's id, until that network changes. */
-  readonly #namesOn = new Map<string, Promise<readonly string[]>>();
+  /** By the container's id, its places on Docker's own networks. Most of these containers have no row. */
+  readonly #onOwnNetworks = new Map<string, readonly Membership[]>();
   readonly #inTurn = oneAtATime();
-  readonly #bySandbox = queuesByName();
 
   constructor(names: ResolverDeps, table: EndpointsView) {
     this.#names = names;
@@ -50,7 +49,7 @@ export class DockerResolvers {
   }
 
   warnings(): readonly string[] {
-    return [...this.#sandboxes.values()].flatMap((sandbox) => warningOf(sandbox) ?? []);
+    return [...this.#sandboxes.values()].flatMap(({ warning }) => warning ?? []);
   }
 
   /** After Docker's call `Join`. `netns`: its `SandboxKey`. */
@@ -59,32 +58,36 @@ export class DockerResolvers {
     sandbox.isLate ||= sandbox.failure !== undefined;
   }
 
-  /** For a container that has started or changed. @throws when Docker does not answer */
+  /** `memberships`: those on Docker's own networks; empty for a removed container. */
+  setOwnNetworks(id: string, memberships: readonly Membership[]): void {
+    const inLowerCase = memberships.map((one) => ({ ...one, names: one.names.map((name) => name.toLowerCase()) }));
+    if (memberships.length === 0) this.#onOwnNetworks.delete(id);
+    else this.#onOwnNetworks.set(id, inLowerCase);
+  }
+
+  /** Ids of the containers that `setOwnNetworks` has. */
+  known(): readonly string[] {
+    return [...this.#onOwnNetworks.keys()];
+  }
+
+  /** For a container on the mesh that has started or changed. The mesh's answers wait for this. */
   async update(container: DockerContainer): Promise<void> {
-    (await this.#serve(container.netns)).container = container;
-    await this.#sendLocalNames(container);
+    const [sandbox, tag] = [await this.#serve(container.netns), recordTag(container.netns)];
+    if (!this.#sandboxes.has(tag)) return;
+    const isSeparate = this.#table.all().some((row) => row.sandbox === tag && row.network !== defaultNetwork);
+    sandbox.warning = warningOf(sandbox, container, isSeparate);
+    const [{ id }, links] = [container, container.links.map((link) => link.toLowerCase())];
+    this.#names.inContainers.localNames.set(tag, (name) => (links.includes(name) ? "link" : this.#lookUp(id, name)));
   }
 
-  /** A container joined or left the network with this id. Undefined: any network may have changed. @throws as `update` */
-  async networkChanged(id: string | undefined): Promise<void> {
-    if (id === undefined) this.#namesOn.clear();
-    else this.#namesOn.delete(id);
-    const containers = [...this.#sandboxes.values()].flatMap(({ container }) => container ?? []);
-    const affected = containers.filter(({ otherNetworks }) => otherNetworks.some((one) => one === (id ?? one)));
-    await Promise.all(affected.map((container) => this.#sendLocalNames(container)));
-  }
-
-  /** A name on one of the container's other networks comes first, so that no member of the mesh can take it. */
-  #sendLocalNames({ netns, otherNetworks, links }: DockerContainer): Promise<void> {
-    return this.#bySandbox(netns, async () => {
-      for (const id of otherNetworks) if (!this.#namesOn.has(id)) this.#namesOn.set(id, namesOnNetwork(id));
-      const names = await Promise.all(otherNetworks.flatMap((id) => this.#namesOn.get(id) ?? [])).catch((error) => {
-        for (const id of otherNetworks) this.#namesOn.delete(id);
-        throw error;
-      });
-      const lowerCase = [...links, ...names.flat()].map((name) => name.toLowerCase());
-      this.#names.inContainers.setLocalNames(recordTag(netns), lowerCase);
-    });
+  /** As `LocalLookUp`. O(containers) for a container that has a network of Docker's own. */
+  #lookUp(id: string, name: string): readonly string[] | undefined {
+    for (const { network } of inNetworkOrder(this.#onOwnNetworks.get(id) ?? [], (one) => one.network)) {
+      const all = [...this.#onOwnNetworks.values()].flat();
+      const named = all.filter((one) => one.network === network && one.names.includes(name));
+      if (named.length > 0) return named.flatMap(({ addresses }) => addresses);
+    }
+    return undefined;
   }
 
   /** Our sockets would keep the namespace of a container alive that is not on the mesh any more. */
@@ -92,6 +95,7 @@ export class DockerResolvers {
     if (this.#table.all().some(({ sandbox }) => sandbox === id)) return;
     this.#sandboxes.delete(id);
     this.#names.inContainers.stopIn(id);
+    this.#names.inContainers.localNames.set(id, undefined);
   }
 
   /** Never fails: a container must start even if it cannot find names. */
@@ -115,10 +119,9 @@ export class DockerResolvers {
 }
 
 /** The redirection on the host knows only the default network's names. */
-function warningOf({ isLate, failure, container }: Sandbox): string | undefined {
-  if (container === undefined || (!isLate && failure === undefined)) return undefined;
-  const { name, endpoints, servers } = container;
-  const isSeparate = endpoints.some(({ attachment }) => attachment.network !== defaultNetwork);
+function warningOf({ isLate, failure }: Sandbox, container: DockerContainer, isSeparate: boolean): string | undefined {
+  if (!isLate && failure === undefined) return undefined;
+  const { name, servers } = container;
   if (servers.includes(linkLocalAddress)) return undefined;
   const remedy = `Add "dns: ${linkLocalAddress}" to its service, or use --dns ${linkLocalAddress}`;
   if (container.hasDefaultRoute && servers.length === 0)

@@ -99,7 +99,7 @@ test("two networks across two hosts are isolated as Docker's own", async () => {
   const addressOf = async (name: string, network: string) => {
     const lookUp = async (host: string) =>
       (await lab.client(host).call("GET /v1/names")).names.find(
-        (one) => one.name === `${name}.weave.internal` && one.network === network,
+        (one) => one.name === `${name}.weave.internal` && one.network === network && one.addresses.length > 0,
       )?.addresses[0];
     await until(() => lookUp("h1"), { what: `${name} on ${network}` });
     return until(() => lookUp("h2"), { what: `${name} on ${network}` });
@@ -166,7 +166,8 @@ test("a container that is also on another Docker network finds the names of both
 async function webIsOn(asked: string, host: string): Promise<void> {
   const isThere = async () => {
     const { names } = await lab.client(asked).call("GET /v1/names");
-    const isWeb = ({ name }: NamesView["names"][number]) => name === "web.weave.internal";
+    const isWeb = ({ name, addresses }: NamesView["names"][number]) =>
+      name === "web.weave.internal" && addresses.length > 0;
     return (
       names
         .filter(isWeb)

@@ -32,9 +32,13 @@ const finds = async (host: string, client: string, ...names: string[]) =>
 const findsAtOnce = async (flags: string, ...names: string[]) =>
   answersIn(await docker("h1", `run --rm ${flags} ${busyboxImage} sh -c`, lookUps(names)));
 const isKnown = (host: string, name: string) =>
-  until(async () => (await lab.client(host).call("GET /v1/names")).names.some((one) => one.name === name), {
-    what: `${name} on ${host}`,
-  });
+  until(
+    async () =>
+      (await lab.client(host).call("GET /v1/names")).names.some((one) => one.name === name && one.addresses.length > 0),
+    {
+      what: `${name} on ${host}`,
+    },
+  );
 const warnings = async (host: string) => (await lab.client(host).call("GET /v1/status")).router.warnings.join("\n");
 
 beforeAll(async () => {
@@ -92,9 +96,83 @@ test("a container on several networks finds the names of all, and first those of
   expect(await findsAtOnce(flags, "db", "local", "far", "chat")).toEqual([local, local, far, chat]);
   await docker("h1", "network connect private client-h1");
   await until(async () => (await finds("h1", "client-h1", "db"))[0] === local, { what: "the local db" });
+  await docker("h1", "stop --time 0 local");
+  expect(await findsAtOnce(flags, "db", "db.weave.internal", "db.weave")).toEqual(["", "", far]);
+  expect(await finds("h1", "client-h1", "db")).toEqual([""]);
   await docker("h1", "rm --force local");
   await until(async () => (await finds("h1", "client-h1", "db"))[0] === far, { what: "the mesh's db" });
 });
+
+test("before Docker 28, a stopped container of Docker's own network keeps its name from the first question on", async () => {
+  await isKnown("h2", "client-h1.weave.internal");
+  await docker("h2", "network create private");
+  await docker("h2", `create --name local --network private --network-alias client-h1 ${busyboxImage} true`);
+  await docker(
+    "h2",
+    `create --name early --network weave --dns 169.254.67.83 ${busyboxImage} sh -c`,
+    lookUps(["client-h1", "far"]),
+  );
+  await docker("h2", "network connect private early");
+  expect(answersIn(await docker("h2", "start --attach early"))).toEqual(["", expect.stringMatching(/^10\./)]);
+  await docker("h2", "rm local early");
+});
+
+test("names and multicast follow the networks' priority and name, and not the order of Docker's calls", async () => {
+  await docker("h1", "network create -d weave --ipam-driver weave front");
+  const [back, front] = await Promise.all(
+    ["back", "front"].map((network) => start("h1", `db-${network}`, network, "--network-alias=db")),
+  );
+  const [far] = await finds("h2", "far", "far");
+  const script = `${lookUps(["db"])}; ip route get 239.1.1.1 | grep -o 'src [0-9.]*'`;
+  const expected = async (name: string, db: string | undefined, network: string) =>
+    `${db}.\nsrc ${await docker("h1", "inspect --format", `{{.NetworkSettings.Networks.${network}.IPAddress}}`, name)}`;
+  const flags = "--network weave --network name=front,gw-priority=1 --network back";
+  await docker("h1", `run --detach --name ordered ${flags} ${busyboxImage} sh -c`, `${script}; exec sleep 1000`);
+  await expect
+    .poll(() => docker("h1", "logs ordered"), { timeout: 30_000 })
+    .toBe(await expected("ordered", front, "front"));
+  const from = (await expected("ordered", "", "weave")).split(" ")[1];
+  const lookUp = (from?: string) =>
+    lab.client("h2").call("POST /v1/names/lookup", { name: "db", from, networks: ["weave", "front", "back"] });
+  await expect.poll(() => lookUp(from), { timeout: 30_000 }).toEqual({ addresses: [front] });
+  expect(await lookUp()).toEqual({ addresses: [back] });
+  for (const [step, db, network] of [
+    ["disconnect front", back, "back"],
+    ["disconnect back", far, "weave"],
+    ["connect front", front, "front"],
+    ["connect back", back, "back"],
+  ] as const) {
+    await docker("h1", `network ${step} ordered`);
+    const wanted = await expected("ordered", db, network);
+    await expect.poll(() => docker("h1", "exec ordered sh -c", script), { timeout: 30_000 }).toBe(wanted);
+  }
+  await docker("h1", "rm --force ordered db-back db-front");
+});
+
+test.each(hosts)(
+  "a stopped container on %s keeps its names from the default network, while it has them",
+  async (host) => {
+    const [far] = await finds("h2", "far", "far");
+    const leadsTo = (...wanted: (string | undefined)[]) =>
+      expect.poll(() => finds("h1", `asker-${host}`, "db", "far"), { timeout: 45_000, interval: 300 }).toEqual(wanted);
+    await start("h1", `asker-${host}`, "weave", "--network=back");
+    await leadsTo(await start(host, "db", "back"), far);
+    await docker(host, "kill db");
+    await leadsTo("", far);
+    expect(await lab.ok("h1", "weave", "dns", "ls")).toMatch(/^db +back +\(stopped\) +db /m);
+    await docker(host, "rename db far2");
+    await leadsTo(far, far);
+    await docker(host, "rename far2 db");
+    await leadsTo("", far);
+    await docker(host, "network disconnect back db");
+    await leadsTo(far, far);
+    await docker(host, `create --name unstarted --network back --network-alias far ${busyboxImage}`);
+    await leadsTo(far, "");
+    await docker(host, "rm db unstarted");
+    await leadsTo(far, far);
+    await docker("h1", `rm --force asker-${host}`);
+  },
+);
 
 test("other names go where Docker sends them: to the container's --dns, and nowhere from an internal network", async () => {
   await docker("h1", "network create -d weave --ipam-driver weave --internal inner");

@@ -31,7 +31,7 @@ const hasNetwork = async (host: string) =>
 const known = async (host: string, name: string) =>
   (await lab.client(host).call("GET /v1/names")).names
     .filter((one) => one.name === `${name}.weave.internal`)
-    .map(({ addresses }) => addresses[0])
+    .flatMap(({ addresses }) => addresses[0] ?? [])
     .join();
 /** Docker asks the first from the container's namespace (before release 28), and the second from the host's. */
 const nameServers = { h1: "10.99.0.2", h2: "127.0.0.53" };

@@ -79,6 +79,30 @@ test("the short id and the host name are names", async () => {
     expect(await inside("web", get(name))).toBe("hello");
 });
 
+test("a stopped container keeps its names without an address, until it loses them or is removed", async () => {
+  const has = (wanted: Record<string, number>) =>
+    expect
+      .poll(
+        async () => {
+          const { names } = await lab.client("h1").call("GET /v1/names");
+          const own = names.filter(({ name }) => name.startsWith("rest"));
+          return Object.fromEntries(own.map(({ name, addresses }) => [name.split(".")[0], addresses.length]));
+        },
+        { timeout: 45_000, interval: 300 },
+      )
+      .toEqual(wanted);
+  await start("resting", "--network-alias restless");
+  await prints("web", get("resting"), "hello");
+  await shell("podman stop --time 0 resting");
+  await has({ resting: 0, restless: 0 });
+  await shell("podman rename resting rested");
+  await has({ rested: 0, restless: 0 });
+  await shell("podman start rested");
+  await has({ rested: 1, restless: 1 });
+  await shell("podman rm --force --time 0 rested");
+  await has({});
+});
+
 test("the labels of an image select nothing", async () => {
   await shell("podman commit -q web labelled");
   expect(await shell("podman image inspect -f {{.Labels.app}} labelled")).toBe("web");

@@ -61,7 +61,9 @@ export class Ends {
     const all = (addresses: readonly string[]) =>
       Promise.all(addresses.slice(0, targetsMax).map((one) => this.at(text, one)));
     const literal = parseIp(text);
-    const found = literal ? [literal] : await this.#lookUp(text, source.container?.networks ?? [defaultNetwork]);
+    const found = literal
+      ? [literal]
+      : await this.#lookUp(text, source.container?.networks ?? [defaultNetwork], source.addresses[0]);
     // Programs skip an address of a family that they cannot send in.
     const usable = (await sendsIpv6(source)) ? found : found.filter((one) => !isIpv6(one));
     if (found.length > 0) return all(usable.length > 0 ? usable : found);
@@ -126,8 +128,8 @@ export class Ends {
     return attachedAs(text, containers).flatMap(({ addresses }) => addresses);
   }
 
-  async #lookUp(name: string, networks: readonly string[]): Promise<readonly string[]> {
-    return (await this.#client.call("POST /v1/names/lookup", { name, networks })).addresses;
+  async #lookUp(name: string, networks: readonly string[], from?: string): Promise<readonly string[]> {
+    return (await this.#client.call("POST /v1/names/lookup", { name, networks, from })).addresses;
   }
 
   /** Waits for a current description, unless the host cannot send one. */

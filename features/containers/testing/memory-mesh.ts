@@ -9,6 +9,7 @@ import { Directory } from "../directory.ts";
 import type { EndpointRow } from "../endpoint-row.ts";
 import { EndpointTable, type RowFiles } from "../endpoint-table.ts";
 import { HostRecord } from "../host-record.ts";
+import { StoredContainers } from "../stored-containers.ts";
 import { StoredNames } from "../stored-names.ts";
 
 export const [a, b] = ["a", "b"].map((digit) => digit.repeat(64) as PeerKey) as [PeerKey, PeerKey];
@@ -67,7 +68,8 @@ export class MemoryMesh {
       ipam: () => ({ addressOwners: this.#owners, allocations, ipv6Prefix }),
     } as unknown as FeatureContext;
     const [table, storedNames] = [new EndpointTable(files), new StoredNames(context.store)];
-    const record = new HostRecord(context, table, storedNames);
+    const containers = new StoredContainers(context, table);
+    const record = new HostRecord(context, table, storedNames, containers);
     const directory = new Directory(context, record);
     const features: Omit<Feature, "name">[] = [directory, record];
     this.#running.set(self, features);
@@ -80,6 +82,7 @@ export class MemoryMesh {
       context: { ...context, endpoints: table },
       files,
       stored,
+      containers,
       allocations,
       table,
       record,
@@ -131,7 +134,7 @@ export class MemoryMesh {
       mayUseNetwork: (host: PeerKey) => this.members.has(host),
       isAdmin: (host: PeerKey) => this.admins.has(host),
       confinement: () => undefined,
-      host: () => ({ isAway: false }),
+      host: (key: PeerKey) => ({ isAway: false, name: this.members.get(key) }),
       check: () => {},
       event: () => {},
     };

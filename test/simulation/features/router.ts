@@ -70,7 +70,7 @@ export class FeatureRouter {
     this.context = context;
     const networks = networksFeature(context);
     this.networks = networks;
-    const record = new HostRecord(context, table, { entries: () => [] });
+    const record = new HostRecord(context, table, { entries: () => [] }, { entries: () => [], watch: () => {} });
     const directory = new Directory(context, record);
     this.directory = directory;
     this.writer = new RowWriter(context, table, record);
