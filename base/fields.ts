@@ -82,3 +82,9 @@ export function fieldsIn(text: string): Fields {
 export function jsonIn(bytes: Uint8Array | undefined): unknown {
   return bytes && parseJson(new TextDecoder().decode(bytes));
 }
+
+/** The `message` of an error in JSON, as Docker and Kubernetes send it. */
+export function messageIn(text: string): string | undefined {
+  const { message } = fieldsIn(text);
+  return typeof message === "string" ? message : undefined;
+}

@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { fieldsIn } from "../base/fields.ts";
+import { messageIn } from "../base/fields.ts";
 import { askDocker, type DockerAnswer, dockerPid } from "./docker.ts";
 import { placeFile } from "./place-file.ts";
 
@@ -105,6 +105,6 @@ function subnetOf({ text }: DockerAnswer): string | undefined {
 }
 
 function refusal(what: string, answer: DockerAnswer | undefined): DockerNetwork {
-  const text = answer === undefined ? "it did not answer" : String(fieldsIn(answer.text)["message"] ?? answer.text);
+  const text = answer === undefined ? "it did not answer" : (messageIn(answer.text) ?? answer.text);
   return { state: "refused", why: `Docker did not ${what}: ${text}` };
 }

@@ -6,7 +6,7 @@
 import type { IncomingMessage } from "node:http";
 import type { SecureContext } from "node:tls";
 import { WeaveError } from "../base/error.ts";
-import { fieldsIn } from "../base/fields.ts";
+import { messageIn } from "../base/fields.ts";
 import { kubeError, refusal } from "./error.ts";
 
 /** How to reach the API server. */
@@ -72,7 +72,7 @@ export class ApiServer {
       if (status >= 200 && status < 300) return yield* response as AsyncIterable<string>;
       let text = "";
       for await (const chunk of response as AsyncIterable<string>) text = (text + chunk).slice(0, 10_000);
-      throw refusal(status, String(fieldsIn(text)["message"] ?? text.slice(0, 200)), path);
+      throw refusal(status, messageIn(text) ?? text.slice(0, 200), path);
     } catch (error) {
       if (error instanceof WeaveError) throw error;
       const why = call.signal.aborted ? "no answer in time" : (error as Error).message;
