@@ -13,19 +13,21 @@
 
 /** The name of the interface's row in the endpoint table (host/endpoint-files.ts), which is that of its port. Empty: there is none. */
 inline std::string portOf(const std::string &container, const std::string &name) {
-  DIR *table = opendir((runDirectory() + "/endpoints").c_str());
-  if (table == nullptr) return "";
+  const std::string table = runDirectory() + "/endpoints/";
+  dirent **entries = nullptr;
+  const int count = scandir(table.c_str(), &entries, nullptr, nullptr);
   std::string port;
-  while (const dirent *entry = readdir(table)) {
-    const int file = openat(dirfd(table), entry->d_name, O_RDONLY | O_CLOEXEC);
-    if (file < 0) continue;
+  for (int at = 0; at < count; at++) {
+    const std::string file = entries[at]->d_name;
+    free(entries[at]);
+    const int opened = open((table + file).c_str(), O_RDONLY | O_CLOEXEC);
+    if (opened < 0) continue;
     std::string row;
-    const bool isRead = readAll(file, row, kAnswerBytesMax, 0);
-    close(file);
-    if (isRead && valueOf(row, "containerId") == quoted(container) && valueOf(row, "interface") == quoted(name))
-      port = entry->d_name;
+    const bool isRead = readAll(opened, row, kAnswerBytesMax, 0);
+    close(opened);
+    if (isRead && valueOf(row, "containerId") == quoted(container) && valueOf(row, "interface") == quoted(name)) port = file;
   }
-  closedir(table);
+  free(static_cast<void *>(entries));
   return port;
 }
 

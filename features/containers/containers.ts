@@ -147,7 +147,7 @@ export class Containers implements Feature {
     const own = this.names.ofContainer(container);
     const aliases = this.names.ofTexts(settings.names ?? [], "settings");
     const names = withNames({ names: withNames(before, "runtime", own) }, "settings", aliases);
-    const [{ name = undefined } = {}] = own;
+    const name = own[0]?.name;
     if (name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`)) return { names, warnings: [] };
     const warning = `${container.name} is not a valid DNS name: the container is found as ${name}; --name NAME gives it another name`;
     return { names, warnings: [warning] };

@@ -127,7 +127,9 @@ export class MemoryMesh {
         get: (key: string) => stored.get(key),
         keys: (prefix: string) => [...stored.keys()].filter((key) => key.startsWith(prefix)),
         write(writes: readonly DurableWrite[]) {
-          for (const { key, value } of writes) value === undefined ? stored.delete(key) : stored.set(key, value);
+          for (const { key, value } of writes)
+            if (value === undefined) stored.delete(key);
+            else stored.set(key, value);
         },
       },
       members: () => ({ hosts: Array.from(this.members, ([peer, name]) => ({ peer, id: peer.slice(0, 2), name })) }),
