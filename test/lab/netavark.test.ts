@@ -9,7 +9,8 @@ import { container, netavarkCaller, network } from "./netavark-calls.ts";
 
 const lab = meshLab({ hosts: 1 });
 const plugin = netavarkCaller(lab);
-const withoutRouter = ["WEAVE_RUN_DIR=/nonexistent"];
+/** A folder that has the endpoint table, and no socket. */
+const withoutRouter = ["WEAVE_RUN_DIR=/run/weave/stopped"];
 
 const hasInterface = async (pod: ScratchNamespace) => (await pod.run("ip", "-o", "link")).stdout.includes("eth0");
 async function namesOf(digit: string): Promise<readonly string[]> {
@@ -65,6 +66,7 @@ test("only an internal network accepts published ports, and a refused container 
 test("a container ends without a router, and only then its address is free for the next", async () => {
   await using first = await scratchNamespace("pod");
   await using second = await scratchNamespace("pod");
+  await lab.ok("h1", "sh", "-c", "mkdir /run/weave/stopped && ln -s ../endpoints /run/weave/stopped");
   const fixed = { static_ips: ["10.32.8.8"] };
   await plugin(["setup", first.path], container("c", fixed));
   const next = (environment?: readonly string[]) => plugin(["setup", second.path], container("d", fixed), environment);
