@@ -293,6 +293,29 @@ test("a container gets its last address again, and a container with other labels
   await on("network rm plain");
 });
 
+test("one more container starts no program, and makes the router compare none of the host's routes", async () => {
+  const pid = (await lab.ok("h1", "cat", "/run/weave/router.pid")).trim().split(/\s/)[0] as string;
+  const count = async () => {
+    const trace = lab.start("h1", "strace", "-f", "-X", "raw", "-e", "trace=execve,sendto", "-p", pid);
+    await until(async () => /attached/.test(trace.stderr()), { what: "strace to attach" });
+    await runDetached("h1", "counted", "--publish", "8099:80");
+    await until(async () => (await known("h2", "counted")) !== "", { what: "the name" });
+    await docker("h1", "rm", "--force", "counted");
+    await until(async () => (await known("h2", "counted")) === "", { what: "the name to go" });
+    await trace.stop("SIGINT");
+    const matches = (pattern: RegExp) => trace.stderr().match(pattern)?.length ?? 0;
+    // RTM_GETLINK, RTM_GETADDR, RTM_GETROUTE and RTM_GETRULE, with NLM_F_DUMP.
+    const dumps = matches(/nlmsg_type=0x(12|16|1a|22)\b[^{]*nlmsg_flags=0x(301|1\|0x300)/g);
+    return { programs: matches(/execve\(/g), dumps };
+  };
+  // The router compares everything every two minutes. That may fall into one of the two runs.
+  const [first, second] = [await count(), await count()];
+  expect(Math.min(first.programs, second.programs)).toBe(0);
+  // Those of the container's own namespace, and the addresses of the bridge.
+  expect(Math.min(first.dumps, second.dumps)).toBeGreaterThan(0);
+  expect(Math.min(first.dumps, second.dumps)).toBeLessThanOrEqual(12);
+});
+
 test("the network is back after docker system prune removed it", async () => {
   await docker("h2", "rm", "--force", "two");
   expect(await docker("h2", "system", "prune", "--force")).toMatch(/Deleted Networks:\n(.*\n)*weave$/m);
