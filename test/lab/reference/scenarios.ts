@@ -334,6 +334,19 @@ const networks: readonly Scenario[] = [
     bridge: "db-host stranger-host",
   },
   {
+    name: "the name of a stopped container",
+    async see(place) {
+      await place.command("db", "stop -t 0 @db");
+      const seen = await becomes(place, glibc("@data"), place.kind === "bridge" ? "<stranger>" : "", "near-app");
+      await place.command("db", "start @db");
+      await place.started("db", "@back");
+      return seen;
+    },
+    bridge: "<stranger>",
+    differs: () => "",
+    needs: isDocker,
+  },
+  {
     name: "a container of another network has no name and does not answer",
     see: async (place) => place.in("client", `${glibc("@db")}; get ${await place.addressOf("db", "@back")} 1`),
     bridge: "failed",
