@@ -4,7 +4,7 @@
  */
 import { fieldsAt, isFields } from "../base/fields.ts";
 import type { Container } from "./container.ts";
-import { askDocker } from "./docker.ts";
+import { readDocker } from "./docker.ts";
 import { hostError } from "./error.ts";
 import { run } from "./run.ts";
 
@@ -22,7 +22,9 @@ export async function ownLabelsOf(
 ): Promise<Labels> {
   const { labels = {}, image = "", runtime, name } = container;
   if (Object.keys(labels).length === 0 || image === "") return withoutInherited(labels, {});
-  const inspected = await (runtime === "docker" ? dockerImage(image) : podmanImage(image));
+  const inspected = await (runtime === "docker"
+    ? readDocker(`/images/${encodeURIComponent(image)}/json`)
+    : podmanImage(image));
   if (isFields(inspected)) return withoutInherited(labels, fieldsAt(fieldsAt(inspected, "Config"), "Labels"));
   const text = `${runtime} did not describe the image of ${name}, so its own labels are unknown. If the image was removed, create the container again`;
   throw hostError("HOST_IMAGE_UNKNOWN", text, { container: name, image });
@@ -40,11 +42,6 @@ export function withoutInherited(labels: Labels, ofImage: Readonly<Record<string
       ? isOfCompose || isOwn(key)
       : isOwn(key) && !key.startsWith(composePrefix);
   return Object.fromEntries(Object.entries(labels).filter(([key]) => counts(key)));
-}
-
-async function dockerImage(id: string): Promise<unknown> {
-  const answer = await askDocker(`/images/${encodeURIComponent(id)}/json`);
-  return answer?.status === 200 ? JSON.parse(answer.text) : undefined;
 }
 
 async function podmanImage(id: string): Promise<unknown> {

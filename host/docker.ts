@@ -8,7 +8,8 @@ const { request } = process.getBuiltinModule("node:http");
 
 const dockerSocket = "/var/run/docker.sock";
 const pidFile = "/var/run/docker.pid";
-const answerBytesMax = 4 * 1024 * 1024;
+/** A host may have tens of thousands of stopped containers, and Docker lists about 2 kB for each. */
+const answerBytesMax = 128 * 1024 * 1024;
 
 export interface DockerAnswer {
   readonly status: number;
@@ -44,12 +45,18 @@ export async function askDocker(path: string, question: DockerQuestion = {}): Pr
   });
 }
 
+/** The JSON of an object or a list. Undefined: Docker does not have it, or does not answer. */
+export async function readDocker(path: string, timeoutMs = 5_000): Promise<unknown> {
+  const answer = await askDocker(path, { timeoutMs });
+  return answer?.status === 200 ? parseJson(answer.text) : undefined;
+}
+
 /** Also stopped ones. Docker waits for no container. Undefined: it does not answer. */
 export async function listDockerContainers(filters: object, timeoutMs = 5_000): Promise<readonly Fields[] | undefined> {
-  const answer = await askDocker(`/containers/json?all=1&filters=${encodeURIComponent(JSON.stringify(filters))}`, {
+  const listed = await readDocker(
+    `/containers/json?all=1&filters=${encodeURIComponent(JSON.stringify(filters))}`,
     timeoutMs,
-  });
-  const listed = answer?.status === 200 ? parseJson(answer.text) : undefined;
+  );
   return Array.isArray(listed) ? listed.filter(isFields) : undefined;
 }
 

@@ -62,9 +62,12 @@ export function allowForwarding(bridge: string, netns?: string, isRouted = false
     const last = isGateway ? gatewayRulesFor(bridge) : [];
     for (const chain of forwardChains) {
       const first = isRouted && chain.family === "ip" ? routedRulesFor(bridge) : [ruleFor(bridge)];
-      const more = !isRouted && bridge === overlayBridge && chain === dockerUser ? [publishedPortsRule] : [];
-      await allowIn({ ...chain, netns }, bridge, { first: [...more, ...first], last });
+      await allowIn({ ...chain, netns }, bridge, { first, last });
     }
+    // After the administrator's rules, which may restrict a published port.
+    const found = !isRouted && bridge === overlayBridge ? await rulesIn({ ...dockerUser, netns }) : undefined;
+    if (found?.includes(publishedPortsRule.join(" ")) === false)
+      await append({ ...dockerUser, netns }, [publishedPortsRule]);
     if (netns === undefined) await allowInFirewalld(bridge);
   });
 }

@@ -43,7 +43,7 @@ function isStored(kind: string, content: unknown): boolean {
   return values.get(named.name) !== undefined;
 }
 
-const name = (network: number) => ({ owner: "c", name: "db.weave.internal", network, addresses: [], services: {} });
+const entry = (network: number) => ({ kind: "container", id: "c", network, addresses: [], names: [] });
 const declaring = (changed: object) => ({ networks: [{ id: "00000000", name: "robots", subnet, ...changed }] });
 const port = (network: string) => ({ ports: [{ port: "eth1", network, shareDhcp: false }] });
 
@@ -52,8 +52,7 @@ function twinOfRobots(): string {
 }
 
 test.each([
-  ["names/0", [name(robots)]],
-  ["containers", []],
+  ["endpoints/0", [entry(robots)]],
   ["multicast", { networks: [{ network: robots }] }],
   ["lan-ports", port("robots")],
   ["networks", declaring({ used: true })],
@@ -62,8 +61,8 @@ test.each([
 });
 
 test.each([
-  ["a name in the default network", "names/0", [name(robots), name(0)]],
-  ["a name in another network", "names/7", [name(db)]],
+  ["a container in the default network", "endpoints/0", [entry(robots), entry(0)]],
+  ["a container in another network", "endpoints/7", [entry(db)]],
   ["groups of another network", "multicast", { networks: [{ network: robots }, { network: db }] }],
   ["a value that asks for all groups", "multicast", {}],
   ["a route", "routes", { address: "10.40.0.1", routes: [{ network: "0.0.0.0/0", twoWay: false, term: 1 }] }],

@@ -3,6 +3,7 @@ import type { AddressRequest } from "../../api/address-notation.ts";
 import type { AttachedView, AttachRequest, ContainerView, DetachedView } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Container, resolveContainer } from "../../host/container.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
@@ -164,7 +165,7 @@ export class Containers implements Feature {
     const lessee = own === undefined ? joining.lessee : lesseeOn(this.#deps.networks.get(network).number, own);
     await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, lessee);
     const row = await this.#attacher.join({ ...joining, lessee }, signal);
-    if (own !== undefined) await this.stored.keep(row);
+    if (own !== undefined) await this.stored.keep(row).catch(() => ignoreError("lease-is-optional"));
     return row;
   }
 

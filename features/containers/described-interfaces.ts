@@ -113,6 +113,7 @@ export class DescribedInterfaces {
       return { row, destinations, hasRoutes, warnings };
     } catch (error) {
       undo();
+      await this.#changeClosed(port, { isPending: before.isPending });
       throw error;
     }
   }
@@ -144,7 +145,7 @@ export class DescribedInterfaces {
     return all.some(({ attachment }) => attachment.network === defaultNetwork);
   }
 
-  async #changeClosed(port: string, changes: Pick<EndpointRow, "heldRoutes">): Promise<void> {
+  async #changeClosed(port: string, changes: Pick<EndpointRow, "heldRoutes" | "isPending">): Promise<void> {
     const before = this.#writer.table.get(port);
     this.#writer.table.change(port, changes);
     if (this.#writer.table.get(port) !== before) await this.#writer.reconcileClosedPorts();

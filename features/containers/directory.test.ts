@@ -95,6 +95,19 @@ test("a page that the mesh refuses fails its caller, is a warning, and is sent l
   expect([home.record.warnings(), known(office)]).toEqual([[], ["db 10.32.0.1"]]);
 });
 
+test("on a full disk, where pages cannot grow, no running container leaves the record when two pages join", async () => {
+  const { mesh, home, office } = twoHosts();
+  const rows = Array.from({ length: 17 }, (_, at) => rowOf(`c${at}`, `10.32.0.${at + 1}`));
+  for (const row of rows) await home.put(row);
+  mesh.isDiskFull = true;
+  home.table.remove(rows.slice(16).map(({ hostInterface }) => hostInterface));
+  await home.record.publish("c16");
+  expect(known(office)).toEqual(expect.arrayContaining([...known(home)]));
+  mesh.isDiskFull = false;
+  await home.record.publish("c16");
+  expect(known(office)).toEqual(known(home));
+});
+
 test("the rows of a container agree about it, and an undone change leaves them as they were", () => {
   const { table, files } = new MemoryMesh().launch(a);
   table.put(rowOf("db", "10.32.0.1"));
@@ -102,6 +115,8 @@ test("the rows of a container agree about it, and an undone change leaves them a
   const undo = table.put(rowOf("db", "10.32.0.2", { interface: "second", labelled, isNew: true }));
   expect(table.all().map((row) => row.labelled)).toEqual([labelled, labelled]);
   expect(files.read()).toHaveLength(1);
+  table.change(before[0]?.hostInterface ?? "", { trouble: "meanwhile" });
   undo();
-  expect([table.all(), files.read()]).toEqual([before, before]);
+  const after = [{ ...before[0], trouble: "meanwhile" }];
+  expect([table.all(), files.read()]).toEqual([after, after]);
 });

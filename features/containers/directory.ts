@@ -38,6 +38,8 @@ export type DirectoryDeps = Pick<FeatureContext, "self" | "values" | "members" |
 export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "formerlyAt" | "watch">;
 
 const formerMax = 4_096;
+/** Entries and addresses of one other host. Each change of owners checks all of them. */
+const itemsOfHostMax = 32_768;
 
 export class Directory {
   readonly name = "directory";
@@ -45,8 +47,8 @@ export class Directory {
   readonly #own: Pick<HostRecord, "entries">;
   /** The names of each other host's pages. */
   readonly #pages = new Map<PeerKey, Set<string>>();
-  /** Each host's entries, by the text that it signed. Undefined: the entry does not count. */
-  readonly #entries = new Map<PeerKey, ReadonlyMap<string, DirectoryEntry | undefined>>();
+  /** Each host's entries that count, by the text that it signed. */
+  readonly #entries = new Map<PeerKey, ReadonlyMap<string, DirectoryEntry>>();
   /** Containers and hosts. An address has several entries while it is disputed, or changes its container. */
   readonly #byAddress = new Map<string, readonly DirectoryEntry[]>();
   /** The entry that last gave up each address, oldest first. */
@@ -73,7 +75,7 @@ export class Directory {
   }
 
   of(host: PeerKey): readonly DirectoryEntry[] {
-    return [...(this.#entries.get(host)?.values() ?? [])].filter((entry) => entry !== undefined);
+    return [...(this.#entries.get(host)?.values() ?? [])];
   }
 
   /** The container or the host that has an address. Undefined: the address is a stranger's. */
@@ -96,7 +98,10 @@ export class Directory {
     for (const name of names) {
       const host = recordPages.keyOf(name)?.host;
       if (host === undefined || host === this.#deps.self) continue;
-      this.#pages.set(host, (this.#pages.get(host) ?? new Set<string>()).add(name));
+      const pages = (this.#pages.get(host) ?? new Set<string>()).add(name);
+      if (this.#deps.values.get(name) === undefined) pages.delete(name);
+      if (pages.size === 0) this.#pages.delete(host);
+      else this.#pages.set(host, pages);
       hosts.add(host);
     }
     // The notice of new owners may come later than the record of a container in their space.
@@ -122,17 +127,20 @@ export class Directory {
 
   /** `checksAll`: also the entries that the host has not changed. An entry that stays the same keeps its object. */
   #read(host: PeerKey, checksAll: boolean): void {
-    const before = this.#entries.get(host) ?? new Map<string, DirectoryEntry | undefined>();
-    const after = new Map<string, DirectoryEntry | undefined>();
+    const before = this.#entries.get(host) ?? new Map<string, DirectoryEntry>();
+    const after = new Map<string, DirectoryEntry>();
+    const change = { host, added: [] as DirectoryEntry[], removed: [] as DirectoryEntry[] };
     for (const signed of this.#signedBy(host)) {
-      const known = before.get(textOf(signed));
-      const checked = before.has(textOf(signed)) && !checksAll ? known : this.#check(host, signed);
-      after.set(textOf(signed), known && checked && isCheckedAlike(known, checked) ? known : checked);
+      const text = textOf(signed);
+      if (after.has(text)) continue;
+      const known = before.get(text);
+      const checked = known !== undefined && !checksAll ? known : this.#check(host, signed);
+      const entry = known && checked && isCheckedAlike(known, checked) ? known : checked;
+      if (entry !== undefined) after.set(text, entry);
+      if (entry !== undefined && entry !== known) change.added.push(entry);
     }
-    const onlyIn = (one: typeof before, other: typeof before) =>
-      [...one].flatMap(([text, entry]) => (entry === other.get(text) ? [] : (entry ?? [])));
-    const change = { host, added: onlyIn(after, before), removed: onlyIn(before, after) };
-    if (after.size === 0) for (const map of [this.#entries, this.#pages]) map.delete(host);
+    for (const [text, entry] of before) if (after.get(text) !== entry) change.removed.push(entry);
+    if (after.size === 0) this.#entries.delete(host);
     else this.#entries.set(host, after);
     if (change.added.length + change.removed.length === 0) return;
     this.#index(change);
@@ -141,16 +149,23 @@ export class Directory {
 
   #signedBy(host: PeerKey): readonly RecordEntry[] {
     if (host === this.#deps.self) return this.#own.entries();
-    return [...(this.#pages.get(host) ?? [])].flatMap((page) => recordPages.read(this.#deps.values.get(page)) ?? []);
+    // In the same order on all hosts, so that they leave out the same entries.
+    const pages = [...(this.#pages.get(host) ?? [])].sort();
+    let room = itemsOfHostMax;
+    return pages
+      .flatMap((page) => recordPages.read(this.#deps.values.get(page)) ?? [])
+      .filter(({ addresses }) => {
+        room -= 1 + addresses.length;
+        return room >= 0;
+      });
   }
 
   /** This host's own containers always count, so that its policies protect them. */
   #check(host: PeerKey, signed: RecordEntry): DirectoryEntry | undefined {
     const isOwn = host === this.#deps.self;
     if (!isOwn && !this.#deps.mayUseNetwork(host, signed.network)) return undefined;
-    const withOwner = (isOwner: boolean | undefined) =>
-      signed.addresses.filter((address) => this.#owners?.isOwner(host, address) === isOwner);
-    const [addresses, outside] = [withOwner(true), withOwner(undefined)];
+    const verdictOn = (address: string) => String(this.#owners?.isOwner(host, address) ?? "outside");
+    const { true: addresses = [], outside = [] } = Object.groupBy(signed.addresses, verdictOn);
     const hasLostAll = signed.addresses.length > 0 && addresses.length + outside.length === 0;
     if (hasLostAll && !isOwn) return undefined;
     const { id: hostId = "", name: hostName = "" } = this.#members.get(host) ?? {};

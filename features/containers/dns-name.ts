@@ -41,6 +41,11 @@ export function nameFor(container: string, domain: string): string {
   return `${kept === "" ? "" : `${kept}-`}${hash}.${domain}`;
 }
 
+/** The whole name of a host. Two hosts never have the same one, also if a name ends with the domain. */
+export function nameOfHost(host: string, domain: string): string {
+  return nameFor(`${host}.${domain}`, domain);
+}
+
 /** The whole name, if it has a dot and is outside the domain. Never a wildcard. */
 export function outsideName(text: string, domain: string): string | undefined {
   const name = nameOf(text);

@@ -55,16 +55,21 @@ export class EndpointTable implements EndpointsView<EndpointRow> {
   }
 
   /**
-   * Adds or replaces a row. The container's other rows get its `ContainerFacts`. Returns a function that undoes both.
+   * Adds or replaces a row. The container's other rows get its `ContainerFacts`. Returns a function that undoes both, and leaves
+   * later changes of other fields.
    * @throws the system's error if the row cannot be written
    */
   put(row: EndpointRow): () => void {
     const siblings = this.ofContainer(row).filter(({ hostInterface }) => hostInterface !== row.hostInterface);
-    const before = this.get(row.hostInterface);
-    this.#write([row, ...siblings.map((sibling) => ({ ...sibling, ...factsOf(row) }))]);
+    const rows = [row, ...siblings.map((sibling) => ({ ...sibling, ...factsOf(row) }))].map(withoutUndefined);
+    const changes = rows.map((after) => ({ after, before: this.get(after.hostInterface) }));
+    this.#write(rows);
     return () => {
-      if (before === undefined) this.remove([row.hostInterface]);
-      this.#write([before ?? [], siblings].flat().filter(({ hostInterface }) => this.#rows.has(hostInterface)));
+      this.remove(changes.flatMap(({ after, before }) => (before ? [] : after.hostInterface)));
+      for (const { after, before } of changes) {
+        const present = this.get(after.hostInterface);
+        if (before && present) this.#write([withoutUndefined({ ...present, ...formerFields(before, after) })]);
+      }
     };
   }
 
@@ -85,7 +90,7 @@ export class EndpointTable implements EndpointsView<EndpointRow> {
   }
 
   #write(rows: readonly EndpointRow[]): void {
-    const put = rows.map(withoutUndefined).filter((row) => !isDeepStrictEqual(row, this.get(row.hostInterface)));
+    const put = rows.filter((row) => !isDeepStrictEqual(row, this.get(row.hostInterface)));
     for (const row of put) if (!row.isNew) this.#files.write(row);
     for (const row of put) this.#rows.set(row.hostInterface, row);
     if (put.length > 0) this.#notify({ put, removed: [] });
@@ -100,4 +105,11 @@ export class EndpointTable implements EndpointsView<EndpointRow> {
 /** As the row will be after a restart, and independent of its author's objects. */
 function withoutUndefined(row: EndpointRow): EndpointRow {
   return JSON.parse(JSON.stringify(row)) as EndpointRow;
+}
+
+/** The fields that differ, with the values of `before`. */
+function formerFields(before: EndpointRow, after: EndpointRow): Partial<EndpointRow> {
+  const fields = Object.keys({ ...before, ...after }) as (keyof EndpointRow)[];
+  const changed = fields.filter((field) => !isDeepStrictEqual(before[field], after[field]));
+  return Object.fromEntries(changed.map((field) => [field, before[field]]));
 }

@@ -18,7 +18,7 @@ import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Containers } from "./containers.ts";
-import { checkedName, nameFor } from "./dns-name.ts";
+import { checkedName, nameOfHost } from "./dns-name.ts";
 import type { Exposure } from "./exposure.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { Overlay } from "./overlay.ts";
@@ -90,7 +90,7 @@ async function expose(
   const earlier = names.of(exposedOwner).find((one) => one.given?.addresses.includes(texts[0] ?? ""))?.name;
   // Most containers cannot reach an address outside the mesh, so it does not get the host's name.
   const isInMesh = texts.every((text) => ipam().addressOwners?.isOwner(self, text));
-  const signed = isInMesh ? nameFor(host(self)?.name ?? "", names.domain) : null;
+  const signed = isInMesh ? nameOfHost(host(self)?.name ?? "", names.domain) : null;
   return {
     addresses: addresses.map(formatCidr),
     from,

@@ -146,11 +146,15 @@ export class HostRecord {
       this.#isDue = false;
       const pages = pagesOf(this.#shared());
       // An entry that moves is in its new page before it leaves the old one: new pages come first, and withdrawn ones last.
+      // If the new page is refused, as on a full disk, the old one stays.
       const numbers = new Set([...[...pages.keys()].reverse(), ...this.#published.keys()]);
       const failures: Failure[] = [];
       for (const number of numbers) {
         const page = pages[number] ?? [];
-        await this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page }));
+        const isLastCopy = (entry: RecordEntry) => this.#published.get(number)?.includes(textOf(entry));
+        const moving = failures.find((failure) => failure.page.some(isLastCopy));
+        if (moving !== undefined) failures.push({ ...moving, page });
+        else await this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page }));
       }
       const [reason, before] = [failures, this.#failures].map(([first]) => first?.error.message);
       if (reason !== undefined && reason !== before)

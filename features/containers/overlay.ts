@@ -48,7 +48,7 @@ export interface Overlay {
   release(owner: AddressOwner): Promise<void>;
   held(): readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
   /** Opens other programs' firewalls for containers' frames now, instead of within seconds. */
-  assurePassage(): Promise<void>;
+  assureForwarding(): Promise<void>;
   ready(): Promise<ReadyView>;
 }
 
@@ -89,7 +89,7 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
       await parts.entrances.apply();
     },
     held: () => parts.ipam().allocations,
-    assurePassage: parts.assureForwarding,
+    assureForwarding: parts.assureForwarding,
     ready: () => parts.ready(),
   };
 }

@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { apiError } from "../../api/error.ts";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { jsonIn } from "../../base/fields.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { identityOf, isRuntimeId } from "../../host/attachment.ts";
 import { containerIdsOf } from "../../host/container.ts";
@@ -143,7 +144,7 @@ export class StoredContainers {
     const since = this.#refusedSince.get(described.hostInterface) ?? clock.now();
     this.#refusedSince.set(described.hostInterface, since);
     if (clock.now() - since >= restMs) return;
-    const text = `the address ${formatIpv4(foreign.address)} was meant for another container than ${described.name}. Start it again, or wait a minute if it runs`;
+    const text = `cannot connect ${described.name}: its address ${formatIpv4(foreign.address)} is reserved for another container. Restart ${described.name}, or wait one minute`;
     throw apiError("NETWORK_REFUSED", text, { container: described.name });
   }
 
@@ -204,12 +205,13 @@ export class StoredContainers {
   removed(id: string): void {
     const stored = this.get(id);
     if (stored === undefined) return;
-    this.#write([
-      [
-        identityOf({ containerId: id }),
-        { ...stored, description: undefined, kept: undefined, removedAtMs: Date.now() },
-      ],
-    ]);
+    const removed = { ...stored, description: undefined, kept: undefined, removedAtMs: Date.now() };
+    try {
+      this.#write([[identityOf({ containerId: id }), removed]]);
+    } catch {
+      // A full disk must not fail the removal that would make room.
+      ignoreError("removal-is-noticed-later");
+    }
   }
 
   /** Notices the removals that no runtime reported, and ends what has expired. */

@@ -7,7 +7,7 @@ import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
-import { nameFor, nameOf, outsideName } from "../containers/dns-name.ts";
+import { nameOf, nameOfHost, outsideName } from "../containers/dns-name.ts";
 import { exposedOwner, hostsPrefix } from "../containers/owners.ts";
 import { SharedValue } from "../shared-value.ts";
 import type { Holding, Level } from "./name-index.ts";
@@ -41,7 +41,7 @@ export function countedNames(
   // A host has only its signed name, because it could choose any other.
   if (entry.kind === "host") {
     const isNamed = entry.isExposed && entry.hostName !== "" && entry.addresses.length > 0;
-    const name = nameFor(entry.hostName, domain);
+    const name = nameOfHost(entry.hostName, domain);
     return isNamed ? [{ ...common, owner: exposedOwner, name, addresses: entry.addresses, level: "host" }] : [];
   }
   return entry.names.flatMap((one) => {

@@ -105,6 +105,9 @@ test("an exposed host has the name that an admin signed last", async () => {
   mesh.members.set(b, "db.two");
   mesh.notify((feature) => feature.membersChanged?.());
   expect(["office", "db", `db.two.${domain}`].map(home.find)).toEqual([[], [], ["10.40.0.2"]]);
+  mesh.members.set(b, `home.${domain}`);
+  mesh.notify((feature) => feature.membersChanged?.());
+  expect(home.find("home")).toEqual([]);
 });
 
 test("a member's wildcards and outside addresses count only while it is an admin or has an approval", async () => {

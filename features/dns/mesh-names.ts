@@ -113,7 +113,7 @@ export class MeshNames {
   /** The first ring brings the ranges of reverse look-ups. */
   ownersChanged(): void {
     this.networksChanged();
-    if (this.#started) void this.#listen();
+    if (this.#started !== undefined) void this.#listen();
   }
 
   networksChanged(): void {

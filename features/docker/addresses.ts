@@ -115,7 +115,7 @@ function requestIpv6Address(pool: string, wanted: string | undefined, overlay: D
 }
 
 /** The IPv6 subnet or address that belongs to an IPv4 one. @throws DOCKER_OPTION_UNSUPPORTED */
-function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
+export function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
   const prefix = overlay.ipv6Prefix();
   if (prefix === undefined) throw unsupported("the mesh has no IPv6 addresses yet", "--ipv6", "`enable_ipv6`");
   return ipv6Of(prefix, ipv4);

@@ -17,7 +17,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { isDockers, ownerBy } from "../containers/owners.ts";
-import { interfacePrefix, isDefault, ownerFor, ownerOf } from "./addresses.ts";
+import { interfacePrefix, ipv6For, isDefault, ownerFor, ownerOf } from "./addresses.ts";
 import { dockerError, unsupported } from "./error.ts";
 import { changeHostsFile } from "./hosts-file.ts";
 import { containerOfEndpoint, type Joining } from "./labels.ts";
@@ -50,10 +50,15 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
     throw dockerError("DOCKER_ENDPOINT_UNKNOWN", `${text} was not asked for, or is given back`, { address: text });
   }
   const { network, mtu, asksIpv6 } = await networkOf(request, address && subnetOf(address), overlay, signal);
-  const hasIpv6 = textAt(wanted, "AddressIPv6") !== undefined;
+  const givenIpv6 = textAt(wanted, "AddressIPv6");
+  const hasIpv6 = givenIpv6 !== undefined;
+  if (hasIpv6 && address !== undefined && ipOf(givenIpv6) !== ipOf(ipv6For(address, overlay))) {
+    const text =
+      "Docker created this network at the same time as another one, and mixed up their IPv6 pools. Create it again";
+    throw dockerError("DOCKER_NETWORK_UNKNOWN", text);
+  }
   // Docker may have started after us, and drops traffic that no rule accepts.
-  await overlay.assurePassage();
-  if (overlay.isDockerUp()) await ensureWayOut();
+  await overlay.assureForwarding();
   const mac = textAt(wanted, "MacAddress");
   const attachment = await overlay.containers.join(
     {
@@ -122,6 +127,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   if (siblings().length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
   const network = textAt(request, "NetworkID") ?? "";
   const container = await containerOfEndpoint(network, endpointOf(request), overlay.isDockerUp());
+  if (container !== undefined && !container.isInternal && container.wayOut === undefined) await ensureWayOut();
   // Programs join their groups at once. `reconcileMulticast` corrects a guess after the start.
   const isFirst = container === undefined || (!container.isGuest && container.firstNetwork === network);
   const hasMulticast = isFirst && !siblings().some((one) => one.hasMulticast);
@@ -210,7 +216,7 @@ function attachmentOf(request: Fields, attached: readonly EndpointRow[]): Endpoi
   return attached.find((one) => one.tag === tag && isDockers(ownerBy(one)));
 }
 
-/** Docker may repeat a call that failed without its body, which must not look done. @throws CNI_CONFIG_INVALID */
+/** Docker may repeat a call that failed without its body, which must not look done. @throws FIELD_INVALID */
 function endpointOf(request: Fields): string {
   const endpoint = textAt(request, "EndpointID");
   if (endpoint === undefined) throw wrong("EndpointID", "", "an endpoint's id");

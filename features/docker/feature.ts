@@ -1,5 +1,6 @@
 /** The router as the network and address plugin of this host's Docker. */
 
+import { apiError } from "../../api/error.ts";
 import { formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event as eventOf } from "../../base/machine.ts";
@@ -10,7 +11,7 @@ import type { Overlay } from "../containers/overlay.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { interfacePrefix } from "./addresses.ts";
-import { answerDockersCall } from "./docker.ts";
+import { answerDocker } from "./answer.ts";
 import { HostDocker } from "./host-docker.ts";
 import { containerNamed } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
@@ -61,10 +62,12 @@ export function dockerFeature(
     latest: { ipv6: new Map() },
   };
   const handlers: Feature["handlers"] = {
-    async "POST /{call}"(call, signal) {
-      const answer = await answerDockersCall(served, call, signal);
-      if (call.call === "NetworkDriver.Join" && !("Err" in answer)) await docker.joined(String(call["SandboxKey"]));
-      return answer;
+    async "POST /{call}"({ call, ...request }, signal) {
+      const answer = await answerDocker(call, request, served, signal);
+      if (answer === undefined)
+        throw apiError("API_NOT_FOUND", `there is no /${call}; api/openapi.yaml describes the API`, { path: call });
+      if (call === "NetworkDriver.Join" && !("Err" in answer)) await docker.joined(String(request["SandboxKey"]));
+      return { ...answer };
     },
   };
   return Object.assign(docker, { handlers });

@@ -22,7 +22,7 @@ import type { EndpointsView } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
 import { includesDockers } from "./docker.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
-import { containerIds, type DockerContainer, inspectContainer } from "./names.ts";
+import { type DockerContainer, inspectContainer } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
 import { DockerNetworkNames, type NamesStore } from "./network-names.ts";
 import { DockerResolvers, type ResolverDeps } from "./resolvers.ts";
@@ -55,6 +55,7 @@ const reconcileEveryMs: Millis = 1_000;
 const sweepMs: Millis = 20_000;
 /** One container that Docker does not report must not keep the ports of the others closed. */
 const readAllMsMax: Millis = 2_000;
+const listMsMax: Millis = 60_000;
 const readsAtOnce = 16;
 /** Docker's resolver has no names on these networks. */
 const withoutNames = ["bridge", "host", "none"];
@@ -168,8 +169,11 @@ export class HostDocker {
   /** The names on Docker's own networks must be known before a container gets an answer from the mesh. */
   async #readAll(): Promise<void> {
     const limited = atMost(readsAtOnce);
+    const listed = await listDockerContainers({}, listMsMax);
+    if (listed === undefined) throw new Error("Docker did not list its containers");
+    // The running ones first, because their ports and questions wait.
     const ids = new Set([
-      ...(await containerIds()),
+      ...[...listed.filter(({ State }) => State === "running"), ...listed].map(({ Id }) => String(Id)),
       ...(this.#resolvers?.known() ?? []),
       ...this.#deps.containers.stored.withNames("docker"),
     ]);
@@ -192,7 +196,7 @@ export class HostDocker {
       }
       const id = isNetwork ? fieldsAt(actor, "Attributes")["container"] : actor["ID"];
       // The container may have a bridge that is new.
-      await Promise.all([this.#redirect(), typeof id === "string" && this.#publish(id)]);
+      await Promise.all([isNetwork && this.#redirect(), typeof id === "string" && this.#publish(id)]);
     });
   }
 

@@ -3,7 +3,7 @@
  * about one that is starting. Its lists of endpoints and of containers do not wait, however (decision 0079).
  */
 import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
-import { askDocker, listDockerContainers } from "../../host/docker.ts";
+import { listDockerContainers, readDocker } from "../../host/docker.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 
@@ -30,7 +30,7 @@ export async function containerOfEndpoint(
   isUp: boolean,
 ): Promise<Joining | undefined> {
   const timeoutMs = isUp ? busyMs : startingMs;
-  const inspected = await ask(`/networks/${encodeURIComponent(network)}`, timeoutMs);
+  const inspected = await readDocker(`/networks/${encodeURIComponent(network)}`, timeoutMs);
   const endpoints = Object.values(isFields(inspected) ? fieldsAt(inspected, "Containers") : {}).filter(isFields);
   const name = textAt(endpoints.find((one) => one["EndpointID"] === endpoint) ?? {}, "Name");
   return name === undefined ? undefined : containerNamed(name, timeoutMs);
@@ -40,7 +40,7 @@ export async function containerOfEndpoint(
 export async function containerNamed(name: string, timeoutMs = startingMs): Promise<Joining | undefined> {
   const [listed, known] = await Promise.all([
     listDockerContainers({ name: [name] }, timeoutMs),
-    ask("/networks", timeoutMs),
+    readDocker("/networks", timeoutMs),
   ]);
   if (!Array.isArray(known)) return undefined;
   const found = listed?.find((one) => reportedOf(one).name === name);
@@ -76,9 +76,4 @@ export function reportedOf(listed: Fields): Reported {
     labels: fieldsAt(listed, "Labels") as Reported["labels"],
     image: textAt(listed, "ImageID"),
   };
-}
-
-async function ask(path: string, timeoutMs: number): Promise<unknown> {
-  const answer = await askDocker(path, { timeoutMs });
-  return answer?.status === 200 ? JSON.parse(answer.text) : undefined;
 }

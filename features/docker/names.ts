@@ -1,5 +1,5 @@
 /** The names of Docker's containers. Docker does not pass them to its plugins, so the router asks its API. */
-import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
+import { type Fields, fieldsAt, isFields, listAt, parseJson, textAt } from "../../base/fields.ts";
 import { askDocker } from "../../host/docker.ts";
 
 /** A container as Docker describes it, also a stopped one. */
@@ -37,8 +37,10 @@ const aliasesMax = 32;
 
 /** Undefined if it is removed. @throws when Docker does not answer */
 export async function inspectContainer(id: string): Promise<DockerContainer | undefined> {
-  const container = await ask(`/containers/${encodeURIComponent(id)}/json`);
-  if (!isFields(container)) return undefined;
+  const answer = await askDocker(`/containers/${encodeURIComponent(id)}/json`, { timeoutMs: startMsMax });
+  if (answer?.status === 404) return undefined;
+  const container = answer?.status === 200 ? parseJson(answer.text) : undefined;
+  if (!isFields(container)) throw new Error(`Docker did not describe the container ${id.slice(0, 12)}`);
   const name = String(container["Name"]).replace(/^\//, "");
   const [config, settings] = [fieldsAt(container, "Config"), fieldsAt(container, "NetworkSettings")];
   const networks = Object.keys(fieldsAt(settings, "Networks")).map(
@@ -65,18 +67,4 @@ export async function inspectContainer(id: string): Promise<DockerContainer | un
     })),
     links: networks.flatMap(([, one]) => listAt(one, "Links").map((link) => String(link).replace(/.*[:/]/, ""))),
   };
-}
-
-/** Also those of stopped containers. @throws when Docker does not answer */
-export async function containerIds(): Promise<readonly string[]> {
-  const listed = await ask("/containers/json?all=1");
-  return Array.isArray(listed) ? listed.filter(isFields).map((one) => String(one["Id"])) : [];
-}
-
-/** Undefined if the object does not exist. */
-async function ask(path: string): Promise<unknown> {
-  const answer = await askDocker(path, { timeoutMs: startMsMax });
-  if (answer?.status === 404) return undefined;
-  if (answer?.status !== 200) throw new Error(`Docker did not answer ${path}`);
-  return JSON.parse(answer.text);
 }

@@ -5,7 +5,7 @@
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt, isFields, jsonIn, listAt, textAt } from "../../base/fields.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
-import { askDocker } from "../../host/docker.ts";
+import { readDocker } from "../../host/docker.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { dockerError } from "./error.ts";
@@ -85,10 +85,9 @@ export class DockerNetworkNames {
   /** Asks Docker, stores new names and forgets those of removed networks. Empty if Docker does not answer. */
   read(): Promise<readonly DockerNetwork[]> {
     return this.#inTurn(async () => {
-      const answer = await askDocker(listPath);
-      if (answer?.status !== 200) return [];
-      const listed: unknown = JSON.parse(answer.text);
-      const networks = Array.isArray(listed) ? listed.filter(isFields).map(networkOf) : [];
+      const listed = await readDocker(listPath);
+      if (!Array.isArray(listed)) return [];
+      const networks = listed.filter(isFields).map(networkOf);
       const stored = new Set(this.#store.keys(keyPrefix));
       const added = networks.filter(({ id }) => !stored.has(keyPrefix + id));
       for (const { id } of networks) stored.delete(keyPrefix + id);

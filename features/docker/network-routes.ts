@@ -77,18 +77,20 @@ export function reconcileMulticast(
       ? []
       : inNetworkOrder(rows, ({ network }) => overlay.networks.find(network)?.name ?? defaultNetworkName);
     if (rows.some((one) => one.nameInside === undefined) || rows.find((one) => one.hasMulticast) === first) return;
+    const route = { table: mainTable, device: first?.nameInside };
+    if (first !== undefined)
+      await replaceRoutes(
+        groupDestinations.map((destination) => ({ ...route, destination })),
+        netns,
+      );
+    else {
+      const routes = await listRoutes({ family: "IPv4", table: mainTable }, netns);
+      await deleteListed(
+        routes.filter((one) => groupDestinations.includes(one.destination)),
+        netns,
+      );
+    }
     for (const row of rows) overlay.containers.note(row.hostInterface, { hasMulticast: row === first });
-    const wanted = groupDestinations.map((destination) => ({
-      table: mainTable,
-      destination,
-      device: first?.nameInside,
-    }));
-    if (first !== undefined) return replaceRoutes(wanted, netns);
-    const routes = await listRoutes({ family: "IPv4", table: mainTable }, netns);
-    await deleteListed(
-      routes.filter((one) => groupDestinations.includes(one.destination)),
-      netns,
-    );
   });
 }
 

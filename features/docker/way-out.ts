@@ -2,8 +2,8 @@
  * Creates docker_gwbridge, by which containers reach the internet and publish ports. If Docker creates it, it ignores dockerd's
  * `--mtu` and `--default-network-opt`, and so may publish a port on more addresses than the administrator allows (decision 0115).
  */
-import { fieldsAt } from "../../base/fields.ts";
-import { askDocker } from "../../host/docker.ts";
+import { fieldsAt, isFields } from "../../base/fields.ts";
+import { askDocker, readDocker } from "../../host/docker.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { dockerError } from "./error.ts";
@@ -17,8 +17,8 @@ const inTurn = oneAtATime();
 export function ensureWayOut(): Promise<void> {
   return inTurn(async () => {
     if ((await getLink(name)) !== undefined) return;
-    const bridge = await askDocker("/networks/bridge");
-    const mtu = Number(fieldsAt(JSON.parse(bridge?.text ?? "{}"), "Options")[mtuOption] ?? usualMtu);
+    const bridge = await readDocker("/networks/bridge");
+    const mtu = Number(fieldsAt(isFields(bridge) ? bridge : {}, "Options")[mtuOption] ?? usualMtu);
     const Options = {
       "com.docker.network.bridge.name": name,
       "com.docker.network.bridge.enable_icc": "false",
@@ -28,7 +28,7 @@ export function ensureWayOut(): Promise<void> {
     const made = await askDocker("/networks/create", { method: "POST", body, timeoutMs: 20_000 });
     // 409: Docker has the network already.
     if (made?.status === 201 || made?.status === 409) return;
-    const text = `Docker did not create the network ${name}: ${made?.text.trim() ?? "it did not answer"}`;
+    const text = `Docker did not create the network ${name}, by which containers reach the internet: ${made?.text.trim() ?? "it did not answer"}. Create it yourself, or use an --internal network`;
     throw dockerError("DOCKER_NETWORK_UNKNOWN", text, { network: name });
   });
 }

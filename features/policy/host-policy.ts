@@ -96,6 +96,8 @@ export class HostPolicy {
   #isHandedIn = false;
   #hasBegun = false;
   #compiled: Compiled | undefined;
+  /** The arguments of the `groupGuard` in force. */
+  #guarded: string | undefined;
   #trouble: string | undefined;
   #cancelAlign = () => {};
   #cancelRest = () => {};
@@ -139,7 +141,7 @@ export class HostPolicy {
     return this.#reconcile().catch(() => ignoreError("policy-is-retried"));
   }
 
-  /** The addresses of a removed row rest before reuse, so nothing waits for this. */
+  /** Nothing waits for this: the addresses of a removed row rest, or go to a container with the same labels. */
   #rowsChanged({ put, removed }: EndpointChange<EndpointRow>): void {
     if (this.#isFiltering) this.#forgetConnections(removed.flatMap(judgedAddresses));
     if (this.isOfKubernetes || [...put, ...removed].some(({ labelled }) => labelled)) void this.#reconcileOrRetry();
@@ -304,9 +306,14 @@ export class HostPolicy {
   async #writeRules(): Promise<void> {
     const compiled = this.#compiler.compile(this.#objects);
     await this.#kernel.enforcement.enforce(compiled.rules);
-    await this.#deps.kernel.set(this.name, {
-      tables: [groupGuard(this.#closedPorts(compiled), this.#objects.judgesHost)],
-    });
+    const [ports, { judgesHost }] = [this.#closedPorts(compiled), this.#objects];
+    // Comparing the table would take longer, and most containers do not change it.
+    const guarded = JSON.stringify([judgesHost, ...ports]);
+    if (guarded !== this.#guarded) {
+      this.#guarded = undefined;
+      await this.#deps.kernel.set(this.name, { tables: [groupGuard(ports, judgesHost)] });
+      this.#guarded = guarded;
+    }
     if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())
       this.#deps.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
     this.#compiled = compiled;

@@ -219,5 +219,5 @@ function sharedValueOf(name: string, said: object): readonly [name: string, valu
   const value = Buffer.from(JSON.stringify(said));
   if (isShareable(name, value)) return [name, value];
   const length = Math.ceil(value.length / 1024);
-  throw apiError("POLICY_INVALID", `${name}: too long, ${length} KiB where 128 are allowed`, { object: name });
+  throw apiError("POLICY_INVALID", `${name} is too long: it has ${length} KiB, and the limit is 128`, { object: name });
 }

@@ -284,7 +284,7 @@ test("a container gets its last address again, and a container with other labels
   const copy = lab.start("h1", "sh", "-c", `mkfifo ${folder}/gate; ${dockerClient} cp kept:/bin - | (${slowly})`);
   await copy.printed("locked");
   const { status, stderr } = await lab.exec("h1", dockerClient, "network", "connect", "weave", "late");
-  expect(stderr).toMatch(dockerRelease < 29 ? /was meant for another container than late/ : /^$/);
+  expect(stderr).toMatch(dockerRelease < 29 ? /cannot connect late: its address/ : /^$/);
   if (status !== 0) await on("network connect weave late");
   expect(await addressOf("h1", "late", "IPAddress")).not.toBe(kept);
   await writeFile(join(folder, "gate"), "");

@@ -56,6 +56,8 @@ export class MemoryMesh {
   readonly admins = new Set<PeerKey>();
   /** The next calls of `share` throw it. */
   refusal: Error | undefined;
+  /** No value may grow. */
+  isDiskFull = false;
   readonly #moved = new Map<string, PeerKey>();
   #owners = this.#newOwners();
   readonly #running = new Map<PeerKey, Omit<Feature, "name">[]>();
@@ -121,6 +123,7 @@ export class MemoryMesh {
       values: { get: (name: string) => this.values.get(name), all: () => this.values.entries() },
       share: async (name: string, value: Uint8Array | undefined) => {
         if (this.refusal !== undefined) throw this.refusal;
+        if (this.isDiskFull && (value?.length ?? 0) > (this.values.get(name)?.length ?? 0)) throw new Error("full");
         this.set(name, value);
       },
       store: {
