@@ -4,20 +4,17 @@
  * whether the container still exists.
  */
 
-import { formatCidr, formatIpv4, subnetOf } from "../base/address.ts";
+import { formatCidr, subnetOf } from "../base/address.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
-import { ipOf } from "../base/ip.ts";
-import type { DualAddress, Overlay } from "../features/containers/overlay.ts";
-import type { AddressOwner } from "../features/containers/owners.ts";
-import { cniPrefix } from "../features/containers/owners.ts";
+import { type DualAddress, type Gateways, gatewaysAt, type Overlay } from "../features/containers/overlay.ts";
+import { type AddressOwner, cniPrefix } from "../features/containers/owners.ts";
 import { sameAddress } from "../host/inside.ts";
 import { expected } from "./check.ts";
 import type { CniAnswer } from "./delegate.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
-import { type CniNetwork, exactRequests, networkOf, previousResultOf } from "./network.ts";
+import { type CniNetwork, networkOf, previousResultOf, requestsOf, validAttachmentsOf } from "./network.ts";
 import { renderResult } from "./result.ts";
-import { validAttachmentsOf } from "./valid-attachments.ts";
 
 export async function answerAddresses(
   invocation: Invocation,
@@ -59,10 +56,9 @@ async function add(
 ): Promise<object> {
   const network = networkOf(invocation);
   const { subnet = overlay.subnet() } = network;
-  const addressRequests = exactRequests(network, subnet);
   const given: DualAddress[] = [];
   try {
-    for (const requested of addressRequests.length > 0 ? addressRequests : [{ kind: "subnet", subnet } as const])
+    for (const requested of requestsOf(network, subnet, { kind: "subnet", subnet }))
       given.push(await overlay.allocate(owner, requested, signal));
     const gateway = await gatewayOf(invocation, network, given, overlay, signal);
     const via = gateway.ipv4 === undefined ? {} : { gateway: gateway.ipv4 };
@@ -91,13 +87,11 @@ async function gatewayOf(
   [first]: readonly DualAddress[],
   overlay: Overlay,
   signal: AbortSignal,
-): Promise<{ readonly ipv4?: string; readonly ipv6?: string }> {
+): Promise<Gateways> {
   if (gateway !== undefined) return { ipv4: gateway };
   if (!isGateway || first === undefined) return {};
   const owner: AddressOwner = { container: `${cniPrefix}${name}`, interface: "gateway" };
-  const { ipv4, ipv6 } = await overlay.allocate(owner, { kind: "subnet", subnet: subnetOf(first.ipv4) }, signal);
-  const text = ipv6 && ipOf(ipv6);
-  return { ipv4: formatIpv4(ipv4.address), ...(text !== undefined && { ipv6: text }) };
+  return gatewaysAt(await overlay.allocate(owner, { kind: "subnet", subnet: subnetOf(first.ipv4) }, signal));
 }
 
 function check(invocation: Invocation, owner: AddressOwner, overlay: Overlay): void {

@@ -6,14 +6,13 @@
 
 import type { CniRequest } from "../api/containers.ts";
 import { WeaveError } from "../base/error.ts";
-import type { AddressOwner } from "../features/containers/owners.ts";
+import { type AddressOwner, ownerBy } from "../features/containers/owners.ts";
 import { recordTag } from "../host/attachment.ts";
 import { assertSucceeded, type CniAnswer, carriedFailure, runDelegate } from "./delegate.ts";
 import type { CniOverlay } from "./delegations.ts";
 import { type CniFailure, failureOf } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
-import { delegateOf } from "./network.ts";
-import { validAttachmentsOf } from "./valid-attachments.ts";
+import { delegateOf, validAttachmentsOf } from "./network.ts";
 
 export async function collectInterfaces(
   invocation: Invocation,
@@ -28,7 +27,8 @@ export async function collectInterfaces(
     carriedFailure(call) ??
     (await failureIn(async () => {
       if (program !== undefined && delegated !== undefined) return assertSucceeded(delegated, program);
-      const stale = valid === undefined ? [] : staleOwners(network, valid, overlay);
+      const rows = overlay.endpoints.all().filter(({ tag }) => tag === recordTag(network));
+      const stale = rows.map(ownerBy).filter((owner) => valid !== undefined && !valid.has(owner));
       if (program !== undefined) for (const owner of stale) overlay.delegations.note(network, owner);
       await leaveAll(stale, overlay);
     }));
@@ -36,19 +36,6 @@ export async function collectInterfaces(
     return failure === undefined ? { kind: "done", result: undefined } : { kind: "failed", failure };
   const owner = valid && overlay.delegations.takeStale(network, valid);
   return runDelegate(call, program, owner === undefined ? "GC" : "DEL", { failure, owner });
-}
-
-function staleOwners(
-  network: string,
-  valid: { has(owner: AddressOwner): boolean },
-  overlay: CniOverlay,
-): readonly AddressOwner[] {
-  const tag = recordTag(network);
-  return overlay.endpoints
-    .all()
-    .filter((one) => one.tag === tag)
-    .map((one) => ({ container: one.containerId, interface: one.interface }))
-    .filter((owner) => !valid.has(owner));
 }
 
 async function leaveAll(owners: readonly AddressOwner[], overlay: CniOverlay): Promise<void> {

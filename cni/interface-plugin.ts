@@ -2,15 +2,15 @@
 
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { CniRequest } from "../api/containers.ts";
-import { type Cidr, formatCidr, formatIpv4, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
+import { type Cidr, formatCidr, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { familyOf, ipOf } from "../base/ip.ts";
 import type { Joining } from "../features/containers/attach.ts";
-import type { DualAddress } from "../features/containers/overlay.ts";
+import type { Gateways } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { displayName } from "../features/containers/row-writer.ts";
-import { type Attachment, recordTag } from "../host/attachment.ts";
+import { recordTag } from "../host/attachment.ts";
 import { filterBridgedFrames } from "../host/bridged-frames.ts";
 import { bridgeOf } from "../host/network-devices.ts";
 import { macLeftByChain } from "./chain-result.ts";
@@ -24,11 +24,11 @@ import { namespaceOf } from "./namespace.ts";
 import {
   type CniNetwork,
   delegateOf,
-  exactRequests,
   meshNetworkOf,
   networkOf,
   previousResultOf,
   refuseUnsupported,
+  requestsOf,
 } from "./network.ts";
 import { addedTo, type CniResult, type CniRoute, renderResult } from "./result.ts";
 
@@ -124,15 +124,8 @@ const nothing: Source = { addressRequests: [], ipv6: [], gateways: [], routes: [
 
 function ownSource(network: InterfaceConfig, overlay: CniOverlay): Source {
   const { subnet } = network;
-  const addressRequests = exactRequests(network, subnet ?? overlay.subnet());
   const any: AddressRequest = subnet === undefined ? { kind: "default" } : { kind: "subnet", subnet };
-  return {
-    addressRequests: addressRequests.length > 0 ? addressRequests : [any],
-    ipv6: undefined,
-    gateways: [],
-    routes: [],
-    dns: undefined,
-  };
+  return { ...nothing, addressRequests: requestsOf(network, subnet ?? overlay.subnet(), any), ipv6: undefined };
 }
 
 function delegatedSource({ ips, routes, dns }: CniResult): Source {
@@ -160,12 +153,23 @@ async function attach(
   const routes = routesBy(gateways, network, source);
   const attachment = await overlay.containers.join(joiningOf(invocation, network, netns, source, routes), signal);
   void takeMacOfChain(invocation, overlay).catch(() => ignoreError("mac-of-cni-chain-is-optional"));
-  return describe(
-    invocation,
-    network.ipFamily === "IPv6" ? { ...attachment, addresses: [] } : attachment,
-    { gateways, routes, mtu: network.mtu ?? overlay.mtu, dns: network.dns ?? source.dns },
-    overlay,
-  );
+  const { hostInterface, hostMac, mac, ipv6 } = attachment;
+  const addresses = network.ipFamily === "IPv6" ? [] : attachment.addresses;
+  const mtu = network.mtu ?? overlay.mtu;
+  const ip = (address: string, gateway: string | undefined) => ({ address, ...(gateway && { gateway }), interface: 2 });
+  return {
+    interfaces: [
+      { name: bridgeOf(attachment.network), mac: overlay.mac, mtu: overlay.mtu },
+      { name: hostInterface, mac: hostMac, mtu },
+      { name: invocation.interface, mac, mtu, sandbox: invocation.netns },
+    ],
+    ips: [
+      ...addresses.map((cidr) => ip(formatCidr(cidr), gateways.ipv4)),
+      ...ipv6.map((address) => ip(address, gateways.ipv6)),
+    ],
+    routes,
+    dns: network.dns ?? source.dns,
+  };
 }
 
 function joiningOf(
@@ -223,12 +227,6 @@ async function takeMacOfChain(invocation: Invocation, overlay: CniOverlay): Prom
   if (mac !== undefined) await overlay.containers.takeMac(ownerOf(invocation), mac);
 }
 
-/** By family, without prefix length. */
-interface Gateways {
-  readonly ipv4: string | undefined;
-  readonly ipv6: string | undefined;
-}
-
 /** The container's gateways; the host takes the address where it is to be one. */
 async function gatewaysFor(network: InterfaceConfig, source: Source, overlay: CniOverlay): Promise<Gateways> {
   const given = (isMeant: (text: string) => boolean) => source.gateways.map(ipOf).find(isMeant);
@@ -240,13 +238,8 @@ async function gatewaysFor(network: InterfaceConfig, source: Source, overlay: Cn
   if (isOwn && network.gateway === undefined) {
     const isNeeded = network.isGateway || network.ipMasq || network.routes.some(({ gw }) => gw === undefined);
     if (!isNeeded) return known;
-    return textsOf(
-      await overlay.gateway(
-        { kind: "subnet", subnet: gatewaySubnet(source, network, overlay) },
-        network.ipMasq,
-        network.name,
-      ),
-    );
+    const subnet = gatewaySubnet(source, network, overlay);
+    return overlay.gateway({ kind: "subnet", subnet }, network.ipMasq, network.name);
   }
   const address = parseAddressWithPrefix(source.gateways.find((text) => familyOf(text) === "IPv4") ?? "");
   if (!isOwn && (network.isGateway || network.ipMasq) && address !== undefined)
@@ -268,10 +261,6 @@ function gatewaySubnet({ addressRequests }: Source, { subnet }: InterfaceConfig,
   return first?.kind === "exact" ? subnetOf(first.address) : (subnet ?? overlay.subnet());
 }
 
-function textsOf({ ipv4, ipv6 }: DualAddress): Gateways {
-  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
-}
-
 /** @throws CNI_CONFIG_INVALID for a route that has no gateway */
 function routesBy(gateways: Gateways, network: InterfaceConfig, source: Source): readonly CniRoute[] {
   const everywhere = [
@@ -288,34 +277,6 @@ function routesBy(gateways: Gateways, network: InterfaceConfig, source: Source):
   });
   const all = [...named, ...(network.isDefaultGateway ? everywhere : [])];
   return [...new Map(all.toReversed().map((route) => [route.dst, route])).values()].toReversed();
-}
-
-function describe(
-  invocation: Invocation,
-  attachment: Attachment,
-  {
-    gateways,
-    routes,
-    mtu,
-    dns,
-  }: { gateways: Gateways; routes: readonly CniRoute[]; mtu: number; dns: object | undefined },
-  overlay: CniOverlay,
-): CniResult {
-  const { hostInterface, hostMac, mac, addresses, ipv6 } = attachment;
-  const ip = (address: string, gateway: string | undefined) => ({ address, ...(gateway && { gateway }), interface: 2 });
-  return {
-    interfaces: [
-      { name: bridgeOf(attachment.network), mac: overlay.mac, mtu: overlay.mtu },
-      { name: hostInterface, mac: hostMac, mtu },
-      { name: invocation.interface, mac, mtu, sandbox: invocation.netns },
-    ],
-    ips: [
-      ...addresses.map((cidr) => ip(formatCidr(cidr), gateways.ipv4)),
-      ...ipv6.map((address) => ip(address, gateways.ipv6)),
-    ],
-    routes,
-    dns,
-  };
 }
 
 /** Throws unless containers can be added. Unreachable peers do not count: this host can still run workloads. */

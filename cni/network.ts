@@ -8,6 +8,7 @@ import type { Labels } from "../api/policy-types.ts";
 import { type Cidr, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
 import { type Fields, fieldsAt, flagAt, isFields, listAt, numberAt, textAt, wrong } from "../base/fields.ts";
 import { type IpFamily, isIp, parsePrefix } from "../base/ip.ts";
+import type { AddressOwner } from "../features/containers/owners.ts";
 import { isNetworkName } from "../features/networks/network.ts";
 import { parseAllowedAddress, unicastMac } from "../host/allowed-address.ts";
 import { overlayBridge } from "../host/bridge.ts";
@@ -128,6 +129,18 @@ export function previousResultOf({ config }: Invocation): CniResult | undefined 
   return previous === undefined || previous === null ? undefined : resultOf(fieldsAt(config, "prevResult"));
 }
 
+/** The specification's key, and the key of its first edition, which libcni also sends. */
+const validKeys = ["cni.dev/valid-attachments", "cni.dev/attachments"] as const;
+
+/** The attachments that GC must keep. Undefined if the runtime gives no list: then nothing is known to be stale. @throws CNI_CONFIG_INVALID */
+export function validAttachmentsOf({ config }: Invocation): { has(owner: AddressOwner): boolean } | undefined {
+  const key = validKeys.find((one) => Object.hasOwn(config, one));
+  if (key === undefined) return undefined;
+  const valid = listAt(config, key).filter(isFields);
+  const names = new Set(valid.map((one) => `${textAt(one, "containerID") ?? ""}/${textAt(one, "ifname") ?? ""}`));
+  return { has: (owner) => names.has(`${owner.container}/${owner.interface}`) };
+}
+
 /** A result that another plugin printed. */
 export function resultOf(fields: Fields): CniResult {
   const objects = <T>(key: string) => listAt(fields, key).filter(isFields) as unknown as readonly T[];
@@ -139,8 +152,9 @@ export function resultOf(fields: Fields): CniResult {
   };
 }
 
-/** An address for each that the runtime names; none: it leaves the choice to us. `subnet`: of those without prefix length. */
-export function exactRequests({ wanted }: CniNetwork, subnet: Cidr): readonly AddressRequest[] {
+/** An address for each that the runtime names, or else `any`. `subnet`: of those without prefix length. */
+export function requestsOf({ wanted }: CniNetwork, subnet: Cidr, any: AddressRequest): readonly AddressRequest[] {
+  if (wanted.addresses.length === 0) return [any];
   return wanted.addresses.map(({ address, prefixLength = subnet.prefixLength }) => {
     return { kind: "exact", address: { address, prefixLength } };
   });

@@ -1,6 +1,6 @@
 /**
  * podman's network plugin: `weave create`, `weave setup NETNS`, `weave teardown NETNS` and `weave info`, with JSON on standard
- * input and output (netavark's plugin API 1.0.0). The router answers in cni/netavark/answer.ts.
+ * input and output (netavark's plugin API 1.0.0). The router answers in cni/netavark/feature.ts.
  *
  * Exit status 0: done; 1: failed, with {"error": "..."} on standard output.
  */

@@ -2,8 +2,7 @@
 
 import { type Cidr, formatCidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
-import { type Fields, fieldsAt, flagAt, isFields, listAt, shown, textAt, wrong } from "../../base/fields.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { type Fields, fieldsAt, flagAt, isFields, listAt, parseJson, shown, textAt, wrong } from "../../base/fields.ts";
 import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import type { AddressOwner } from "../../features/containers/owners.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
@@ -45,13 +44,8 @@ export function unsupported(message: string): WeaveError {
 
 /** @throws FIELD_INVALID */
 export function inputOf(text: string): Fields {
-  try {
-    const input: unknown = JSON.parse(text);
-    if (isFields(input)) return input;
-  } catch {
-    // The same error as for JSON that is not an object.
-    ignoreError("invalid-json-is-refused");
-  }
+  const input = parseJson(text);
+  if (isFields(input)) return input;
   throw wrong("standard input", text, "a JSON object");
 }
 

@@ -2,16 +2,16 @@
 
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type { ReadyView } from "../../api/readiness.ts";
-import type { Cidr } from "../../base/address.ts";
+import { type Cidr, formatIpv4 } from "../../base/address.ts";
+import { ipOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
-import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
+import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import type { Containers } from "./containers.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
-import type { EndpointTable } from "./endpoint-table.ts";
 import type { Entrances } from "./entrances.ts";
 import type { Exposure } from "./exposure.ts";
 
@@ -21,75 +21,72 @@ export interface DualAddress {
   readonly ipv6: string | undefined;
 }
 
-export interface Overlay {
-  readonly containers: Omit<Containers, keyof Feature | "attach" | "allocate" | "detach" | "list">;
-  readonly endpoints: EndpointsView<EndpointRow>;
-  readonly networks: Networks;
-  /** The default MTU of containers' interfaces. */
-  readonly mtu: number;
-  /** The bridge's. */
-  readonly mac: string;
-  /** The default subnet for addresses. */
-  subnet(): Cidr;
-  /** The range of all addresses of the mesh. */
-  range(): Cidr;
-  /**
-   * Creates a separate network unless it exists, and returns its subnet. For the default network, which is also `undefined`, `subnet`
-   * is the part of the range to use.
-   * @throws NETWORK_INVALID, NETWORK_REFUSED
-   */
-  ensureNetwork(name: string | undefined, subnet: Cidr | undefined, signal: AbortSignal): Promise<Cidr>;
-  /** Containers on different hosts share no segment. */
-  isRouted(): boolean;
-  /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
-  gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<DualAddress>;
-  /** Addresses without an interface. Repeats give the same. `lessee`: as in `Joining`. */
-  allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, lessee?: string): Promise<DualAddress>;
-  release(owner: AddressOwner): Promise<void>;
-  held(): readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
-  /** Opens other programs' firewalls for containers' frames now, instead of within seconds. */
-  assureForwarding(): Promise<void>;
-  ready(): Promise<ReadyView>;
+/** By family, without prefix length. */
+export interface Gateways {
+  readonly ipv4?: string | undefined;
+  readonly ipv6?: string | undefined;
 }
+
+export type Overlay = Readonly<ReturnType<typeof overlayOfRouter>>;
 
 interface OverlayParts extends FeatureContext {
   readonly containers: Containers;
   readonly exposure: Exposure;
   readonly networks: Networks;
-  readonly table: EndpointTable;
+  readonly table: EndpointsView<EndpointRow>;
   readonly entrances: Entrances;
   ready(): Promise<ReadyView>;
 }
 
-export function overlayOfRouter(parts: OverlayParts): Overlay {
-  const { containers, exposure, request, mtu } = parts;
+export function overlayOfRouter(parts: OverlayParts) {
+  const { containers, networks, exposure, entrances, request, mtu } = parts;
   return {
     containers,
     endpoints: parts.table,
+    networks,
+    /** The default MTU of containers' interfaces. */
     mtu,
+    /** The bridge's. */
     mac: parts.mac,
-    networks: parts.networks,
-    subnet: () => parts.settings().defaultSubnet,
-    range: () => parts.settings().range,
-    async ensureNetwork(name = defaultNetworkName, subnet, signal) {
-      if (name === defaultNetworkName) return subnet ?? parts.networks.get(name).subnet;
-      return (await parts.networks.create(name, subnet, signal)).subnet;
+    /** The default subnet for addresses. */
+    subnet: (): Cidr => parts.settings().defaultSubnet,
+    /** The range of all addresses of the mesh. */
+    range: (): Cidr => parts.settings().range,
+    /** Undefined until the mesh has one. */
+    ipv6Prefix: () => parts.ipam().ipv6Prefix,
+    /**
+     * Creates a separate network unless it exists, and returns its subnet. For the default network, which is also `undefined`, `subnet`
+     * is the part of the range to use.
+     * @throws NETWORK_INVALID, NETWORK_REFUSED
+     */
+    async ensureNetwork(name = defaultNetworkName, subnet: Cidr | undefined, signal: AbortSignal): Promise<Cidr> {
+      if (name === defaultNetworkName) return subnet ?? networks.get(name).subnet;
+      return (await networks.create(name, subnet, signal)).subnet;
     },
+    /** Containers on different hosts share no segment. */
     isRouted: () => parts.ipam().mode === "routed",
-    gateway: (requested, masquerade, network) => exposure.gateway(requested, masquerade, network),
-    async allocate(...given) {
-      const [first] = await containers.allocate(...given);
-      await parts.entrances.apply();
+    /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
+    gateway: async (requested: AddressRequest, masquerade: boolean, network?: string) =>
+      gatewaysAt(await exposure.gateway(requested, masquerade, network)),
+    /** Addresses without an interface. Repeats give the same. `lessee`: as in `Joining`. */
+    async allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, lessee?: string) {
+      const [first] = await containers.allocate(owner, requested, signal, lessee);
+      await entrances.apply();
       const ipv4 = first as Cidr;
       const prefix = parts.ipam().ipv6Prefix;
       return { ipv4, ipv6: prefix === undefined || !carriesIpv6(mtu) ? undefined : ipv6Of(prefix, ipv4) };
     },
-    async release(owner) {
+    async release(owner: AddressOwner): Promise<void> {
       await request({ kind: "release", owner, address: undefined });
-      await parts.entrances.apply();
+      await entrances.apply();
     },
     held: () => parts.ipam().allocations,
+    /** Opens other programs' firewalls for containers' frames now, instead of within seconds. */
     assureForwarding: parts.assureForwarding,
     ready: () => parts.ready(),
   };
+}
+
+export function gatewaysAt({ ipv4, ipv6 }: DualAddress): Gateways {
+  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
 }

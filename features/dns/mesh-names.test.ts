@@ -47,7 +47,7 @@ test("a name belongs to an approval, then to an exposed host, then to containers
 
 test("a name that loses gives a warning on its host, is marked in the list, and is not in reverse look-ups", async () => {
   const { home, office } = twoHosts();
-  const reverse = (address: string, ...networks: number[]) => home.dns.index.seenFrom(networks).at(address);
+  const reverse = (address: string, ...networks: number[]) => home.dns.server.index.seenFrom(networks).at(address);
   const overridden = () => home.dns.status().names.flatMap((one) => (one.overridden ? one.addresses : []));
   await office.add(`db.${domain}`, "10.40.0.9");
   expect([office.dns.warnings(), overridden(), reverse("10.40.0.9", 0)]).toEqual([[], [], [`db.${domain}`]]);
@@ -68,7 +68,7 @@ test("a stopped container keeps its name from later networks and levels, also ov
   const { home, office, launch } = twoHosts();
   const id = "d".repeat(64);
   const named = (...networks: number[]) =>
-    home.dns.index
+    home.dns.server.index
       .seenFrom(networks)
       .named(`db.${domain}`)
       ?.flatMap(({ addresses }) => addresses);
@@ -132,7 +132,7 @@ test("a name outside the domain counts on a separate network, and on the default
   const names = office.names.ofRuntime(["chat", "xmpp.meet.jitsi", "*.com"]);
   await office.put(rowOf("c", "10.40.0.1", { names }));
   await office.put(rowOf("d", "10.40.0.2", { names, network: 7 }));
-  const found = (network: number) => home.dns.index.seenFrom([network]).outside("xmpp.meet.jitsi", domain).length;
+  const found = (network: number) => home.dns.server.index.seenFrom([network]).outside("xmpp.meet.jitsi", domain).length;
   expect([found(0), found(7)]).toEqual([0, 1]);
   expect(office.dns.warnings()).toEqual([expect.stringContaining("weave dns approve xmpp.meet.jitsi")]);
   await home.dns.approve(b, "xmpp.meet.jitsi");

@@ -29,7 +29,7 @@ import {
 } from "./approval.ts";
 import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
 import type { Holding } from "./name-index.ts";
-import { NameService } from "./service.ts";
+import { DnsServer } from "./server.ts";
 
 export interface NamesOptions {
   /** In lower case, without a dot at the end. */
@@ -58,9 +58,9 @@ const listenEveryMs: Millis = 2_000;
 export class MeshNames {
   readonly name = "names";
   readonly tasks: readonly Task[] = [{ everyMs: listenEveryMs, run: () => this.#listen() }];
+  readonly server: DnsServer;
   readonly #options: NamesOptions;
   readonly #deps: NamesDeps;
-  readonly #service: NameService;
   readonly #hosts = new Map<PeerKey, Indexed>();
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
   /** With the rows that they follow from. */
@@ -74,23 +74,13 @@ export class MeshNames {
     this.#options = options;
     this.#deps = deps;
     this.#approvals = nameApprovals.on(deps);
-    this.#service = new NameService(options, {
+    this.server = new DnsServer(options, {
       onUse: (hosts) => deps.check(hosts),
       clients: () => this.#currentClients(),
       networkName: this.#networkName,
     });
     for (const host of new Set(deps.directory.all().map((entry) => entry.host))) this.#readHost(host);
     deps.directory.watch((change) => this.#take(change));
-  }
-
-  /** The names that the DNS server answers from. */
-  get index(): NameService["index"] {
-    return this.#service.index;
-  }
-
-  /** The DNS server in the namespaces of Docker's containers. */
-  get inContainers(): Pick<NameService, "serveIn" | "localNames" | "stopIn"> {
-    return this.#service;
   }
 
   begin(): void {
@@ -103,7 +93,7 @@ export class MeshNames {
   }
 
   close(): void {
-    this.#service.end();
+    this.server.end();
   }
 
   update(names: Iterable<string>): void {
@@ -140,7 +130,7 @@ export class MeshNames {
         ? directory.of(client.host).filter(({ kind, id }) => kind === "container" && id === client.id)
         : networks.map((one) => ({ network: numberOf(one) }));
     const { sandbox } = this.#currentClients().addresses.get(from) ?? {};
-    return this.#service.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
+    return this.server.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
   }
 
   /** Names of this host that other hosts ignore: they are outside the domain, or belong to another owner. */
@@ -204,14 +194,14 @@ export class MeshNames {
   }
 
   status(): NamesView {
-    const { addresses, failures, counts, upstream } = this.#service.state;
+    const { listening, counts, upstream } = this.server;
     const names = [...this.#hosts].flatMap(([, { holdings, isAway: away }]) =>
       [...holdings].flatMap(([{ hostId, hostName }, list]) =>
         list.map((holding) => ({
           ...this.viewOf(holding),
           host: { id: hostId, name: hostName },
           away,
-          ...(this.index.winnerOver(holding) && { overridden: true }),
+          ...(this.server.index.winnerOver(holding) && { overridden: true }),
         })),
       ),
     );
@@ -223,10 +213,10 @@ export class MeshNames {
       approvals,
       domain: this.#options.domain,
       ttl: this.#options.ttl,
-      listening: addresses,
-      failures,
+      listening: listening.addresses,
+      failures: listening.failures,
       upstream,
-      questions: counts,
+      questions: { ...counts },
       names: names.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     };
   }
@@ -235,13 +225,13 @@ export class MeshNames {
     const facts = { isAway: this.#isAway(host), isAdmin: this.#deps.isAdmin(host) };
     const indexed = this.#hosts.get(host) ?? { holdings: new Map<DirectoryEntry, readonly Holding[]>(), ...facts };
     for (const entry of removed) {
-      for (const holding of indexed.holdings.get(entry) ?? []) this.index.delete(holding);
+      for (const holding of indexed.holdings.get(entry) ?? []) this.server.index.delete(holding);
       indexed.holdings.delete(entry);
     }
     for (const entry of added) {
       const names = countedNames(entry, this.#options.domain, this.#publisher(host));
       const holdings = names.map((name) => ({ ...name, isAway: indexed.isAway }));
-      for (const holding of holdings) this.index.add(holding);
+      for (const holding of holdings) this.server.index.add(holding);
       if (holdings.length > 0) indexed.holdings.set(entry, holdings);
     }
     // A host without counted names stays, because it may become an admin.
@@ -250,7 +240,8 @@ export class MeshNames {
   }
 
   #readHost(host: PeerKey): void {
-    for (const holding of [...(this.#hosts.get(host)?.holdings.values() ?? [])].flat()) this.index.delete(holding);
+    for (const holding of [...(this.#hosts.get(host)?.holdings.values() ?? [])].flat())
+      this.server.index.delete(holding);
     this.#hosts.delete(host);
     this.#take({ host, added: this.#deps.directory.of(host), removed: [] });
   }
@@ -264,7 +255,7 @@ export class MeshNames {
       .flatMap((entry) => this.#holdingsOf(entry))
       .filter((one) => one.name === (name ?? one.name));
     return holdings.flatMap((holding) => {
-      const winner = this.index.winnerOver(holding);
+      const winner = this.server.index.winnerOver(holding);
       return winner === undefined ? [] : lossOf(holding, winner, this.#hostView(winner.host).name);
     });
   }
@@ -303,8 +294,8 @@ export class MeshNames {
   async #listen(): Promise<void> {
     const { range, ipv6Prefix } = this.#deps.ipam();
     const ranges = [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((one) => one ?? []);
-    await this.#service.listen(this.#options.listenAt, ranges);
-    const { failures } = this.#service.listening;
+    await this.server.listen(this.#options.listenAt, ranges);
+    const { failures } = this.server.listening;
     if (JSON.stringify(failures) === this.#failures) return;
     this.#failures = JSON.stringify(failures);
     for (const [address, reason] of Object.entries(failures))

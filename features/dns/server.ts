@@ -1,26 +1,33 @@
-/** Receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
+/** The DNS server. It receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
 
+import { randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { type Prefix, prefixContains } from "../../base/ip.ts";
+import { type Random, seededRandom, shuffled } from "../../base/random.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
+import { resolvConf } from "../../host/resolv-conf.ts";
 import { oneAtATime } from "../../host/turns.ts";
+import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { type Clients, networksOf } from "./clients.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { dnsPort, excessPort, socketPort } from "./dns-address.ts";
 import { FairQueue } from "./fair-queue.ts";
 import { LocalNames } from "./local-names.ts";
+import { type IndexDeps, NameIndex } from "./name-index.ts";
 import { isPlainQuery } from "./question.ts";
-import { failure, type Responder } from "./responder.ts";
-import type { SandboxSockets } from "./sandbox.ts";
+import { failure, Responder } from "./responder.ts";
+import { divertQuestions, listenIn, type SandboxSockets } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
-import { isRefusal, type Upstream } from "./upstream.ts";
+import { isRefusal, Upstream } from "./upstream.ts";
 
 /** Counts of queries by result. */
-export interface QuestionCounts {
+interface QuestionCounts {
   /** Answered from the mesh's names. */
   answered: number;
   /** Names that do not exist. */
@@ -30,7 +37,7 @@ export interface QuestionCounts {
   failed: number;
 }
 
-export interface Listening {
+interface Listening {
   /** Addresses that are served. */
   readonly addresses: readonly string[];
   /** Why others are not, by address. */
@@ -57,6 +64,13 @@ interface Asked {
   readonly send: (answer: Uint8Array) => void;
 }
 
+interface Deps extends Pick<IndexDeps, "networkName"> {
+  /** Answers had names of these hosts, which are in random order. */
+  readonly onUse: (hosts: readonly PeerKey[]) => void;
+  readonly clients: () => Clients;
+}
+
+const reportUseEveryMs = 1_000;
 const idleMs = 10_000;
 /** The limit for all clients together. */
 const connectionsMax = 256;
@@ -66,37 +80,61 @@ const unreadBytesMax = 256 * 1024;
 export class DnsServer {
   readonly counts: QuestionCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
   readonly localNames = new LocalNames();
+  readonly index: NameIndex;
+  listening: Listening = { addresses: [], failures: {} };
+  readonly #zone: Zone;
   readonly #clients: () => Clients;
   readonly #responder: Responder;
-  readonly #upstream: Upstream;
+  readonly #upstream = new Upstream(resolvConf, (address): boolean => this.#open.has(address));
   readonly #open = new Map<string, Sockets>();
   readonly #sandboxes = new Map<string, Sandbox>();
+  /** For each sandbox whose questions are diverted to us: the function that ends that. */
+  readonly #diversions = new Map<string, () => void>();
   readonly #connections = new ClientQuota(connectionsMax);
-  readonly #isOfMesh: (address: string) => boolean;
+  #ranges: readonly Prefix[] = [];
+  readonly #isOfMesh = (address: string) => this.#ranges.some((range) => prefixContains(range, address));
   /** Serializes the queries of all TCP connections. */
   readonly #inTurn = oneAtATime();
   readonly #binding = oneAtATime();
   readonly #queue = new FairQueue();
 
-  constructor(
-    responder: Responder,
-    upstream: Upstream,
-    isOfMesh: (address: string) => boolean,
-    clients: () => Clients,
-  ) {
+  constructor(zone: Zone, { onUse, clients, networkName }: Deps) {
+    this.#zone = zone;
     this.#clients = clients;
-    this.#isOfMesh = isOfMesh;
-    this.#responder = responder;
-    this.#upstream = upstream;
+    this.index = new NameIndex({ isOwn: this.#isOfMesh, networkName });
+    const random = systemOrder();
+    this.#responder = new Responder(this.index, zone, random);
+    this.#responder.onUse = useReporter(onUse, random);
   }
 
-  isAt(address: string): boolean {
-    return this.#open.has(address);
+  /** The servers to which questions are forwarded. */
+  get upstream(): readonly string[] {
+    return this.listening.addresses.length === 0 ? [] : this.#upstream.servers;
   }
 
-  /** Listens on exactly these addresses. Another call retries those that failed. */
-  listen(addresses: readonly string[]): Promise<Listening> {
-    return this.#binding(() => this.#listen(addresses));
+  /** The addresses of a name, IPv4 first, for a client on these networks. `sandbox`: that of a Docker container of this host. */
+  lookUp(name: string, networks: readonly number[], sandbox = ""): readonly string[] {
+    const local = this.localNames.of(sandbox)?.(withoutDomain(name.toLowerCase(), this.#zone));
+    if (local !== undefined && local !== "link") return local;
+    return (["A", "AAAA"] as const).flatMap((type) =>
+      (answerTo({ name, type }, this.index.seenFrom(networks), this.#zone, seededRandom(0))?.answers ?? [])
+        .flatMap((answer) => (answer.type === type ? answer.data : []))
+        .toSorted(),
+    );
+  }
+
+  /**
+   * Listens on exactly these addresses, and resolves when `listening` has the result. Another call retries those that failed.
+   * `ranges`: the mesh's, such as `10.32.0.0/12`; the names of other addresses are not served.
+   */
+  async listen(addresses: readonly string[], ranges: readonly Prefix[]): Promise<void> {
+    this.#ranges = ranges;
+    this.listening = await this.#binding(() => this.#listen(addresses));
+  }
+
+  end(): void {
+    for (const id of this.#diversions.keys()) this.stopIn(id);
+    void this.listen([], []);
   }
 
   async #listen(addresses: readonly string[]): Promise<Listening> {
@@ -117,11 +155,29 @@ export class DnsServer {
     return { addresses: [...this.#open.keys()], failures };
   }
 
-  /** Answers on these sockets. Undefined closes the sandbox's. */
-  setSandbox(id: string, sockets: SandboxSockets | undefined): void {
+  /**
+   * Answers a container's questions in its namespace. `id`: its `Attachment.sandbox`. Calls must not overlap.
+   * @throws if the kernel refuses
+   */
+  async serveIn(id: string, netns: string): Promise<void> {
+    if (this.#diversions.has(id)) return;
+    this.#addSandbox(id, listenIn(netns));
+    try {
+      this.#diversions.set(id, await divertQuestions(netns));
+    } catch (error) {
+      this.stopIn(id);
+      throw error;
+    }
+  }
+
+  stopIn(id: string): void {
+    this.#diversions.get(id)?.();
+    this.#diversions.delete(id);
     this.#sandboxes.get(id)?.close();
     this.#sandboxes.delete(id);
-    if (sockets === undefined) return;
+  }
+
+  #addSandbox(id: string, sockets: SandboxSockets): void {
     const udp = createSocket("udp4", (query, { port, address }) => {
       // The container decides whether its answers can be sent, so none may wait here.
       const send = (answer: Uint8Array) => udp.getSendQueueCount() === 0 && udp.send(answer, port, address, () => {});
@@ -202,7 +258,7 @@ export class DnsServer {
 
   /** Clients outside the mesh, such as those on Docker's bridges, can forge their addresses. So they share one quota. */
   #quotaKey(client: string): string {
-    return this.#sandboxes.has(client) || this.#isOfMesh(client) || this.isAt(client) ? client : "foreign";
+    return this.#sandboxes.has(client) || this.#isOfMesh(client) || this.#open.has(client) ? client : "foreign";
   }
 
   #admit(asked: Asked): void {
@@ -251,4 +307,33 @@ export class DnsServer {
 function close({ udp, tcp }: Sockets): void {
   for (const socket of udp) socket.close();
   tcp.close();
+}
+
+/** Reports the first use at once, and further ones together. */
+function useReporter(take: Deps["onUse"], random: Random): (hosts: Iterable<PeerKey>) => void {
+  const used = new Set<PeerKey>();
+  let isPausing = false;
+  const report = () => {
+    isPausing = used.size > 0;
+    if (!isPausing) return;
+    setTimeout(report, reportUseEveryMs).unref();
+    take(shuffled(random, [...used]));
+    used.clear();
+  };
+  return (hosts) => {
+    for (const host of hosts) used.add(host);
+    if (!isPausing) report();
+  };
+}
+
+/** Random bytes for shuffling records, drawn in advance because each draw is slow. */
+function systemOrder(): Random {
+  let drawn = Buffer.alloc(0);
+  const bytes = (length: number) => {
+    if (drawn.length < length) drawn = randomBytes(Math.max(length, 4_096));
+    const taken = drawn.subarray(0, length);
+    drawn = drawn.subarray(length);
+    return taken;
+  };
+  return { bytes, uint32: () => bytes(4).readUInt32BE() };
 }

@@ -5,50 +5,36 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Cidr, formatCidr } from "../../base/address.ts";
+import { formatCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt } from "../../base/fields.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, recordTag } from "../../host/attachment.ts";
+import { type Attachment, isRuntimeId, recordTag } from "../../host/attachment.ts";
+import { resolveContainer } from "../../host/container.ts";
 import { dockerPid, listDockerContainers, watchDocker } from "../../host/docker.ts";
 import { removeDockerNetworks } from "../../host/docker-network.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
+import { listLinks } from "../../host/netlink/link.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
+import { slowNeighbourSettings, writeSysctls } from "../../host/sysctl.ts";
 import { atMost, oneAtATime, queuesByName } from "../../host/turns.ts";
-import type { Containers } from "../containers/containers.ts";
-import { isDockers } from "../containers/owners.ts";
-import type { EndpointsView } from "../feature.ts";
+import type { Overlay } from "../containers/overlay.ts";
+import { isDockers, ownerBy } from "../containers/owners.ts";
+import type { MeshNames } from "../dns/mesh-names.ts";
+import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
-import { includesDockers } from "./docker.ts";
+import { interfacePrefix } from "./addresses.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
+import { containerNamed } from "./labels.ts";
 import { type DockerContainer, inspectContainer } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
-import { DockerNetworkNames, type NamesStore } from "./network-names.ts";
-import { DockerResolvers, type ResolverDeps } from "./resolvers.ts";
+import { DockerNetworkNames, type DockerOverlay } from "./network-names.ts";
+import { reconcileMulticast, reconcileRoutes } from "./network-routes.ts";
+import { DockerResolvers } from "./resolvers.ts";
 
-export interface DockerOptions {
-  /** The router's API. */
-  readonly socket: string;
-  /** The mesh's; undefined: this host runs no DNS server. */
-  readonly domain: string | undefined;
-  readonly store: NamesStore;
-}
-
-export interface DockerDeps {
-  readonly names: ResolverDeps;
-  readonly endpoints: EndpointsView;
-  readonly containers: Pick<Containers, "note" | "noteNetworks" | "stored">;
-  /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
-  subnet(): string | undefined;
-  /** Creates a separate network of the mesh, unless it exists. */
-  createNetwork(name: string, subnet: Cidr | undefined): Promise<unknown>;
-  /** Applies the labels of the running container with this id, and opens its port. False: that failed, and was reported. */
-  describe(attachment: Attachment, id: string): Promise<boolean>;
-  /** Adapts our rules in Docker's firewall to its networks. */
-  allowForwarding(): Promise<void>;
-  event(event: EventOutput): void;
-}
+type Deps = Pick<FeatureContext, "store" | "settings" | "allowForwarding" | "event"> & { readonly names: MeshNames };
 
 /** `weave launch` waits for the network. Without Docker a check costs one system call. */
 const reconcileEveryMs: Millis = 1_000;
@@ -56,6 +42,8 @@ const sweepMs: Millis = 20_000;
 /** One container that Docker does not report must not keep the ports of the others closed. */
 const readAllMsMax: Millis = 2_000;
 const listMsMax: Millis = 60_000;
+/** Without an answer by then there are no names. */
+const runningMsMax: Millis = 2_000;
 const readsAtOnce = 16;
 /** Docker's resolver has no names on these networks. */
 const withoutNames = ["bridge", "host", "none"];
@@ -71,10 +59,11 @@ export class HostDocker {
     { everyMs: sweepMs, run: (changed) => this.#sweep(changed) },
     { everyMs: sweepMs, run: () => this.#reconcileStopped() },
   ];
-  readonly networks: DockerNetworkNames;
-  readonly #options: DockerOptions;
-  readonly #deps: DockerDeps;
-  /** Undefined: this host runs no DNS server. */
+  readonly overlay: DockerOverlay;
+  readonly #deps: Deps;
+  readonly #socket: string;
+  /** Both are undefined if this host runs no DNS server. */
+  readonly #domain: string | undefined;
   readonly #resolvers: DockerResolvers | undefined;
   readonly #network = new DockerNetworkKeeper();
   readonly #inTurn = oneAtATime();
@@ -91,15 +80,23 @@ export class HostDocker {
   #redirected = "";
   #isClosed = false;
 
-  constructor(options: DockerOptions, deps: DockerDeps) {
-    this.networks = new DockerNetworkNames(options.store);
-    this.#options = options;
+  /** `socket`: the path of the router's API. */
+  constructor(deps: Deps, overlay: Overlay, socket: string) {
+    this.overlay = {
+      ...overlay,
+      dockerNetworks: new DockerNetworkNames(deps.store),
+      isDockerUp: () => this.#unsubscribe !== undefined,
+      latest: { ipv6: new Map() },
+    };
     this.#deps = deps;
-    this.#resolvers = options.domain === undefined ? undefined : new DockerResolvers(deps.names, deps.endpoints);
+    this.#socket = socket;
+    this.#domain = deps.names.servedDomain();
+    this.#resolvers =
+      this.#domain === undefined ? undefined : new DockerResolvers(deps.names.server, overlay.endpoints);
   }
 
   async begin(): Promise<void> {
-    if (this.#options.domain !== undefined && (await this.#needsRedirection(this.#deps.endpoints.all())))
+    if (this.#domain !== undefined && (await this.#needsRedirection(this.overlay.endpoints.all())))
       this.#usedAt = performance.now();
     else await removeDockerDns();
   }
@@ -112,11 +109,7 @@ export class HostDocker {
   /** After Docker's call `Join`, for the same reason. `netns`: its `SandboxKey`. */
   async joined(netns: string): Promise<void> {
     await this.#resolvers?.joined(netns);
-    await this.#redirectFor(this.#deps.endpoints.all().filter(({ sandbox }) => sandbox === recordTag(netns)));
-  }
-
-  get isFollowed(): boolean {
-    return this.#unsubscribe !== undefined;
+    await this.#redirectFor(this.overlay.endpoints.all().filter(({ sandbox }) => sandbox === recordTag(netns)));
   }
 
   warnings(): readonly string[] {
@@ -138,13 +131,19 @@ export class HostDocker {
     if (this.#isClosed) return;
     if (this.#unsubscribe === undefined && !(await this.#subscribe())) return;
     for (const id of this.#undescribed) if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
-    const subnet = this.#deps.subnet();
+    const subnet = this.#subnet();
     const before = this.#network.trouble;
-    if (subnet !== undefined && !this.#isClosed && (await this.#network.keep(subnet, this.#options.socket)))
+    if (subnet !== undefined && !this.#isClosed && (await this.#network.keep(subnet, this.#socket)))
       this.#deps.event(event("info", "docker-network-created", { subnet }));
     const reason = this.#network.trouble;
     if (reason !== undefined && reason !== before)
       this.#deps.event(event("warn", "docker-network-missing", { reason }));
+  }
+
+  /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
+  #subnet(): string | undefined {
+    const { isRouted, defaultSubnet } = this.#deps.settings();
+    return isRouted ? undefined : formatCidr(defaultSubnet);
   }
 
   /** False: no Docker answers. */
@@ -158,10 +157,10 @@ export class HostDocker {
     });
     this.#network.doubt();
     void this.#retrying(async () => {
-      await this.networks.read();
+      await this.overlay.dockerNetworks.read();
       void this.#retrying(() => this.#deps.allowForwarding());
       await this.#readAll();
-      await this.#redirectFor(this.#deps.endpoints.all());
+      await this.#redirectFor(this.overlay.endpoints.all());
     });
     return true;
   }
@@ -175,7 +174,7 @@ export class HostDocker {
     const ids = new Set([
       ...[...listed.filter(({ State }) => State === "running"), ...listed].map(({ Id }) => String(Id)),
       ...(this.#resolvers?.known() ?? []),
-      ...this.#deps.containers.stored.withNames("docker"),
+      ...this.overlay.containers.stored.withNames("docker"),
     ]);
     const reads = Array.from(ids, (id) => limited(() => this.#byContainer(id, () => this.#read(id))));
     await Promise.race([Promise.allSettled(reads), sleep(readAllMsMax, undefined, { ref: false })]);
@@ -202,10 +201,10 @@ export class HostDocker {
 
   /** Creates the mesh's network for a new one of Docker, so that `weave network ls` shows it before its first container starts. */
   async #networkChanged(id: unknown): Promise<void> {
-    const { name, subnet } = (await this.networks.read()).find((one) => one.id === id) ?? {};
-    if (name === undefined || (subnet !== undefined && formatCidr(subnet) === this.#deps.subnet())) return;
-    await this.#deps
-      .createNetwork(name, subnet)
+    const { name, subnet } = (await this.overlay.dockerNetworks.read()).find((one) => one.id === id) ?? {};
+    if (name === undefined || (subnet !== undefined && formatCidr(subnet) === this.#subnet())) return;
+    await this.overlay.networks
+      .create(name, subnet)
       .catch(({ message: reason }: Error) => this.#deps.event(event("warn", "docker-network-missing", { reason })));
   }
 
@@ -222,7 +221,7 @@ export class HostDocker {
   /** Notes the names that a container has also without a row. Undefined: it is removed. Call it in the container's turn. */
   async #read(id: string): Promise<DockerContainer | undefined> {
     const container = await inspectContainer(id);
-    const ours = await this.networks.namesWhenRead();
+    const ours = await this.overlay.dockerNetworks.namesWhenRead();
     const memberships = container?.networks.filter(({ network }) => !withoutNames.includes(network)) ?? [];
     this.#resolvers?.setOwnNetworks(
       id,
@@ -230,14 +229,16 @@ export class HostDocker {
     );
     const onMesh = memberships.filter(({ network }) => ours.includes(network));
     const networks = onMesh.map(({ network, names }) => ({ network: numberOf(network), names }));
-    if (container === undefined) this.#deps.containers.stored.removed(id);
-    else this.#deps.containers.noteNetworks({ id, runtime: "docker" }, networks);
+    if (container === undefined) this.overlay.containers.stored.removed(id);
+    else this.overlay.containers.noteNetworks({ id, runtime: "docker" }, networks);
     return container;
   }
 
   /** Docker has no event for a stopped container that joins or leaves a network. */
   async #reconcileStopped(): Promise<void> {
-    const listed = this.isFollowed ? await listDockerContainers({ status: ["created", "exited"] }) : undefined;
+    const listed = this.overlay.isDockerUp()
+      ? await listDockerContainers({ status: ["created", "exited"] })
+      : undefined;
     if (listed === undefined) return;
     const stateOf = (one: Fields) =>
       JSON.stringify([one["Id"], Object.keys(fieldsAt(fieldsAt(one, "NetworkSettings"), "Networks"))]);
@@ -247,7 +248,7 @@ export class HostDocker {
   }
 
   #rowsOf({ networks }: DockerContainer) {
-    const rows = this.#deps.endpoints.all().filter((one) => isDockers({ container: one.containerId }));
+    const rows = this.overlay.endpoints.all().filter((one) => isDockers({ container: one.containerId }));
     return networks.flatMap((membership) => {
       const tag = recordTag(membership.endpoint);
       return rows.filter((one) => one.tag === tag).map((attachment) => ({ ...membership, attachment }));
@@ -261,11 +262,32 @@ export class HostDocker {
       if (container === undefined || rows.length === 0 || this.#isClosed) return;
       const applied = rows.map(async ({ attachment, names, priority }) => {
         const facts = { isUnhealthy: !container.isHealthy || undefined, waits: undefined, priority };
-        this.#deps.containers.note(attachment.hostInterface, facts, names);
-        if (!(await this.#deps.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
+        this.overlay.containers.note(attachment.hostInterface, facts, names);
+        if (!(await this.#describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
       });
       await Promise.all([...applied, this.#resolvers?.update(container)]);
     });
+  }
+
+  /** Applies the labels of the running container with this id, and opens its port. False: that failed, and was reported. */
+  async #describe(attachment: Attachment, id: string): Promise<boolean> {
+    const { sandbox, isPending } = attachment;
+    try {
+      const running = await resolveContainer(`docker:${id}`);
+      const { isInternal, isGuest } = (await containerNamed(running.name)) ?? {};
+      if (isPending && isInternal === undefined) throw new Error(`Docker did not list ${running.name}`);
+      await this.overlay.containers.describe(ownerBy(attachment), { ...running, isInternal });
+      if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, this.overlay);
+      if (sandbox !== undefined && isGuest !== undefined)
+        await reconcileMulticast({ sandbox, netns: running.netns, isGuest }, this.overlay);
+      // The container may have ended already.
+      void allowSlowNeighbours(running.netns).catch(() => ignoreError("arp-setting-of-ended-container"));
+      return true;
+    } catch (error) {
+      const facts = { container: id.slice(0, 12), reason: (error as Error).message };
+      this.#deps.event(event("info", "container-not-described", facts));
+      return false;
+    }
   }
 
   /** A redirected question does not show which container asked, so it gets only the names of the default network. */
@@ -287,7 +309,7 @@ export class HostDocker {
     if (usedAt === undefined) return;
     // Containers that come and go must not cause a change of the rules each time.
     const isSettled = interfaces && performance.now() - usedAt > sweepMs;
-    const isUnused = isSettled && !(await this.#needsRedirection(this.#deps.endpoints.all()));
+    const isUnused = isSettled && !(await this.#needsRedirection(this.overlay.endpoints.all()));
     if (!isUnused || this.#usedAt !== usedAt) return this.#redirect();
     this.#usedAt = undefined;
     this.#redirected = "";
@@ -299,7 +321,7 @@ export class HostDocker {
     const report = ({ message }: Error) =>
       this.#deps.event(event("warn", "docker-dns-incomplete", { reason: message }));
     return this.#inTurn(async () => {
-      const [{ domain }, pid] = [this.#options, dockerPid()];
+      const [domain, pid] = [this.#domain, dockerPid()];
       if (this.#isClosed || this.#usedAt === undefined || domain === undefined || pid === undefined) return;
       const wanted = await readDockerDns(domain, pid);
       if (JSON.stringify(wanted) === this.#redirected) return;
@@ -311,4 +333,18 @@ export class HostDocker {
       this.#redirected = JSON.stringify(wanted);
     }).catch(report);
   }
+}
+
+/** Whether one of these containers is Docker's: the ids of other runtimes have the same form. Also true if Docker runs, and does not answer. */
+async function includesDockers(ids: readonly string[]): Promise<boolean> {
+  if (ids.some((container) => isDockers({ container }))) return true;
+  if (!ids.some(isRuntimeId) || dockerPid() === undefined) return false;
+  const running = await listDockerContainers({ status: ["running", "paused"] }, runningMsMax);
+  return running?.some(({ Id }) => ids.includes(String(Id))) ?? true;
+}
+
+/** An interface loses its settings when Docker moves it into the container. */
+async function allowSlowNeighbours(netns: string): Promise<void> {
+  for (const { name, mtu } of await listLinks("veth", netns))
+    if (name.startsWith(interfacePrefix)) await writeSysctls(slowNeighbourSettings(name, mtu), netns);
 }

@@ -4,19 +4,17 @@
  */
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt, isFields, jsonIn, listAt, textAt } from "../../base/fields.ts";
-import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { readDocker } from "../../host/docker.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Overlay } from "../containers/overlay.ts";
+import type { FeatureContext } from "../feature.ts";
 import { dockerError } from "./error.ts";
 
 /** The router as Docker's plugin uses it. */
 export interface DockerOverlay extends Overlay {
   /** Docker has finished its start: its API has answered. */
   isDockerUp(): boolean;
-  readonly dockerNetworks: Pick<DockerNetworkNames, "get" | "names" | "read">;
-  /** Undefined until the mesh has one. */
-  ipv6Prefix(): Uint8Array | undefined;
+  readonly dockerNetworks: DockerNetworkNames;
   /** Docker's requests for IPv6 do not name the IPv4 pool or address that they follow. `ipv6`: the last address of each pool. */
   readonly latest: {
     pool?: { readonly id: string; readonly subnet: Cidr | undefined };
@@ -40,18 +38,16 @@ type StoredNetwork = Pick<DockerNetwork, "name" | "pool" | "mtu" | "ipv6">;
 
 export const mtuOption = "com.docker.network.driver.mtu";
 
-export type NamesStore = DurableState & { write(writes: readonly DurableWrite[]): void };
-
 /** The name of both the network driver and the address driver. */
 const driver = "weave";
 const keyPrefix = "docker/networks/";
 const listPath = `/networks?filters=${encodeURIComponent(JSON.stringify({ driver: { [driver]: true } }))}`;
 
 export class DockerNetworkNames {
-  readonly #store: NamesStore;
+  readonly #store: FeatureContext["store"];
   readonly #inTurn = oneAtATime();
 
-  constructor(store: NamesStore) {
+  constructor(store: FeatureContext["store"]) {
     this.#store = store;
   }
 

@@ -9,12 +9,10 @@ import { linkLocalAddress } from "../../host/bridge.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
-import type { MeshNames } from "../dns/mesh-names.ts";
+import type { DnsServer } from "../dns/server.ts";
 import type { EndpointsView } from "../feature.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 import type { DockerContainer, Membership } from "./names.ts";
-
-export type ResolverDeps = Pick<MeshNames, "inContainers">;
 
 interface Sandbox {
   /** The server was not there before the container's first process. */
@@ -25,7 +23,7 @@ interface Sandbox {
 }
 
 export class DockerResolvers {
-  readonly #names: ResolverDeps;
+  readonly #server: DnsServer;
   readonly #table: EndpointsView;
   /** By `Attachment.sandbox`. */
   readonly #sandboxes = new Map<string, Sandbox>();
@@ -33,8 +31,8 @@ export class DockerResolvers {
   readonly #onOwnNetworks = new Map<string, readonly Membership[]>();
   readonly #inTurn = oneAtATime();
 
-  constructor(names: ResolverDeps, table: EndpointsView) {
-    this.#names = names;
+  constructor(server: DnsServer, table: EndpointsView) {
+    this.#server = server;
     this.#table = table;
     table.watch(({ removed }) => {
       for (const { sandbox } of removed)
@@ -77,7 +75,7 @@ export class DockerResolvers {
     const isSeparate = this.#table.all().some((row) => row.sandbox === tag && row.network !== defaultNetwork);
     sandbox.warning = warningOf(sandbox, container, isSeparate);
     const [{ id }, links] = [container, container.links.map((link) => link.toLowerCase())];
-    this.#names.inContainers.localNames.set(tag, (name) => (links.includes(name) ? "link" : this.#lookUp(id, name)));
+    this.#server.localNames.set(tag, (name) => (links.includes(name) ? "link" : this.#lookUp(id, name)));
   }
 
   /** As `LocalLookUp`. O(containers) for a container that has a network of Docker's own. */
@@ -94,8 +92,8 @@ export class DockerResolvers {
   #leaveIfGone(id: string): void {
     if (this.#table.all().some(({ sandbox }) => sandbox === id)) return;
     this.#sandboxes.delete(id);
-    this.#names.inContainers.stopIn(id);
-    this.#names.inContainers.localNames.set(id, undefined);
+    this.#server.stopIn(id);
+    this.#server.localNames.set(id, undefined);
   }
 
   /** Never fails: a container must start even if it cannot find names. */
@@ -107,7 +105,7 @@ export class DockerResolvers {
       try {
         if (((await netnsIdentityIfAny(netns)) ?? ownNetnsIdentity) === ownNetnsIdentity)
           throw new Error(`${netns} is not a container's network namespace`);
-        await this.#names.inContainers.serveIn(id, netns);
+        await this.#server.serveIn(id, netns);
         sandbox.failure = undefined;
       } catch (error) {
         sandbox.failure = (error as Error).message;
