@@ -6,7 +6,8 @@
 
 import { formatCidr, subnetOf } from "../base/address.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
-import { type DualAddress, type Gateways, gatewaysAt, type Overlay } from "../features/containers/overlay.ts";
+import { type DualAddress, type Gateways, gatewaysAt } from "../features/containers/gateway.ts";
+import type { Overlay } from "../features/containers/overlay.ts";
 import { type AddressOwner, cniPrefix } from "../features/containers/owners.ts";
 import { sameAddress } from "../host/inside.ts";
 import { expected } from "./check.ts";

@@ -7,7 +7,7 @@ import { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { familyOf, ipOf } from "../base/ip.ts";
 import type { Joining } from "../features/containers/attach.ts";
-import type { Gateways } from "../features/containers/overlay.ts";
+import type { Gateways } from "../features/containers/gateway.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { displayName } from "../features/containers/row-writer.ts";
 import { recordTag } from "../host/attachment.ts";

@@ -20,7 +20,7 @@ import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { dockerFeature } from "../features/docker/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
-import { flowsFeature } from "../features/flows/feature.ts";
+import { HostFlows } from "../features/flows/feature.ts";
 import { lanFeature } from "../features/lan/feature.ts";
 import { multicastFeature } from "../features/multicast/feature.ts";
 import { networksFeature } from "../features/networks/feature.ts";
@@ -71,10 +71,8 @@ export function featuresOf(
     });
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
-  const flows = flowsFeature(context, config.countFlows, () => ({
-    endOf: flowEnds(status(), directory),
-    judge: policy.judge(),
-  }));
+  const known = () => ({ endOf: flowEnds(status(), directory), judge: policy.judge() });
+  const flows = new HostFlows({ ...context, known }, config.countFlows);
   const refusedSenders = new RefusedSenders({ ...context, table });
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.

@@ -8,7 +8,8 @@ import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../.
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, textAt, wrong } from "../../base/fields.ts";
 import { checkedAddress } from "../../features/containers/dns-name.ts";
-import type { Gateways, Overlay } from "../../features/containers/overlay.ts";
+import type { Gateways } from "../../features/containers/gateway.ts";
+import type { Overlay } from "../../features/containers/overlay.ts";
 import { lesseeOn } from "../../features/containers/stored-containers.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";

@@ -2,8 +2,7 @@
 
 import { type AddressRequest, parseAddressRequest } from "../../api/address-notation.ts";
 import { apiError } from "../../api/error.ts";
-import { type Cidr, formatIpv4 } from "../../base/address.ts";
-import { ignoreError } from "../../base/ignored-errors.ts";
+import type { Cidr } from "../../base/address.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { RequestIpam } from "../feature.ts";
 
@@ -37,41 +36,6 @@ export async function granted(
   return (await request({ kind: "allocate", owner, subnet, lessee }, undefined, signal)).addresses;
 }
 
-/** Makes each request. If one fails, releases the earlier addresses, except those that were held `before`. */
-export async function addressesFor(
-  request: RequestIpam,
-  {
-    owner,
-    before,
-    lessee,
-  }: { readonly owner: AddressOwner; readonly before: readonly Cidr[]; readonly lessee: string | undefined },
-  addressRequests: readonly AddressRequest[],
-  signal: AbortSignal | undefined,
-): Promise<readonly Cidr[]> {
-  const taken: Cidr[] = [];
-  try {
-    for (const requested of addressRequests) taken.push(...(await granted(request, owner, requested, signal, lessee)));
-    return distinct(taken);
-  } catch (error) {
-    await giveBack(
-      request,
-      owner,
-      taken.filter((cidr) => !before.some((kept) => kept.address === cidr.address)),
-    );
-    throw error;
-  }
-}
-
 export async function heldBy(request: RequestIpam, owner: AddressOwner): Promise<readonly Cidr[]> {
   return (await request({ kind: "lookup", owner })).addresses;
-}
-
-/** Releases addresses after a failure. Errors are ignored: the first failure is reported, and reconciliation frees them later. */
-export async function giveBack(request: RequestIpam, owner: AddressOwner, addresses: readonly Cidr[]): Promise<void> {
-  for (const { address } of addresses)
-    await request({ kind: "release", owner, address }).catch(() => ignoreError("release-is-left-to-sweep"));
-}
-
-export function distinct(addresses: readonly Cidr[]): readonly Cidr[] {
-  return [...new Map(addresses.map((cidr) => [formatIpv4(cidr.address), cidr])).values()];
 }

@@ -4,7 +4,7 @@ import { type Cidr, formatIpv4, parseAddressWithPrefix } from "../../base/addres
 import type { EventOutput } from "../../base/machine.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { type AdoptionDeps, adoptionOf, claimBorne } from "./adoption.ts";
+import { Adoption, type AdoptionDeps, claimBorne } from "./adoption.ts";
 
 const settled = () => new Promise<void>((resolve) => void setImmediate(resolve));
 
@@ -29,7 +29,7 @@ function world() {
     ipam: () => ({ allocations }),
     event: (event: EventOutput) => events.push(event),
   } as unknown as AdoptionDeps;
-  return { refuse, allocations, claims, events, adoption: adoptionOf(deps) };
+  return { refuse, allocations, claims, events, adoption: new Adoption(deps) };
 }
 
 test("what is refused is said once, and claimed again until it is the container's", async () => {
@@ -58,7 +58,7 @@ test("what is refused is said once, and claimed again until it is the container'
 
 test("what is detached while its claim waits is not claimed afterwards", async () => {
   const signals: (AbortSignal | undefined)[] = [];
-  const adoption = adoptionOf({
+  const adoption = new Adoption({
     request: (_body: unknown, _timeoutMs: number, signal?: AbortSignal) => {
       signals.push(signal);
       return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("withdrawn"))));

@@ -10,26 +10,13 @@
 
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import type { RequestIpam } from "../feature.ts";
+import type { FeatureContext } from "../feature.ts";
 
-export interface AdoptionDeps {
-  readonly request: RequestIpam;
-  ipam(): IpamStatus;
-  event(event: EventOutput): void;
-}
-
-export interface Adoption {
-  /** Claims the addresses that these use but do not hold. Does not wait for the claims, which may need a ring. */
-  reconcile(attached: readonly Attachment[]): void;
-  /** Call it on a detach, so that the owner's waiting claims no longer succeed. */
-  forget(owner: AddressOwner): void;
-  /** The reasons for refused claims, summarized in a few sentences. */
-  warnings(): readonly string[];
-}
+export type AdoptionDeps = Pick<FeatureContext, "request" | "ipam" | "event">;
 
 /** A launch may wait long for a ring; the claims wait with it. */
 const claimTimeoutMs: Millis = 3_600_000;
@@ -47,68 +34,81 @@ interface Wanted {
   reason: string;
 }
 
-export function adoptionOf(deps: AdoptionDeps): Adoption {
-  const wanted = new Map<string, Wanted>();
-  const queue: Wanted[] = [];
-  let workers = 0;
+export class Adoption {
+  readonly #deps: AdoptionDeps;
+  readonly #wanted = new Map<string, Wanted>();
+  readonly #queue: Wanted[] = [];
+  #workers = 0;
 
-  async function claimInTurn(): Promise<void> {
-    workers++;
-    for (let next = queue.shift(); next !== undefined; next = queue.shift()) await claim(next);
-    workers--;
+  constructor(deps: AdoptionDeps) {
+    this.#deps = deps;
   }
 
-  async function claim(one: Wanted): Promise<void> {
+  /** Claims the addresses that these use but do not hold. Does not wait for the claims, which may need a ring. */
+  reconcile(attached: readonly Attachment[]): void {
+    const missing = missingIn(attached, this.#deps.ipam().allocations);
+    for (const [name, { isClaimed }] of this.#wanted) if (!missing.has(name) && !isClaimed) this.#wanted.delete(name);
+    for (const [name, found] of missing) {
+      const one = this.#wanted.get(name) ?? {
+        ...found,
+        withdrawal: new AbortController(),
+        isClaimed: false,
+        reason: "",
+      };
+      this.#wanted.set(name, one);
+      if (one.isClaimed) continue;
+      one.isClaimed = true;
+      this.#queue.push(one);
+    }
+    while (this.#workers < claimsAtOnce && this.#queue.length > 0) void this.#claimInTurn();
+  }
+
+  /** Call it on a detach, so that the owner's waiting claims no longer succeed. */
+  forget({ container, interface: name }: AddressOwner): void {
+    for (const [key, { owner, withdrawal }] of this.#wanted) {
+      if (owner.container !== container || owner.interface !== name) continue;
+      withdrawal.abort();
+      this.#wanted.delete(key);
+    }
+  }
+
+  /** The reasons for refused claims, summarized in a few sentences. */
+  warnings(): readonly string[] {
+    const refused = [...this.#wanted.values()].filter(({ reason }) => reason !== "");
+    const shown = refused
+      .slice(0, warningsMax)
+      .map(
+        ({ owner, address, reason }) =>
+          `container ${owner.container} uses ${formatIpv4(address.address)}, which this host has not assigned to it: ${reason}`,
+      );
+    const rest = refused.length - shown.length;
+    return rest > 0
+      ? [...shown, `${rest} more addresses are used by containers of this host, but not assigned to them`]
+      : shown;
+  }
+
+  async #claimInTurn(): Promise<void> {
+    this.#workers++;
+    for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) await this.#claim(next);
+    this.#workers--;
+  }
+
+  async #claim(one: Wanted): Promise<void> {
     const { owner, address, withdrawal } = one;
     try {
-      await deps.request({ kind: "claim", owner, address }, claimTimeoutMs, withdrawal.signal);
-      wanted.delete(nameOf(owner, address));
+      await this.#deps.request({ kind: "claim", owner, address }, claimTimeoutMs, withdrawal.signal);
+      this.#wanted.delete(nameOf(owner, address));
     } catch (error) {
       if (withdrawal.signal.aborted) return;
       const reason = (error as Error).message;
       if (reason !== one.reason) {
         const facts = { container: owner.container, address: formatCidr(address), reason };
-        deps.event(event("warn", "claim-refused", facts));
+        this.#deps.event(event("warn", "claim-refused", facts));
       }
       one.reason = reason;
     }
     one.isClaimed = false;
   }
-
-  return {
-    reconcile(attached) {
-      const missing = missingIn(attached, deps.ipam().allocations);
-      for (const [name, { isClaimed }] of wanted) if (!missing.has(name) && !isClaimed) wanted.delete(name);
-      for (const [name, found] of missing) {
-        const one = wanted.get(name) ?? { ...found, withdrawal: new AbortController(), isClaimed: false, reason: "" };
-        wanted.set(name, one);
-        if (one.isClaimed) continue;
-        one.isClaimed = true;
-        queue.push(one);
-      }
-      while (workers < claimsAtOnce && queue.length > 0) void claimInTurn();
-    },
-    forget({ container, interface: name }) {
-      for (const [key, { owner, withdrawal }] of wanted) {
-        if (owner.container !== container || owner.interface !== name) continue;
-        withdrawal.abort();
-        wanted.delete(key);
-      }
-    },
-    warnings() {
-      const refused = [...wanted.values()].filter(({ reason }) => reason !== "");
-      const shown = refused
-        .slice(0, warningsMax)
-        .map(
-          ({ owner, address, reason }) =>
-            `container ${owner.container} uses ${formatIpv4(address.address)}, which this host has not assigned to it: ${reason}`,
-        );
-      const rest = refused.length - shown.length;
-      return rest > 0
-        ? [...shown, `${rest} more addresses are used by containers of this host, but not assigned to them`]
-        : shown;
-    },
-  };
 }
 
 /**

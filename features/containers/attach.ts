@@ -17,7 +17,7 @@ import { atMost, queuesByName } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
-import { addressesFor, distinct, giveBack, heldBy } from "./address-requests.ts";
+import { granted, heldBy } from "./address-requests.ts";
 import { type Adoption, claimBorne } from "./adoption.ts";
 import { assertOwnMacs, macFor } from "./container-mac.ts";
 import { type EndpointRow, factsOf } from "./endpoint-row.ts";
@@ -85,8 +85,9 @@ export class Attacher {
     else for (const requested of addressRequests) assertOutsideOthers(network, requested, networks.usedHere());
     await claimBorne(this.#deps, owner, existing?.addresses ?? [], signal);
     const before = await heldBy(request, owner);
-    const wanted = await addressesFor(request, { owner, before, lessee: joining.lessee }, addressRequests, signal);
+    const wanted: Cidr[] = [];
     try {
+      for (const one of addressRequests) wanted.push(...(await granted(request, owner, one, signal, joining.lessee)));
       assertAwaited(signal);
       const row = await this.#plug(network, joining, distinct([...(existing?.addresses ?? []), ...wanted]), signal);
       // Clean up within the container's turn, because the next operation belongs to another caller.
@@ -94,8 +95,10 @@ export class Attacher {
       if (existing === undefined) assertAwaited(signal);
       return row;
     } catch (error) {
-      const taken = wanted.filter((cidr) => !before.some((kept) => kept.address === cidr.address));
-      await giveBack(request, owner, taken);
+      // The first failure is reported, and reconciliation frees what a release leaves.
+      for (const { address } of distinct(wanted))
+        if (!before.some((kept) => kept.address === address))
+          await request({ kind: "release", owner, address }).catch(() => ignoreError("release-is-left-to-sweep"));
       throw error;
     }
   }
@@ -163,4 +166,8 @@ export class Attacher {
 /** A caller that went away would never learn of the attachment. */
 function assertAwaited(signal: AbortSignal | undefined): void {
   if (signal?.aborted) throw apiError("API_TIMEOUT", "the caller went away");
+}
+
+function distinct(addresses: readonly Cidr[]): readonly Cidr[] {
+  return [...new Map(addresses.map((cidr) => [cidr.address, cidr])).values()];
 }

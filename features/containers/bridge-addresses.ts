@@ -13,7 +13,7 @@ import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import type { Entrances } from "./entrances.ts";
-import { announceAddresses, forwardsIpv6, gatewayState, type TranslatedSubnet, translationTable } from "./gateway.ts";
+import { announceAddresses, type DualAddress, forwardsIpv6, gatewayState, translationTable } from "./gateway.ts";
 import { exposedOwner, gatewayOwner, hostOwner, isHostExposed } from "./owners.ts";
 
 export interface BridgeAddressesDeps extends FeatureContext {
@@ -138,7 +138,7 @@ export class BridgeAddresses {
     const isNeeded = leaving.length > 0 || isNode;
     if (!isNeeded && !this.#translates) return;
     this.#translates = isNeeded;
-    const translated = async (subnet: Cidr): Promise<TranslatedSubnet> => ({
+    const translated = async (subnet: Cidr): Promise<DualAddress> => ({
       ipv4: subnet,
       ipv6: (await this.ipv6For([subnet]))[0],
     });

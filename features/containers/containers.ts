@@ -13,7 +13,7 @@ import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted } from "./address-requests.ts";
-import { type Adoption, adoptionOf } from "./adoption.ts";
+import { Adoption } from "./adoption.ts";
 import { Attacher, type Joining } from "./attach.ts";
 import { changesOf, interfaceToChange, networkMeant } from "./attach-request.ts";
 import { idMeant, notAttached } from "./container-id.ts";
@@ -75,7 +75,7 @@ export class Containers implements Feature {
     this.#table = deps.table;
     this.#writer = new RowWriter(deps, deps.table, deps.record);
     this.names = new ContainerNames(domain, this.#writer, deps.storedNames);
-    this.#adoption = adoptionOf(deps);
+    this.#adoption = new Adoption(deps);
     this.#attacher = new Attacher({ ...deps, writer: this.#writer, adoption: this.#adoption });
     this.stored = deps.stored;
     this.#described = new DescribedInterfaces(deps, this.#writer, this.names, this.stored);

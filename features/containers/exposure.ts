@@ -24,20 +24,13 @@ import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted } from "./address-requests.ts";
 import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn, passFirewalls } from "./bridge-addresses.ts";
 import { assertOrigins } from "./entrances.ts";
-import { forwardsIpv6 } from "./gateway.ts";
+import { forwardsIpv6, type Gateways, gatewaysAt } from "./gateway.ts";
 import { type HostAddress, hostLabel } from "./host-address.ts";
 import { exposedKey, exposedOwner, gatewayOwner, hostAddressIn } from "./owners.ts";
 import { assertOutsideOthers, requestIn } from "./placement.ts";
 
 interface ExposureDeps extends BridgeAddressesDeps {
   readonly hostAddress: Pick<HostAddress, "take" | "reconcile" | "releaseIfUnused">;
-}
-
-/** An address of the host's own, as containers of its subnet use it. */
-export interface Gateway {
-  readonly ipv4: Cidr;
-  /** With prefix length; undefined when the host does not forward IPv6. */
-  readonly ipv6: string | undefined;
 }
 
 const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
@@ -51,7 +44,7 @@ export class Exposure {
   readonly #bridges: BridgeAddresses;
   readonly #inTurn = oneAtATime();
   /** Gateways that are ready, by request; forgotten when the host's settings change. */
-  readonly #gateways = new Map<string, Promise<Gateway>>();
+  readonly #gateways = new Map<string, Promise<Gateways>>();
   /** The separate networks in which this host has a gateway. */
   #withGateway = new Set<number>();
 
@@ -134,7 +127,7 @@ export class Exposure {
   }
 
   /** The host's address for containers. `masquerade`: their traffic beyond the mesh gets the host's address. */
-  async gateway(requested: AddressRequest, masquerade: boolean, name?: string): Promise<Gateway> {
+  async gateway(requested: AddressRequest, masquerade: boolean, name?: string): Promise<Gateways> {
     const network = this.#deps.networks.get(name ?? defaultNetworkName);
     // The kernel's notice of a change may be a moment late.
     const withIpv6 = await forwardsIpv6(this.#deps.mtu);
@@ -174,11 +167,11 @@ export class Exposure {
   }
 
   /** It has no abort signal, because several callers wait for one gateway. */
-  async #addGateway(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateway> {
+  async #addGateway(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateways> {
     const ipv4 = await this.#take(ownerIn(network.number, gatewayOwner), requestIn(network, requested));
     if (masquerade) this.#bridges.masquerade([ipv4]);
     await this.#reconcile();
-    return { ipv4, ipv6: (await this.#bridges.ipv6For([ipv4]))[0] };
+    return gatewaysAt({ ipv4, ipv6: (await this.#bridges.ipv6For([ipv4]))[0] });
   }
 
   async #take(owner: AddressOwner, requested: AddressRequest, signal?: AbortSignal): Promise<Cidr> {

@@ -10,8 +10,8 @@
  * Traffic within the mesh is never translated, also where it is routed and not switched.
  */
 
-import { type Cidr, formatCidr } from "../../base/address.ts";
-import { familyOf } from "../../base/ip.ts";
+import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
+import { familyOf, ipOf } from "../../base/ip.ts";
 import type { KernelState, TableSpec } from "../../host/kernel/state.ts";
 import type { Address } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
@@ -19,18 +19,23 @@ import { masquerade, match, type Rule } from "../../host/nftables/rules.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 import { carriesIpv6, readSysctl } from "../../host/sysctl.ts";
 
-/** A subnet in both families. */
-export interface TranslatedSubnet {
+/** An address or a subnet in both families; `ipv6` has its prefix length and is undefined where there is none. */
+export interface DualAddress {
   readonly ipv4: Cidr;
-  /** `fd00::a20:0/108`; undefined when the host does not forward IPv6. */
   readonly ipv6: string | undefined;
+}
+
+/** By family, without prefix length. */
+export interface Gateways {
+  readonly ipv4?: string | undefined;
+  readonly ipv6?: string | undefined;
 }
 
 export interface Translation {
   /** The whole mesh. */
-  readonly range: TranslatedSubnet;
-  readonly leaving: readonly TranslatedSubnet[];
-  readonly entering: readonly TranslatedSubnet[];
+  readonly range: DualAddress;
+  readonly leaving: readonly DualAddress[];
+  readonly entering: readonly DualAddress[];
   /** On a Kubernetes node, the host's own connections to Services enter too. */
   readonly isNode: boolean;
 }
@@ -55,6 +60,10 @@ export function gatewayState(addresses: readonly Address[], isGateway: boolean):
 export async function announceAddresses(bridge: string): Promise<void> {
   const link = await getLink(bridge);
   if (link !== undefined) await setLink(bridge, { mac: link.mac });
+}
+
+export function gatewaysAt({ ipv4, ipv6 }: DualAddress): Gateways {
+  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
 }
 
 /** Whether containers may be given this host as their way out in IPv6. */
@@ -91,7 +100,7 @@ function rulesOf(bridge: string, { range, leaving, entering, isNode }: Translati
         translate,
       ]);
   }
-  const enter = ({ ipv4, ipv6 }: TranslatedSubnet, origin: Rule) => {
+  const enter = ({ ipv4, ipv6 }: DualAddress, origin: Rule) => {
     const rest = [...origin, match("oifname", "==", bridge), translate];
     rules.push([match("ip saddr", "!=", mesh), match("ip daddr", "==", formatCidr(ipv4)), ...rest]);
     if (ipv6 !== undefined && range.ipv6 !== undefined)

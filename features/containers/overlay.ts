@@ -2,8 +2,7 @@
 
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type { ReadyView } from "../../api/readiness.ts";
-import { type Cidr, formatIpv4 } from "../../base/address.ts";
-import { ipOf } from "../../base/ip.ts";
+import type { Cidr } from "../../base/address.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
@@ -14,18 +13,6 @@ import type { Containers } from "./containers.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { Entrances } from "./entrances.ts";
 import type { Exposure } from "./exposure.ts";
-
-/** An address in both families; `ipv6` has its prefix length and is undefined where there is none. */
-export interface DualAddress {
-  readonly ipv4: Cidr;
-  readonly ipv6: string | undefined;
-}
-
-/** By family, without prefix length. */
-export interface Gateways {
-  readonly ipv4?: string | undefined;
-  readonly ipv6?: string | undefined;
-}
 
 export type Overlay = Readonly<ReturnType<typeof overlayOfRouter>>;
 
@@ -66,8 +53,7 @@ export function overlayOfRouter(parts: OverlayParts) {
     /** Containers on different hosts share no segment. */
     isRouted: () => parts.ipam().mode === "routed",
     /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
-    gateway: async (requested: AddressRequest, masquerade: boolean, network?: string) =>
-      gatewaysAt(await exposure.gateway(requested, masquerade, network)),
+    gateway: exposure.gateway.bind(exposure),
     /** Addresses without an interface. Repeats give the same. `lessee`: as in `Joining`. */
     async allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, lessee?: string) {
       const [first] = await containers.allocate(owner, requested, signal, lessee);
@@ -85,8 +71,4 @@ export function overlayOfRouter(parts: OverlayParts) {
     assureForwarding: parts.assureForwarding,
     ready: () => parts.ready(),
   };
-}
-
-export function gatewaysAt({ ipv4, ipv6 }: DualAddress): Gateways {
-  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
 }

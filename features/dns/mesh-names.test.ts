@@ -132,7 +132,8 @@ test("a name outside the domain counts on a separate network, and on the default
   const names = office.names.ofRuntime(["chat", "xmpp.meet.jitsi", "*.com"]);
   await office.put(rowOf("c", "10.40.0.1", { names }));
   await office.put(rowOf("d", "10.40.0.2", { names, network: 7 }));
-  const found = (network: number) => home.dns.server.index.seenFrom([network]).outside("xmpp.meet.jitsi", domain).length;
+  const found = (network: number) =>
+    home.dns.server.index.seenFrom([network]).outside("xmpp.meet.jitsi", domain).length;
   expect([found(0), found(7)]).toEqual([0, 1]);
   expect(office.dns.warnings()).toEqual([expect.stringContaining("weave dns approve xmpp.meet.jitsi")]);
   await home.dns.approve(b, "xmpp.meet.jitsi");

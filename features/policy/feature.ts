@@ -1,9 +1,12 @@
-/** NetworkPolicy: `weave policy`. */
+/** NetworkPolicy, and the API's handlers for `weave policy`. */
+
+import { apiError } from "../../api/error.ts";
+import type { Handlers } from "../../api/routes.ts";
 import { withReading } from "../../base/metric.ts";
 import type { Feature } from "../feature.ts";
-import { policyHandlers } from "./handlers.ts";
 import { HostPolicy, type PolicyDeps, type PolicyKernel } from "./host-policy.ts";
 import { policyMetrics } from "./metrics.ts";
+import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 
 /** `rest` is called after a burst of changes, when memory may be collected. */
 export function policyFeature(
@@ -17,4 +20,36 @@ export function policyFeature(
     handlers: policyHandlers(policy),
     metrics: async () => withReading(policyMetrics, { policy: await policy.status() }),
   });
+}
+
+type PolicyRoute = Extract<keyof Handlers, `${string} /v1/policy${string}`>;
+
+function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
+  return {
+    "GET /v1/policy": () => policy.status(),
+    "GET /v1/policy/verdict": ({ from, to, protocol, port }) => policy.verdict(from, to, { protocol, port }),
+    "GET /v1/policy/openings": ({ from, to }) => policy.openings(from, to),
+    "POST /v1/policy/objects": ({ manifests }) => policy.apply(manifests),
+    "DELETE /v1/policy/objects/{namespace}/{name}": async (id) => {
+      await policy.withdraw(id);
+      return { done: true };
+    },
+    "DELETE /v1/policy/cluster-policies/{name}": async ({ name }) => {
+      await policy.withdraw({ name });
+      return { done: true };
+    },
+    "PUT /v1/policy/kubernetes": (objects) => policy.replace(objectsOf(objects)),
+    "PATCH /v1/policy/kubernetes": ({ set, removed }) => {
+      const { objects, refused } = objectsOf(set);
+      return policy.change({ set: objects, removed }, refused);
+    },
+  };
+}
+
+function objectsOf(value: unknown): ObjectsRead {
+  try {
+    return readObjects(value);
+  } catch (error) {
+    throw apiError("API_REQUEST_INVALID", (error as Error).message);
+  }
 }
