@@ -40,7 +40,10 @@ export interface NamesOptions {
 }
 
 export interface NamesDeps
-  extends Pick<FeatureContext, "self" | "values" | "share" | "host" | "check" | "isAdmin" | "endpoints" | "event"> {
+  extends Pick<
+    FeatureContext,
+    "self" | "values" | "share" | "host" | "check" | "isAdmin" | "confinement" | "endpoints" | "event"
+  > {
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
   readonly networks: Pick<Networks, "usedHere" | "find">;
   readonly directory: DirectoryView;
@@ -163,6 +166,14 @@ export class MeshNames {
   /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
   refusalOf(name: string, addresses: readonly string[]): Error | undefined {
     const { self } = this.#deps;
+    const isGranted = (address: string) =>
+      this.#deps.confinement()?.some(({ number }) => number === this.networkAt(address)) ?? true;
+    const other = addresses.find((address) => !isGranted(address));
+    if (other !== undefined)
+      return apiError(
+        "NETWORK_REFUSED",
+        `cannot name ${other}: this host is confined to other networks. weave host ls lists them`,
+      );
     const owns = (address: string) => this.#deps.ipam().addressOwners?.isOwner(self, address);
     return refusalOf({ name, addresses }, { ...this.#publisher(self), owns }, this.#hostView(self).id);
   }

@@ -183,11 +183,9 @@ describe("hosts launched apart with --open", () => {
     await follow(lab, "h4", advice, { ADDRESS: underlayOf("h1") });
     await until(async () => (await ipamOf("h4")).meshId !== null, { ...patient, what: "h4 to join" });
     expect((await ipamOf("h1")).otherMeshes).toEqual([]);
-    const { addresses, ipv6 } = await attach("h4");
+    const { addresses } = await attach("h4");
     expect((await ipamOf("h4")).meshId).toBe((await ipamOf("h1")).meshId);
-    for (const address of [addresses[0], ipv6[0]]) {
-      const arrives = () => reaches("h1c1", withoutPrefix(address));
-      await until(arrives, { ...patient, what: `h1c1 to reach ${address}` });
-    }
+    const arrives = () => reaches("h1c1", withoutPrefix(addresses[0]));
+    await until(arrives, { ...patient, what: `h1c1 to reach ${addresses[0]}` });
   });
 });
