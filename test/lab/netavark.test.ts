@@ -13,9 +13,12 @@ const plugin = netavarkCaller(lab);
 const withoutRouter = ["WEAVE_RUN_DIR=/run/weave/stopped"];
 
 const hasInterface = async (pod: ScratchNamespace) => (await pod.run("ip", "-o", "link")).stdout.includes("eth0");
+/** Those with an address. A stopped container keeps its names without one. */
 async function namesOf(digit: string): Promise<readonly string[]> {
   const { names } = await lab.client("h1").call("GET /v1/names");
-  return names.filter(({ owner }) => owner === digit.repeat(64)).map(({ name }) => name);
+  return names
+    .filter(({ owner, addresses }) => owner === digit.repeat(64) && addresses.length > 0)
+    .map(({ name }) => name);
 }
 
 test("info and create", async () => {
