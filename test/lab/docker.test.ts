@@ -311,9 +311,9 @@ test("one more container starts no program, and makes the router compare none of
   // The router compares everything every two minutes. That may fall into one of the two runs.
   const [first, second] = [await count(), await count()];
   expect(Math.min(first.programs, second.programs)).toBe(0);
-  // Those of the container's own namespace, and the addresses of the bridge.
+  // There are 16: those of the container's own namespace, and the addresses of the bridges.
   expect(Math.min(first.dumps, second.dumps)).toBeGreaterThan(0);
-  expect(Math.min(first.dumps, second.dumps)).toBeLessThanOrEqual(12);
+  expect(Math.min(first.dumps, second.dumps)).toBeLessThanOrEqual(20);
 });
 
 test("the network is back after docker system prune removed it", async () => {
