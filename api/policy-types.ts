@@ -22,9 +22,6 @@ export interface PodObject {
   readonly ports: readonly NamedPort[];
 }
 
-/** How policies identify a container outside of Kubernetes. */
-export type Labelled = Pick<PodObject, "namespace" | "name" | "labels">;
-
 /** An absent field stays as it is. */
 export interface LabelChange {
   readonly name: string;

@@ -96,19 +96,14 @@ function ownersOf(
   if (!range) return [];
   const used = usedByOwner(replica, range);
   const total = sizeOf([range]);
-  return [...(replica.ownership?.owned ?? [])].map(([key, ranges]) => {
-    const addresses = sizeOf(ranges);
-    const reachable = present.has(key);
-    const percent = (100 * addresses) / total;
-    return {
-      key,
-      id: idOf(key),
-      addresses,
-      used: used.get(key) ?? 0,
-      percent,
-      reachable,
-    };
-  });
+  return [...(replica.ownership?.owned ?? [])].map(([key, ranges]) => ({
+    key,
+    id: idOf(key),
+    addresses: sizeOf(ranges),
+    used: used.get(key) ?? 0,
+    percent: (100 * sizeOf(ranges)) / total,
+    reachable: present.has(key),
+  }));
 }
 
 /** The whole range in order and without gaps: the owner of each part, and how much of it is in use. */

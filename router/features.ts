@@ -102,7 +102,7 @@ export function featuresOf(
     refusedSenders,
     {
       name: "containers' API",
-      handlers: containersHandlers({ ...context, containers, exposure, record, dns: names, overlay }),
+      handlers: containersHandlers({ ...context, containers, exposure, record, dns: names }),
     },
     cniFeature(overlay),
     podmanFeature(context, { overlay, domain: names.servedDomain() }),

@@ -21,12 +21,11 @@ import type { Containers } from "./containers.ts";
 import { checkedName, nameOfHost } from "./dns-name.ts";
 import type { Exposure } from "./exposure.ts";
 import type { HostRecord } from "./host-record.ts";
-import type { Overlay } from "./overlay.ts";
 import { addressOwner, exposedOwner } from "./owners.ts";
 
 interface ContainersOperations extends FeatureContext {
   readonly containers: Pick<Containers, "attach" | "detach" | "list" | "names">;
-  readonly exposure: Pick<Exposure, "expose" | "hide" | "addresses">;
+  readonly exposure: Pick<Exposure, "expose" | "hide" | "addresses" | "gateway">;
   readonly record: Pick<HostRecord, "publish">;
   /** The DNS server's verdicts. */
   readonly dns: {
@@ -35,7 +34,6 @@ interface ContainersOperations extends FeatureContext {
     /** Gives addresses a name. @throws NAME_REFUSED */
     addName(owner: string, name: string, addresses: readonly string[]): Promise<unknown>;
   };
-  readonly overlay: Pick<Overlay, "isRouted" | "subnet" | "gateway">;
 }
 
 type ContainersRoute = Extract<
@@ -110,12 +108,12 @@ async function hide(
 }
 
 async function gateway(
-  { awaitRing, overlay, exposure }: ContainersOperations,
+  { awaitRing, ipam, settings, exposure }: ContainersOperations,
   signal: AbortSignal,
 ): Promise<ExposedView> {
   await awaitRing(signal);
-  if (overlay.isRouted()) return { addresses: [] };
-  await overlay.gateway({ kind: "subnet", subnet: overlay.subnet() }, false);
+  if (ipam().mode === "routed") return { addresses: [] };
+  await exposure.gateway({ kind: "subnet", subnet: settings().defaultSubnet }, false);
   return { addresses: await exposure.addresses() };
 }
 

@@ -115,7 +115,8 @@ export class MeshNames {
 
   /** Reads the hosts that have become reachable or unreachable, or have another role. */
   hostsChanged(): void {
-    for (const [host, { isAway, isAdmin }] of [...this.#hosts])
+    // A copy, because `#readHost` adds the host again.
+    for (const [host, { isAway, isAdmin }] of new Map(this.#hosts))
       if (isAway !== this.#isAway(host) || isAdmin !== this.#deps.isAdmin(host)) this.#readHost(host);
   }
 

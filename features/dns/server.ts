@@ -10,7 +10,6 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { type Random, seededRandom, shuffled } from "../../base/random.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { resolvConf } from "../../host/resolv-conf.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import { ClientQuota } from "./client-quota.ts";
@@ -85,7 +84,7 @@ export class DnsServer {
   readonly #zone: Zone;
   readonly #clients: () => Clients;
   readonly #responder: Responder;
-  readonly #upstream = new Upstream(resolvConf, (address): boolean => this.#open.has(address));
+  readonly #upstream = new Upstream((address): boolean => this.#open.has(address));
   readonly #open = new Map<string, Sockets>();
   readonly #sandboxes = new Map<string, Sandbox>();
   /** For each sandbox whose questions are diverted to us: the function that ends that. */

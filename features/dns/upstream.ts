@@ -8,7 +8,7 @@ import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { connect, Socket } from "node:net";
 import { familyOf } from "../../base/ip.ts";
-import { serversIn } from "../../host/resolv-conf.ts";
+import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { numberedAs, passedOn, questionEnd } from "./question.ts";
 import { connectIn, dockersResolver } from "./sandbox.ts";
@@ -28,7 +28,6 @@ const headerLength = 12;
 const refusals = [2, 4, 5];
 
 export class Upstream {
-  readonly #file: string;
   readonly #isOwn: (address: string) => boolean;
   readonly #underWay = new Map<string, Promise<Buffer | undefined>>();
   readonly #quota = new ClientQuota(questionsMax);
@@ -38,8 +37,7 @@ export class Upstream {
   #first: string | undefined;
 
   /** `isOwn`: whether we are asked there. */
-  constructor(file: string, isOwn: (address: string) => boolean) {
-    this.#file = file;
+  constructor(isOwn: (address: string) => boolean) {
     this.#isOwn = isOwn;
   }
 
@@ -63,7 +61,7 @@ export class Upstream {
     const now = performance.now();
     if (now >= this.#readAt + rereadMs) {
       this.#readAt = now;
-      this.#servers = serversIn(this.#file).filter((address) => !this.#isOwn(address));
+      this.#servers = serversIn(resolvConf).filter((address) => !this.#isOwn(address));
     }
     return this.#servers;
   }

@@ -2,10 +2,10 @@
  * Bytes between this host and others, computed from flows, because in a routed mesh the kernel does not count by peer.
  * IPv4 only, like the routes. Cost: O(log parts) a flow, of which there may be tens of thousands.
  */
-import { type Ipv4, parseIpv4 } from "../../base/address.ts";
+import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RingPart } from "../../ipam-crdt/ipam-types.ts";
-import { firstEndingAfter } from "../../ipam-crdt/range.ts";
+import { overlapping } from "../../ipam-crdt/range.ts";
 import type { Flow } from "./flow-table.ts";
 
 export type Exchanged = ReadonlyMap<PeerKey, { readonly bytesIn: number; readonly bytesOut: number }>;
@@ -15,7 +15,8 @@ export function exchangedIn(flows: readonly Flow[], parts: readonly RingPart[]):
   const exchanged = new Map<PeerKey, { bytesIn: number; bytesOut: number }>();
   const add = (text: string, bytesIn: number, bytesOut: number) => {
     const address = parseIpv4(text);
-    const owner = address === undefined ? undefined : ownerOf(address, parts);
+    const owner =
+      address === undefined ? undefined : overlapping(parts, { start: address, end: address + 1 })[0]?.owner;
     if (owner === undefined) return;
     const sum = exchanged.get(owner) ?? { bytesIn: 0, bytesOut: 0 };
     sum.bytesIn += bytesIn;
@@ -27,9 +28,4 @@ export function exchangedIn(flows: readonly Flow[], parts: readonly RingPart[]):
     add(flow.server, flow.in.bytes, flow.out.bytes);
   }
   return exchanged;
-}
-
-function ownerOf(address: Ipv4, parts: readonly RingPart[]): PeerKey | undefined {
-  const part = parts[firstEndingAfter(parts, address)];
-  return part !== undefined && part.start <= address ? part.owner : undefined;
 }

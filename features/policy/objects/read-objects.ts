@@ -5,7 +5,6 @@
 import type {
   ClusterPolicyObject,
   ClusterPolicySpec,
-  Labelled,
   NamedPort,
   NamespaceObject,
   NodeObject,
@@ -86,32 +85,18 @@ export function namespaceOf(name: string, labels: unknown = {}): NamespaceObject
 }
 
 function readPod(value: unknown): PodObject {
-  const { uid, addresses, ports, ...labelled } = fieldsOf(value, "the pod", [
-    ...labelledFields,
-    "uid",
-    "addresses",
-    "ports",
-  ]);
+  const fields = fieldsOf(value, "the pod", ["namespace", "name", "labels", "uid", "addresses", "ports"]);
   return {
-    ...readLabelled(labelled),
-    uid: textOf(uid, "uid"),
-    addresses: readAddresses(addresses),
-    ports: listOf(ports, "ports", portsMax).map(readNamedPort),
+    namespace: dnsLabelOf(fields.namespace, "namespace"),
+    name: textOf(fields.name, "name"),
+    labels: labelsOf(fields.labels, "labels"),
+    uid: textOf(fields.uid, "uid"),
+    addresses: readAddresses(fields.addresses),
+    ports: listOf(fields.ports, "ports", portsMax).map(readNamedPort),
   };
 }
 
-const labelledFields = ["namespace", "name", "labels"] as const;
-
-export function readLabelled(value: unknown): Labelled {
-  const { namespace, name, labels } = fieldsOf(value, "the container", labelledFields);
-  return {
-    namespace: dnsLabelOf(namespace, "namespace"),
-    name: textOf(name, "name"),
-    labels: labelsOf(labels, "labels"),
-  };
-}
-
-export function readAddresses(value: unknown): readonly string[] {
+function readAddresses(value: unknown): readonly string[] {
   return listOf(value, "addresses", addressesMax).map((text, at) => {
     const address = typeof text === "string" ? readIp(text) : undefined;
     if (address === undefined) throw wrong(`addresses[${at}]`, text, "an IP address");
