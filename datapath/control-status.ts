@@ -5,7 +5,6 @@ import type { ControlPeer } from "./control-peer.ts";
 import type {
   DatapathPath,
   DatapathPeerStatus,
-  DatapathSessionStatus,
   DatapathStatus,
   FastPathProbes,
   PathMtu,
@@ -58,7 +57,7 @@ export function controlStatus(sources: StatusSources): DatapathStatus {
     totals: counters?.totals ?? {},
     macs: counters?.macs ?? 0,
     flapping: sources.flapping,
-    handshakes: { ...handshakes },
+    handshakes,
   };
 }
 
@@ -67,6 +66,7 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
   const echoMs = echoAge(sources, control);
   const { path, why } = pathOf(sources, control);
   const { heardAt } = liveness;
+  const session = control.sessions.current;
   return {
     key: peer.key,
     id: peer.id,
@@ -79,7 +79,7 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
     heardMs: heardAt === undefined ? undefined : sources.now - heardAt,
     echoMs,
     candidates: pathCandidates({ ...sources, processIsUp: sources.tables.facts !== undefined }, control, echoMs),
-    session: sessionStatus(sources.now, control),
+    session: session && { suite: session.suite },
     refusal: control.refusal && { code: noCommonSuite, why: refusalText(control.refusal) },
     handshaking: control.isHandshaking,
     framesOut: counters?.framesOut ?? 0,
@@ -134,9 +134,4 @@ function pathOf(
   if (via === undefined) return none("the relay in use has left the mesh");
   const why = peer.underlay ? "the direct path does not answer" : "no direct address is known";
   return { path: { kind: "relay", via }, why };
-}
-
-function sessionStatus(now: Millis, { sessions }: ControlPeer): DatapathSessionStatus | undefined {
-  const session = sessions.current;
-  return session && { suite: session.suite, ageMs: now - session.since, confirmed: session.confirmed };
 }

@@ -78,7 +78,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       to: (peer) => this.#fastPath.offerTo(peer),
       received: (peer, offer) => this.#fast({ kind: "offered", peer, offer }),
     };
-    this.#sessions = new SessionControl(deps, options, this.#tables, offers, (output) => this.#emit(output));
+    this.#sessions = new SessionControl(deps.random, options, this.#tables, offers, (output) => this.#emit(output));
   }
 
   step(now: Millis, input: DatapathInput): readonly DatapathOutput[] {

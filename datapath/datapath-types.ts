@@ -9,25 +9,18 @@ import type { EventOutput, Wake } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
-import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions } from "./fast-path-types.ts";
+import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions, FastPathPeer } from "./fast-path-types.ts";
 import type { FlappingMac } from "./flapping-macs.ts";
 import type { AddressOwnership } from "./ownership-table.ts";
 import type { DatagramBatch, FromProcess, MtuState, ToProcess } from "./process-messages.ts";
+import type { Session } from "./session.ts";
 import type { noCommonSuite } from "./session-refusal.ts";
 import type { DataSuite } from "./suite.ts";
 
 /** A peer as the datapath needs it; the core derives it from the mesh's view. */
-export interface OverlayPeer {
-  readonly key: PeerKey;
-  readonly id: HostId;
-  readonly shortId: number;
-  readonly underlay: Endpoint | undefined;
-  /** In order of preference. A peer whose endpoint is known comes first itself, whether or not it is `linked`; then relays. */
-  readonly hops: readonly PeerKey[];
+export interface OverlayPeer extends FastPathPeer {
   /** We have a control connection to it. */
   readonly linked: boolean;
-  /** The numbers of the networks that an admin confined it to; absent: all. */
-  readonly networks?: readonly number[] | undefined;
 }
 
 export type DatapathInput =
@@ -136,12 +129,9 @@ export interface DatapathProcessStatus {
 }
 
 export interface SessionHandshakeCounters {
-  readonly initiated: number;
-  readonly answered: number;
   readonly established: number;
   /** Inits and replies that were repeated, not authentic, from an unknown peer, too frequent, or unexpected. */
   readonly dropped: number;
-  readonly unanswered: number;
   /** Inits in both directions that were refused because there is no common suite. */
   readonly refused: number;
 }
@@ -165,7 +155,7 @@ export interface DatapathPeerStatus {
   /** Every way to the peer, best first, with its state and the reason of it. */
   readonly candidates: readonly PathCandidate[];
   /** The one used for sending; undefined: none. */
-  readonly session: DatapathSessionStatus | undefined;
+  readonly session: Pick<Session, "suite"> | undefined;
   /** Why none can be agreed; undefined where nothing is known against it. */
   readonly refusal: { readonly code: typeof noCommonSuite; readonly why: string } | undefined;
   /** We wait for the reply to an init. */
@@ -213,14 +203,6 @@ export type DatapathPath =
   | { readonly kind: "direct" }
   | { readonly kind: "relay"; readonly via: PeerKey }
   | { readonly kind: "none" };
-
-export interface DatapathSessionStatus {
-  /** Undefined for a session that an earlier router made and this one has not yet replaced. */
-  readonly suite: DataSuite | undefined;
-  readonly ageMs: number;
-  /** The remote used it. */
-  readonly confirmed: boolean;
-}
 
 export type CandidateState =
   /** Frames go this way now. */

@@ -21,15 +21,16 @@ export interface FastPathOptions {
   readonly vni: number;
 }
 
-/** A peer of the overlay, as `OverlayPeer` in datapath-types.ts. */
+/** The part of `OverlayPeer` (datapath-types.ts) that the fast path needs. */
 export interface FastPathPeer {
   readonly key: PeerKey;
   /** Its bridge's MAC. */
   readonly id: HostId;
   readonly shortId: number;
   readonly underlay: Endpoint | undefined;
+  /** In order of preference. A peer whose endpoint is known comes first itself, whether or not it is linked; then relays. */
   readonly hops: readonly PeerKey[];
-  /** Present if an admin confined it to these networks. */
+  /** The numbers of the networks that an admin confined it to; absent: all. */
   readonly networks?: readonly number[] | undefined;
 }
 
@@ -65,6 +66,7 @@ export interface FastPathKernel {
   readonly peers: readonly {
     readonly key: PeerKey;
     readonly shortId: number;
+    /** On the underlay. */
     readonly address: string;
     readonly mac: string;
     /** The peer's own address in the range, in a mesh that routes. */

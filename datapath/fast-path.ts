@@ -12,7 +12,7 @@
 
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import { familyOf, isIp, linkLocalIpv6, parseIp, prefixContains, unmapped } from "../base/ip.ts";
-import { event, type Machine } from "../base/machine.ts";
+import { event } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { FastPathProbes } from "./datapath-types.ts";
 import { FastPathMacs, fastMacsPerPeerMax } from "./fast-path-macs.ts";
@@ -46,7 +46,7 @@ interface FastPeer {
 
 type Verdict = { readonly agreed: true } | ({ readonly agreed: false; readonly final: boolean } & FastPathReason);
 
-export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
+export class FastPath {
   readonly #options: FastPathOptions;
   readonly #isSilent: boolean;
   readonly #peers = new Map<PeerKey, FastPeer>();
@@ -93,8 +93,6 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     const kernelAt = this.#isDirty && this.#kernel?.unusable === undefined && this.#kernel ? this.#notBefore : never;
     return Math.min(this.#graceEndsAt, this.#busyChangesAt, kernelAt);
   }
-
-  status(): void {}
 
   /** The offer to a peer in a handshake. */
   offerTo(key: PeerKey): FastPathOffer | undefined {

@@ -8,7 +8,6 @@ import type { PeerKey } from "../base/host-id.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { DatapathOptions, DatapathOutput, SessionHandshakeCounters } from "./datapath-types.ts";
 import type { FastPathOffer } from "./fast-path-types.ts";
@@ -36,35 +35,30 @@ export interface FastPathOffers {
   received(peer: PeerKey, offer: FastPathOffer | undefined): void;
 }
 
-interface Deps {
-  readonly crypto: Crypto;
-  readonly random: Random;
-}
-
 type Close = Extract<SessionMessage, { readonly kind: "close" }>;
 
 export class SessionControl {
-  readonly #deps: Deps;
+  readonly #random: Random;
   readonly #options: DatapathOptions;
   readonly #tables: ProcessTables;
   readonly #emit: (output: DatapathOutput) => void;
   readonly #offers: FastPathOffers;
   /** By the local index of each session, including inherited ones. */
   readonly #owners = new Map<number, ControlPeer>();
-  readonly #counts = { initiated: 0, answered: 0, established: 0, dropped: 0, unanswered: 0, refused: 0 };
+  readonly #counts = { established: 0, dropped: 0, refused: 0 };
   #meshId: Uint8Array;
   /** Announced in place of the MTU of our containers. */
   #largerMtu: number | undefined;
 
   constructor(
-    deps: Deps,
+    random: Random,
     options: DatapathOptions,
     tables: ProcessTables,
     offers: FastPathOffers,
     emit: (output: DatapathOutput) => void,
   ) {
     this.#offers = offers;
-    this.#deps = deps;
+    this.#random = random;
     this.#options = options;
     this.#meshId = options.meshId;
     this.#tables = tables;
@@ -209,7 +203,6 @@ export class SessionControl {
 
   #initiate(now: Millis, peer: ControlPeer): void {
     peer.handshakeAt = never;
-    this.#counts.initiated++;
     const settings = this.#settingsFor(peer);
     this.#applyStep(
       now,
@@ -248,9 +241,8 @@ export class SessionControl {
     else if (step?.kind === "refused") this.#refusal(now, peer, step);
     else if (step?.kind === "start-again") peer.plan(now + initIntervalMs);
     else if (step?.kind === "unanswered") {
-      this.#counts.unanswered++;
       this.#event("warn", "session-handshake-unanswered", { peer: peer.peer.id });
-      if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#deps.random)));
+      if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#random)));
     } else if (step?.kind === "agreed") {
       this.#install(now, peer, step.session);
       if (step.reply) this.#unicast(peer, step.reply);
@@ -268,7 +260,7 @@ export class SessionControl {
 
   #tryLater(now: Millis, peer: ControlPeer): void {
     peer.refusedUntil = now + retryAfterMs;
-    if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#deps.random)));
+    if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#random)));
   }
 
   /** Reports the refusal if it differs from the last one. */
@@ -317,7 +309,6 @@ export class SessionControl {
     peer.handshakeAt = never;
     peer.trafficAt = now;
     this.#counts.established++;
-    if (!initiator) this.#counts.answered++;
     this.#event("info", "session-established", { peer: peer.peer.id, suite, initiator });
   }
 
@@ -361,7 +352,7 @@ export class SessionControl {
 
   #freeIndex(): number {
     for (;;) {
-      const index = this.#deps.random.uint32();
+      const index = this.#random.uint32();
       if (index !== 0 && !this.#owners.has(index)) return index;
     }
   }

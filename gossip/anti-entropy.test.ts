@@ -199,7 +199,7 @@ describe("anti-entropy", () => {
     const outputs = gossip.step(5, { kind: "received", from: keyOfIndex(1), bytes: digest });
     const nothing = encodeExchange({ kind: "difference", channel: "set", payload: undefined, last: true });
     expect(outputs).toEqual([{ kind: "send", to: keyOfIndex(1), bytes: nothing }]);
-    expect(gossip.status().pairs).toMatchObject([{ lagMs: 0, exchangedAgoMs: 0, mismatches: 0 }]);
+    expect(gossip.status().pairs).toMatchObject([{ lagMs: 0, mismatches: 0 }]);
   });
 
   it("times how long a neighbour differed, from when it was seen to until it is the same again", () => {

@@ -61,7 +61,6 @@ type Difference = Extract<Exchange, { kind: "difference" }>;
 const allChannels = "all";
 
 export class AntiEntropy {
-  throttled = 0;
   readonly #relay: Relay;
   readonly #random: Random;
   readonly #channels: ReadonlyMap<string, StateChannel>;
@@ -143,7 +142,6 @@ export class AntiEntropy {
       if (!channel) continue;
       ours.push({ channel: name, hash: channel.hash() });
       const pair = neighbour.pair(name);
-      pair.heardAt = now;
       if (channel.hash() === hash) {
         agreed(now, pair, channel);
         neighbour.dirty.delete(name);
@@ -172,25 +170,19 @@ export class AntiEntropy {
     }
     neighbour.dirty.clear();
     neighbour.agreement = { hash: theirs.hash, at: now };
-    for (const channel of this.#channels.values()) {
-      const pair = neighbour.pair(channel.name);
-      pair.heardAt = now;
-      agreed(now, pair, channel);
-    }
+    for (const channel of this.#channels.values()) agreed(now, neighbour.pair(channel.name), channel);
     if (!isAnswer) this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels: [theirs], answer: true });
   }
 
   receiveDigest(now: Millis, neighbour: Neighbour, { channel: name, digest, round }: Digest): void {
     const channel = this.#channels.get(name);
     if (!channel) {
-      this.#relay.unknownChannel++;
+      this.#relay.outbox.counts.unknownChannel++;
       return;
     }
     if (!this.#mayQuestion(now, neighbour)) return;
-    const pair = neighbour.pair(name);
-    pair.heardAt = now;
     if (bytesEqual(digest, firstQuestion(channel)) || bytesEqual(digest, channel.state.digest())) {
-      agreed(now, pair, channel);
+      agreed(now, neighbour.pair(name), channel);
       this.#relay.sender.sendExchange(neighbour, { kind: "difference", channel: name, payload: undefined, last: true });
       return;
     }
@@ -203,7 +195,7 @@ export class AntiEntropy {
   receiveDifference(now: Millis, neighbour: Neighbour, { channel: name, payload, last }: Difference): void {
     const channel = this.#channels.get(name);
     if (!channel) {
-      this.#relay.unknownChannel++;
+      this.#relay.outbox.counts.unknownChannel++;
       return;
     }
     if (last) {
@@ -354,7 +346,7 @@ export class AntiEntropy {
 
   #mayQuestion(now: Millis, neighbour: Neighbour): boolean {
     if (neighbour.mayQuestion(now)) return true;
-    this.throttled++;
+    this.#relay.outbox.counts.throttled++;
     this.#relay.outbox.event(now, "warn", "gossip-throttled", { peer: neighbour.peer });
     return false;
   }

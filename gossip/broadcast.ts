@@ -50,14 +50,14 @@ export class Broadcasts {
       channel.broadcastsDelivered++;
       channel.broadcastAt = now;
       outbox.push({ kind: "deliver", channel: name, source, mode: "broadcast", payload });
-    } else this.#relay.unknownChannel++;
+    } else this.#relay.outbox.counts.unknownChannel++;
     const way = broadcastWay(routes, self, source, root, from);
     if (way.hops.length === 0) return;
     if (hopLimit === 0) {
       this.#relay.refuseHopLimit(now, source, name);
       return;
     }
-    this.#relay.forwarded += way.hops.length;
+    this.#relay.outbox.counts.forwarded += way.hops.length;
     this.#send(now, name, way.hops, encodeBroadcastFrame(original, hopLimit - 1, way.root));
   }
 

@@ -28,7 +28,6 @@ export class Channel {
   readonly state: ChannelState | undefined;
   published = 0;
   broadcastsDelivered = 0;
-  unicastsDelivered = 0;
   exchangesDelivered = 0;
   repeats = 0;
   /** How long digests differed, with each neighbour each time; seconds. */
@@ -69,13 +68,12 @@ export class Channel {
   }
 
   status(): GossipChannelStatus {
-    const { published, broadcastsDelivered, unicastsDelivered, exchangesDelivered, repeats } = this;
+    const { published, broadcastsDelivered, exchangesDelivered, repeats } = this;
     const digestBytes = this.state?.digest().length ?? 0;
     return {
       channel: this.name,
       published,
       broadcastsDelivered,
-      unicastsDelivered,
       exchangesDelivered,
       repeats,
       digestBytes,

@@ -110,22 +110,20 @@ export const gossipDefaults: GossipLimits = {
   hopsMax: 64,
 };
 
-/** Ages are as of `asOf`, the time of the last step. */
+/** Ages are as of the last step. */
 export interface GossipStatus {
-  readonly asOf: Millis;
   readonly channels: readonly GossipChannelStatus[];
   readonly neighbours: readonly GossipNeighbourStatus[];
   /** One row for each channel with a state and neighbour. */
   readonly pairs: readonly GossipPairStatus[];
-  readonly counters: GossipCounters;
+  readonly counters: Readonly<typeof noGossipCounts>;
 }
 
 export interface GossipChannelStatus {
   readonly channel: string;
-  /** The broadcasts that we published, and the payloads that we received by each way. */
+  /** The broadcasts that we published, and the payloads that we received by broadcast and by exchange. */
   readonly published: number;
   readonly broadcastsDelivered: number;
-  readonly unicastsDelivered: number;
   readonly exchangesDelivered: number;
   /** Duplicate broadcasts, which were dropped. */
   readonly repeats: number;
@@ -142,8 +140,6 @@ export interface GossipNeighbourStatus {
   readonly backlogBytes: number;
   /** Over `backlogBytesMax`: deltas are held back. */
   readonly slow: boolean;
-  readonly bytesIn: number;
-  readonly bytesOut: number;
   /** Frames of it that did not decode, or broke a limit. */
   readonly malformed: number;
   /** Deltas held back while it was slow. */
@@ -155,8 +151,6 @@ export interface GossipPairStatus {
   readonly peer: PeerKey;
   /** Time since the two digests were last equal; undefined: never. */
   readonly lagMs: Millis | undefined;
-  /** Time since its last digest or hash arrived; undefined: never. */
-  readonly exchangedAgoMs: Millis | undefined;
   readonly mismatches: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
@@ -165,19 +159,19 @@ export interface GossipPairStatus {
 }
 
 /** Counts since launch that belong to no single channel. The names of unknown channels are not stored. */
-export interface GossipCounters {
-  readonly malformed: number;
+export const noGossipCounts = {
+  malformed: 0,
   /** Messages of a kind that a newer version may know. */
-  readonly unknownMessages: number;
-  readonly unknownChannel: number;
-  readonly strangers: number;
-  readonly forwarded: number;
-  readonly unroutable: number;
-  readonly hopLimit: number;
-  readonly oversized: number;
-  readonly unicastsDropped: number;
+  unknownMessages: 0,
+  unknownChannel: 0,
+  strangers: 0,
+  forwarded: 0,
+  unroutable: 0,
+  hopLimit: 0,
+  oversized: 0,
+  unicastsDropped: 0,
   /** Unicasts to us that their source did not sign. */
-  readonly unicastsForged: number;
+  unicastsForged: 0,
   /** Digests not answered because a neighbour asked too often. */
-  readonly throttled: number;
-}
+  throttled: 0,
+};

@@ -13,14 +13,7 @@ import { type Millis, never } from "../base/time.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
 import { Broadcasts } from "./broadcast.ts";
 import { Channel, type StateChannel } from "./channel.ts";
-import type {
-  GossipCounters,
-  GossipDeps,
-  GossipInput,
-  GossipOptions,
-  GossipOutput,
-  GossipStatus,
-} from "./gossip-types.ts";
+import type { GossipDeps, GossipInput, GossipOptions, GossipOutput, GossipStatus } from "./gossip-types.ts";
 import { Outbox } from "./outbox.ts";
 import { Relay } from "./relay.ts";
 import { Neighbour, Sender } from "./sender.ts";
@@ -36,9 +29,6 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   readonly #broadcasts: Broadcasts;
   readonly #unicasts: Unicasts;
   readonly #antiEntropy: AntiEntropy;
-  #malformed = 0;
-  #unknownMessages = 0;
-  #strangers = 0;
   #asOf: Millis = 0;
 
   constructor(deps: GossipDeps, options: GossipOptions) {
@@ -66,13 +56,12 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   status(): GossipStatus {
     const neighbours = [...this.#sender.neighbours.values()];
     return {
-      asOf: this.#asOf,
       channels: Array.from(this.#channels.values(), (channel) => channel.status()),
       neighbours: neighbours.map((neighbour) => neighbour.status()),
       pairs: [...this.#stateChannels.keys()].flatMap((channel) =>
         neighbours.map((neighbour) => neighbour.pairStatus(this.#asOf, channel)),
       ),
-      counters: this.#counters(),
+      counters: { ...this.#outbox.counts },
     };
   }
 
@@ -135,13 +124,12 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   #receive(now: Millis, from: PeerKey, bytes: Uint8Array): void {
     const neighbour = this.#sender.neighbours.get(from);
     if (!neighbour) {
-      this.#strangers++;
+      this.#outbox.counts.strangers++;
       return;
     }
-    neighbour.bytesIn += bytes.length;
     const decoded = decodeFrame(bytes);
     if (!decoded.ok) {
-      this.#malformed++;
+      this.#outbox.counts.malformed++;
       neighbour.malformed++;
       this.#outbox.event(now, "warn", "gossip-malformed", { peer: from, reason: decoded.error });
       return;
@@ -168,7 +156,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
         this.#antiEntropy.receiveDifference(now, neighbour, frame);
         break;
       case "unknown":
-        this.#unknownMessages++;
+        this.#outbox.counts.unknownMessages++;
     }
   }
 
@@ -176,23 +164,6 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
     const channel =
       frame.kind === "broadcast" ? frame.broadcast.channel : "channel" in frame ? frame.channel : undefined;
     if (channel !== undefined && this.#stateChannels.has(channel)) neighbour.pair(channel).bytesIn += bytes;
-  }
-
-  #counters(): GossipCounters {
-    const { forwarded, unroutable, hopLimit, oversized, unknownChannel } = this.#relay;
-    return {
-      malformed: this.#malformed,
-      unknownMessages: this.#unknownMessages,
-      unknownChannel,
-      strangers: this.#strangers,
-      forwarded,
-      unroutable,
-      hopLimit,
-      oversized,
-      unicastsDropped: this.#sender.unicastsDropped,
-      unicastsForged: this.#unicasts.forged,
-      throttled: this.#antiEntropy.throttled,
-    };
   }
 }
 

@@ -14,7 +14,7 @@
  */
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
-import type { GossipOutput } from "./gossip-types.ts";
+import { type GossipOutput, noGossipCounts } from "./gossip-types.ts";
 
 export const eventSpacingMs: Millis = 1_000;
 
@@ -30,6 +30,7 @@ export type GossipEventName =
   | "gossip-throttled";
 
 export class Outbox {
+  readonly counts = { ...noGossipCounts };
   #outputs: GossipOutput[] = [];
   readonly #lastEvents = new Map<GossipEventName, { at: Millis; leftOut: number }>();
 

@@ -1,6 +1,5 @@
 /**
- * State that broadcasts and unicasts share: our identity, the current routes, the known channels, the sender, and
- * counts of messages that could not be forwarded.
+ * State that broadcasts and unicasts share: our identity, the current routes, the known channels and the sender.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
@@ -21,11 +20,6 @@ export class Relay {
   readonly outbox: Outbox;
   readonly limits: GossipLimits;
   routes: GossipRoutes = noRoutes;
-  forwarded = 0;
-  unroutable = 0;
-  hopLimit = 0;
-  oversized = 0;
-  unknownChannel = 0;
 
   constructor(
     deps: Pick<GossipDeps, "crypto" | "random">,
@@ -54,14 +48,14 @@ export class Relay {
   }
 
   refuseHopLimit(now: Millis, source: PeerKey, channel: string): void {
-    this.hopLimit++;
+    this.outbox.counts.hopLimit++;
     this.outbox.event(now, "warn", "gossip-hop-limit", { source, channel, limit: this.limits.hopsMax });
   }
 
   /** True, with an event, when our own `payload` is too large to be sent. */
   refusesOversized(now: Millis, channel: string, payload: Uint8Array): boolean {
     if (payload.length <= payloadBytesMax) return false;
-    this.oversized++;
+    this.outbox.counts.oversized++;
     this.outbox.event(now, "error", "gossip-oversized", { channel, bytes: payload.length, limit: payloadBytesMax });
     return true;
   }

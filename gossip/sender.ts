@@ -30,7 +30,6 @@ export class Pair {
   agreedAt: Millis | undefined;
   /** The time since which the digests have differed; undefined while they are equal. */
   differsSince: Millis | undefined;
-  heardAt: Millis | undefined;
   mismatches = 0;
   bytesIn = 0;
   bytesOut = 0;
@@ -40,8 +39,6 @@ export class Neighbour {
   readonly peer: PeerKey;
   backlogBytes = 0;
   slow = false;
-  bytesIn = 0;
-  bytesOut = 0;
   malformed = 0;
   heldBack = 0;
   /** The hash of all channels that both ends have, and since when. Undefined after any sign of a difference. */
@@ -76,24 +73,15 @@ export class Neighbour {
   }
 
   status(): GossipNeighbourStatus {
-    const { peer, backlogBytes, slow, bytesIn, bytesOut, malformed, heldBack } = this;
-    return { peer, backlogBytes, slow, bytesIn, bytesOut, malformed, heldBack };
+    const { peer, backlogBytes, slow, malformed, heldBack } = this;
+    return { peer, backlogBytes, slow, malformed, heldBack };
   }
 
   pairStatus(asOf: Millis, channel: string): GossipPairStatus {
-    const { agreedAt, heardAt, mismatches, bytesIn, bytesOut } = this.pair(channel);
-    const ago = (at: Millis | undefined) => (at === undefined ? undefined : asOf - at);
+    const { agreedAt, mismatches, bytesIn, bytesOut } = this.pair(channel);
+    const lagMs = agreedAt === undefined ? undefined : asOf - agreedAt;
     const dirty = this.dirty.has(channel);
-    return {
-      channel,
-      peer: this.peer,
-      lagMs: this.agreement ? 0 : ago(agreedAt),
-      exchangedAgoMs: ago(heardAt),
-      mismatches,
-      bytesIn,
-      bytesOut,
-      dirty,
-    };
+    return { channel, peer: this.peer, lagMs: this.agreement ? 0 : lagMs, mismatches, bytesIn, bytesOut, dirty };
   }
 }
 
@@ -107,7 +95,6 @@ interface Delta {
 
 export class Sender {
   readonly neighbours = new Map<PeerKey, Neighbour>();
-  unicastsDropped = 0;
   readonly #pacing = new Pacing(relayPacing);
   /** Deltas that wait, and when the last ones were sent. */
   #held: Delta[] = [];
@@ -167,7 +154,7 @@ export class Sender {
       this.#send(neighbour, frame);
       return;
     }
-    this.unicastsDropped++;
+    this.#outbox.counts.unicastsDropped++;
     this.#outbox.event(now, "warn", "gossip-unicast-dropped", { peer, backlogBytes: neighbour?.backlogBytes ?? 0 });
   }
 
@@ -195,7 +182,6 @@ export class Sender {
   }
 
   #send(neighbour: Neighbour, frame: Uint8Array): void {
-    neighbour.bytesOut += frame.length;
     this.#outbox.push({ kind: "send", to: neighbour.peer, bytes: frame });
   }
 }

@@ -38,8 +38,6 @@ function isSignedBy(crypto: Crypto, source: PeerKey, { original, signature }: Si
 }
 
 export class Unicasts {
-  /** Unicasts to us whose signature was not the source's. */
-  forged = 0;
   readonly #relay: Relay;
   readonly #seen = new SeenMessages(rememberMs);
 
@@ -60,14 +58,14 @@ export class Unicasts {
       if (this.#admit(now, from, unicast, signed)) this.#deliver(unicast);
       return;
     }
-    this.#relay.forwarded++;
+    this.#relay.outbox.counts.forwarded++;
     this.#forward(now, from, unicast, signed, hopLimit);
   }
 
   /** True once for each unicast that its source signed. */
   #admit(now: Millis, from: PeerKey, { source, channel }: Unicast, signed: SignedUnicast): boolean {
     if (isSignedBy(this.#relay.crypto, source, signed)) return this.#seen.admit(now, signed.signature);
-    this.forged++;
+    this.#relay.outbox.counts.unicastsForged++;
     this.#relay.outbox.event(now, "warn", "gossip-unicast-forged", { source, from, channel });
     return false;
   }
@@ -78,7 +76,7 @@ export class Unicasts {
     const { routes } = this.#relay;
     const hop = routes.nextHop(destination, from);
     if (hop === undefined) {
-      this.#relay.unroutable++;
+      this.#relay.outbox.counts.unroutable++;
       this.#relay.outbox.event(now, "info", "gossip-unroutable", { source, destination, channel });
       return;
     }
@@ -88,13 +86,9 @@ export class Unicasts {
     else this.#relay.sender.sendUnicast(now, hop, encodeUnicastFrame(signed, left));
   }
 
-  #deliver({ source, channel: name, payload }: Unicast): void {
-    const channel = this.#relay.channels.get(name);
-    if (!channel) {
-      this.#relay.unknownChannel++;
-      return;
-    }
-    channel.unicastsDelivered++;
-    this.#relay.outbox.push({ kind: "deliver", channel: name, source, mode: "unicast", payload });
+  #deliver({ source, channel, payload }: Unicast): void {
+    const { channels, outbox } = this.#relay;
+    if (channels.has(channel)) outbox.push({ kind: "deliver", channel, source, mode: "unicast", payload });
+    else outbox.counts.unknownChannel++;
   }
 }

@@ -6,9 +6,8 @@
  * (gateway.ts). All functions are idempotent.
  */
 import { familyOf } from "../base/ip.ts";
-import { hostError } from "./error.ts";
 import { listAddresses } from "./netlink/address.ts";
-import { addLink, deleteLink, getLink, type Link, setLink } from "./netlink/link.ts";
+import { addLink, deleteLink, getLink, getLinkOfKind, type Link, setLink } from "./netlink/link.ts";
 import { replaceMacEntries } from "./netlink/neighbour.ts";
 import { localTable, type Route } from "./netlink/route.ts";
 import { hasTable } from "./nftables/listing.ts";
@@ -71,12 +70,7 @@ const bridgeOptions = {
 /** Creates the bridge, or corrects an existing one. @throws HOST_INTERFACE_TAKEN if another kind of interface has the name */
 export async function ensureBridge(options: BridgeOptions, netns?: string): Promise<Link> {
   const { name, mac, mtu, gsoMaxSize } = options;
-  const found = await getLink(name, netns);
-  if (found !== undefined && found.kind !== "bridge") {
-    throw hostError("HOST_INTERFACE_TAKEN", `interface ${name} exists and is not a bridge; rename or remove it`, {
-      interface: name,
-    });
-  }
+  const found = await getLinkOfKind(name, "bridge", "a bridge", netns);
   const bridge = { kind: "bridge", options: bridgeOptions };
   if (found === undefined) await addLink(name, { ...bridge, mac, mtu }, netns);
   // A link that is up gets a link-local address as soon as its MTU allows IPv6.

@@ -1,6 +1,6 @@
 /** Asks this host's podman, which has no daemon, by its command. */
 import { WeaveError } from "../base/error.ts";
-import { fieldsAt, isFields, textAt } from "../base/fields.ts";
+import { fieldsAt, isFields, parseJson, textAt } from "../base/fields.ts";
 import type { Container } from "./container.ts";
 import { run, runResident } from "./run.ts";
 
@@ -53,21 +53,12 @@ export function watchPodman(
     (one) => `--filter=${one}`,
   );
   const onLine = (line: string) => {
-    const happened = eventOf(line);
-    if (happened !== undefined) onEvent(happened);
+    const fields = parseJson(line);
+    if (!isFields(fields)) return;
+    const status = textAt(fields, "health_status") ?? textAt(fields, "Status");
+    onEvent({ container: textAt(fields, "ID") ?? "", pod: textAt(fields, "PodID"), status });
   };
   // If the router is killed, the next event ends the program, because its output is closed.
   const args = ["events", "--format=json", `--since=${new Date(sinceMs).toISOString()}`, ...filters];
   return runResident("podman", undefined, onLine, onEnd, args).stop;
-}
-
-function eventOf(line: string): PodmanEvent | undefined {
-  try {
-    const fields: unknown = JSON.parse(line);
-    if (!isFields(fields)) return undefined;
-    const status = textAt(fields, "health_status") ?? textAt(fields, "Status");
-    return { container: textAt(fields, "ID") ?? "", pod: textAt(fields, "PodID"), status };
-  } catch {
-    return undefined;
-  }
 }

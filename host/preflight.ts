@@ -16,30 +16,21 @@ export interface Requirement {
   readonly remedy: string;
 }
 
-const programs: readonly { readonly name: string; readonly args: readonly string[] }[] = [
-  { name: "nsenter", args: ["--version"] },
-];
-
 const writableSettings =
   "it is read-only: mount -o remount,rw /proc/sys; give a container --privileged, a systemd unit ProtectKernelTunables=no";
 
 /** Everything that is looked at, met or not. */
 export async function checkRequirements(): Promise<readonly Requirement[]> {
-  const installed = await Promise.all(
-    programs.map(async (program): Promise<Requirement> => {
-      const met = await isInstalled(program.name, program.args);
-      return { name: program.name, met, remedy: installCommand(program.name) ?? `install ${program.name}` };
-    }),
-  );
+  const settingsError = await accessError("/proc/sys/net/ipv4/ip_forward", constants.W_OK);
   return [
     { name: "root", met: process.geteuid?.() === 0, remedy: "run it as root: it changes the host's network" },
     {
       name: "/dev/net/tun",
-      met: await canOpenTun(),
+      met: (await accessError("/dev/net/tun", constants.R_OK | constants.W_OK)) === undefined,
       remedy: "load the module (modprobe tun), or give the container /dev/net/tun",
     },
-    { name: "/proc/sys", met: !(await isReadOnly("/proc/sys/net/ipv4/ip_forward")), remedy: writableSettings },
-    ...installed,
+    { name: "/proc/sys", met: settingsError?.code !== "EROFS", remedy: writableSettings },
+    { name: "nsenter", met: await isInstalled("nsenter"), remedy: installCommand("nsenter") ?? "install nsenter" },
   ];
 }
 
@@ -62,18 +53,9 @@ async function assertKernel(): Promise<readonly KernelOption[]> {
   });
 }
 
-async function isReadOnly(path: string): Promise<boolean> {
-  return access(path, constants.W_OK).then(
-    () => false,
-    (error: NodeJS.ErrnoException) => error.code === "EROFS",
+function accessError(path: string, mode: number): Promise<NodeJS.ErrnoException | undefined> {
+  return access(path, mode).then(
+    () => undefined,
+    (error: NodeJS.ErrnoException) => error,
   );
-}
-
-async function canOpenTun(): Promise<boolean> {
-  try {
-    await access("/dev/net/tun", constants.R_OK | constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -1,6 +1,6 @@
 /**
  * The kernel's settings under /proc/sys, by path below it (`net/ipv4/conf/weave/arp_notify`: interface names may hold
- * dots). Our own namespace's are read and written as files; another's by `sysctl` in that namespace, since a process sees
+ * dots). Our own namespace's are read and written as files; another's by the addon, which enters it, since a thread sees
  * its own namespace's settings only.
  *
  * The router keeps what it sets: `sysctl --system`, cloud-init or a hardening script may reset a setting at any time. The
@@ -84,24 +84,22 @@ export async function writeSysctls(settings: Readonly<Record<string, string>>, n
  * that cannot be written goes to `refused`, and the next call tries it again.
  */
 export function restoreSysctls(refused: (name: string, error: Error) => void): Promise<ReadonlyMap<string, string>> {
-  return inTurn(() => restoreNow(refused));
-}
-
-async function restoreNow(refused: (name: string, error: Error) => void): Promise<ReadonlyMap<string, string>> {
-  for (const [name, value] of kept) {
-    const found = await readSysctl(name);
-    // It may have been released while the file was read.
-    if (found === undefined || found === value || kept.get(name) !== value) continue;
-    try {
-      await writeFile(`${root}/${name}`, value);
-      resets.set(name, found);
-    } catch (error) {
-      refused(name, error as Error);
+  return inTurn(async () => {
+    for (const [name, value] of kept) {
+      const found = await readSysctl(name);
+      // It may have been released while the file was read.
+      if (found === undefined || found === value || kept.get(name) !== value) continue;
+      try {
+        await writeFile(`${root}/${name}`, value);
+        resets.set(name, found);
+      } catch (error) {
+        refused(name, error as Error);
+      }
     }
-  }
-  const found = resets;
-  resets = new Map();
-  return found;
+    const found = resets;
+    resets = new Map();
+    return found;
+  });
 }
 
 /** Whether this process has set it, and not released it. */

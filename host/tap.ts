@@ -5,8 +5,7 @@
  */
 
 import { gsoMaxSizes } from "./bridge.ts";
-import { hostError } from "./error.ts";
-import { addLink, getLink, setLink } from "./netlink/link.ts";
+import { addLink, getLinkOfKind, setLink } from "./netlink/link.ts";
 import { switchOffIpv6 } from "./sysctl.ts";
 
 export const overlayTap = "weave-tap";
@@ -21,12 +20,7 @@ const framesPerQueue = 500;
  * @throws HOST_INTERFACE_TAKEN if another kind of interface has the name
  */
 export async function ensureTap(name: string, mtu: number, netns?: string): Promise<void> {
-  const found = await getLink(name, netns);
-  if (found !== undefined && found.kind !== "tun") {
-    throw hostError("HOST_INTERFACE_TAKEN", `interface ${name} exists and is not a TAP device; rename or remove it`, {
-      interface: name,
-    });
-  }
+  const found = await getLinkOfKind(name, "tun", "a TAP device", netns);
   if (found === undefined) await addLink(name, { kind: "tun" }, netns);
   // Never less than on the attached ports, or the kernel would cut each super-frame before the device.
   await setLink(name, { mtu, gsoMaxSize: gsoMaxSizes.kernel, txQueueLength: framesPerQueue }, netns);

@@ -276,7 +276,7 @@ test("an interface of another program is left alone, and there is no fast path",
   await using host = await ground("h");
   await host.run("ip", "link", "add", "weave-vxlan", "type", "veth", "peer", "name", "theirs");
   expect(await ensureFastPath(settings, host.path)).toMatchObject({
-    unusable: expect.stringContaining("is no VXLAN device"),
+    unusable: expect.stringContaining("is not a VXLAN device"),
   });
   await removeFastPath(host.path);
   expect((await getLink("weave-vxlan", host.path))?.kind).toBe("veth");

@@ -22,7 +22,7 @@ import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { optionText } from "../../host/kernel/options.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
-import { addLink, deleteLink, getLink, listLinks, setLink } from "../../host/netlink/link.ts";
+import { addLink, deleteLink, getLink, getLinkOfKind, listLinks, setLink } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { bridgeOf, defaultNetwork, networkOfVxlanDevice, tapOf, vxlanDevicesOf } from "../../host/network-devices.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
@@ -253,12 +253,7 @@ async function ensureDevice(
 ): Promise<void> {
   const { mode, port, mtu } = settings;
   const name = vxlanDevicesOf(network)[family];
-  const found = await getLink(name, netns);
-  if (found !== undefined && found.kind !== "vxlan") {
-    throw hostError("HOST_INTERFACE_TAKEN", `interface ${name} exists and is no VXLAN device; rename or remove it`, {
-      interface: name,
-    });
-  }
+  const found = await getLinkOfKind(name, "vxlan", "a VXLAN device", netns);
   // A device is of the family of the address that it was made with.
   const options = { ...vxlanOptions(vniOf(network), port), ...(family === "IPv6" && { IFLA_VXLAN_LOCAL6: "::" }) };
   if (found === undefined) await addLink(name, { kind: "vxlan", options }, netns);

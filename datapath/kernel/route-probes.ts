@@ -78,21 +78,18 @@ export class RouteProbes {
     for (const [name, address] of ways) {
       if (this.#ways.has(name)) continue;
       this.noteUse(now);
-      const fresh = {
+      this.#ways.set(name, {
+        address,
         isAlive: false,
+        askedAt: -never,
         unansweredSince: undefined,
         unanswered: 0,
         answers: 0,
         penalty: 0,
         penaltyAt: now,
-      };
-      this.#ways.set(name, {
-        address,
-        askedAt: -never,
         lostAt: -never,
         roundTrip: new RoundTrip(),
         awaited: new Map(),
-        ...fresh,
       });
     }
   }

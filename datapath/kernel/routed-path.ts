@@ -12,7 +12,7 @@
 
 import { randomBytes } from "node:crypto";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
-import type { HostId, PeerKey } from "../../base/host-id.ts";
+import type { HostId } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
@@ -21,7 +21,7 @@ import { overlayTap } from "../../host/tap.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { notRoutedYet } from "../fast-path-reason.ts";
-import type { Carrier, FastPathKernel, RouteState, TunnelAddresses } from "../fast-path-types.ts";
+import type { Carrier, FastPathKernel, RouteState } from "../fast-path-types.ts";
 import { HostRoutes } from "./host-routes.ts";
 import { HostTunnels } from "./host-tunnels.ts";
 import { RangeSocket } from "./probe-socket.ts";
@@ -60,15 +60,7 @@ export interface RoutedParts {
   ownership(): Ownership | undefined;
 }
 
-interface Agreed {
-  readonly key: PeerKey;
-  readonly id: HostId;
-  /** The peer's underlay address. */
-  readonly address: string;
-  /** The address in the range that the peer reports as its own. */
-  readonly hostAddress: Ipv4 | undefined;
-  readonly tunnelAddresses?: TunnelAddresses | undefined;
-}
+type Agreed = FastPathKernel["peers"][number] & { readonly id: HostId };
 
 /** A way to a peer that the settings of both hosts allow. */
 interface PeerWay {
@@ -143,7 +135,7 @@ export class RoutedShell {
 
   want({ peers, inherited }: FastPathKernel): void {
     this.#ejected = inherited?.ejected ?? new Set();
-    this.#agreed = peers.map(({ mac, ...peer }) => ({ ...peer, id: mac as HostId }));
+    this.#agreed = peers.map((peer) => ({ ...peer, id: peer.mac as HostId }));
     this.#findSegments().then(
       () => this.#mendTunnelsSoon(),
       (error: Error) => this.#parts.event(event("warn", "segments-not-found", { reason: error.message })),

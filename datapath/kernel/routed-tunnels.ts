@@ -8,9 +8,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import { hostError } from "../../host/error.ts";
 import type { ChainSpec } from "../../host/kernel/state.ts";
-import { addLink, deleteLink, getLink, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
+import { addLink, deleteLink, getLink, getLinkOfKind, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { accept, counterNamed, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
@@ -129,11 +128,7 @@ export async function ensureTunnel(tunnel: Tunnel, settings: TunnelSettings, loc
       ? { IFLA_IPTUN_LOCAL: local ?? "", IFLA_IPTUN_PMTUDISC: 1, IFLA_IPTUN_TTL: 64 }
       : vxlanOptions(vni, port);
   const hasOptions = (link: Link) => isDeepStrictEqual(link.options, { ...link.options, ...options });
-  const found = await getLink(name);
-  if (found !== undefined && found.kind !== tunnel) {
-    const text = `interface ${name} exists and is not a tunnel; rename or remove it`;
-    throw hostError("HOST_INTERFACE_TAKEN", text, { interface: name });
-  }
+  const found = await getLinkOfKind(name, tunnel, "a tunnel");
   const isRight =
     found !== undefined && hasOptions(found) && found.mtu === mtu && (tunnel === "ipip" || found.mac === mac);
   if (!isRight) {

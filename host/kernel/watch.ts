@@ -32,7 +32,6 @@ export interface KernelChanges {
 export interface KernelWatch {
   /** The changes since the last call. */
   take(): KernelChanges;
-  close(): void;
 }
 
 /** The first three, and `lostMessages`, are as `native/kernel_watch.cc` sets them. */
@@ -71,7 +70,6 @@ export function watchKernel(changed?: () => void): KernelWatch {
       own.tables = new Set();
       return taken;
     },
-    close: () => void watches.delete(own),
   };
 }
 

@@ -41,11 +41,9 @@ export const interfaceNamePattern: RegExp = /^[A-Za-z0-9_.:-]{1,15}$/;
 
 export interface Link extends Omit<LinkSummary, "masterIndex"> {
   readonly isEthernet: boolean;
-  readonly hasArp: boolean;
   readonly mac: string;
   readonly mtu: number;
   readonly gsoMaxSize: number;
-  readonly txQueueLength: number;
   readonly alias: string | undefined;
   /** The name of its bridge or bond. */
   readonly master: string | undefined;
@@ -79,6 +77,19 @@ export interface LinkSettings {
 export async function getLink(name: string, netns?: string): Promise<Link | undefined> {
   const message = await findMessage(name, netns).catch(ignoring("HOST_NAMESPACE_INVALID"));
   return message === undefined ? undefined : (await linksIn([message], netns))[0];
+}
+
+/** Like `getLink`. `called`: the kind in words, such as "a bridge". @throws HOST_INTERFACE_TAKEN if the link is of another kind */
+export async function getLinkOfKind(
+  name: string,
+  kind: string,
+  called: string,
+  netns?: string,
+): Promise<Link | undefined> {
+  const found = await getLink(name, netns);
+  if (found === undefined || found.kind === kind) return found;
+  const text = `interface ${name} exists and is not ${called}; rename or remove it`;
+  throw hostError("HOST_INTERFACE_TAKEN", text, { interface: name });
 }
 
 /** All links, or those of one kind. @throws HOST_NETLINK_REFUSED */
@@ -186,17 +197,14 @@ async function linksIn(messages: readonly Message[], netns: string | undefined):
     const attributes = attributesOf(message, ifinfomsgBytes);
     const info = attributes.nested(IFLA.LINKINFO);
     const isPort = info?.text(IFLA_INFO.SLAVE_KIND) === "bridge";
-    const flags = message.body.readUInt32LE(8);
     const parent = attributes.hostU32(IFLA.LINK);
     const isInOtherNamespace = attributes.bytes(IFLA.LINK_NETNSID) !== undefined;
     return {
       ...summary,
       isEthernet: message.body.readUInt16LE(2) === ARPHRD_ETHER,
-      hasArp: (flags & IFF.NOARP) === 0,
       mac: decodeMac(attributes.bytes(IFLA.ADDRESS)),
       mtu: attributes.hostU32(IFLA.MTU) ?? 0,
       gsoMaxSize: attributes.hostU32(IFLA.GSO_MAX_SIZE) ?? 0,
-      txQueueLength: attributes.hostU32(IFLA.TXQLEN) ?? 0,
       alias: attributes.text(IFLA.IFALIAS),
       master: masters.get(masterIndex),
       parent: parent ? { index: parent, isInOtherNamespace } : undefined,

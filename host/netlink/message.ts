@@ -13,12 +13,8 @@ export class MessageWriter {
   #bytes = Buffer.alloc(4_096);
   #length = 0;
   #message = 0;
-  #count = 0;
-
   /** Messages so far. They are numbered from 1, and the kernel's answers carry these numbers. */
-  get count(): number {
-    return this.#count;
-  }
+  #count = 0;
 
   /** Begins a message; the attributes that follow belong to it. `flags`: NLM_F_*. `header` follows nlmsghdr. */
   beginWith(type: number, flags: number, header: ArrayLike<number>): void {

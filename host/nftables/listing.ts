@@ -72,13 +72,6 @@ export interface ListedElement {
   readonly remainingMs?: number;
 }
 
-/** First and last key. */
-interface Range {
-  readonly from: Buffer;
-  readonly to: Buffer;
-  readonly data?: ListedElement["data"];
-}
-
 export async function hasTable(table: Table, netns?: string): Promise<boolean> {
   const question = { type: get.table, family: families[table.family], isOne: true };
   return (await listed({ ...question, attributes: (to) => to.text(tableAttribute, table.name) }, netns)) !== undefined;
@@ -164,15 +157,12 @@ export async function listElements(
   netns?: string,
 ): Promise<readonly ListedElement[] | undefined> {
   const keys = [key].flat() as readonly TypeName[];
-  return (await elementsOf(table, name, netns))?.map((element) => elementIn(element, keys, data));
-}
-
-async function elementsOf(table: Table, name: string, netns?: string): Promise<readonly Attributes[] | undefined> {
   const all = await listed(
     inTable(get.element, table, (to) => to.text(nfta.setElemList.set, name)),
     netns,
   );
-  return all?.flatMap(({ attributes }) => [...(attributes.nested(nfta.setElemList.elements)?.items() ?? [])]);
+  const elements = all?.flatMap(({ attributes }) => [...(attributes.nested(nfta.setElemList.elements)?.items() ?? [])]);
+  return elements?.map((element) => elementIn(element, keys, data));
 }
 
 /** The elements of a set of intervals, each as one, in ascending order. Undefined: there is no such table or set. */
@@ -182,29 +172,15 @@ export async function listIntervals(
   netns?: string,
 ): Promise<readonly (Interval & Pick<ListedElement, "data">)[] | undefined> {
   const edges = await listElements(table, set, netns);
-  return edges === undefined
-    ? undefined
-    : rangesBetween(edges).map(({ from, to, data }) => ({
-        from: scalarOf(set.key, from),
-        to: scalarOf(set.key, to),
-        ...(data === undefined ? {} : { data }),
-      }));
-}
-
-/** In ascending order. */
-function rangesBetween(edges: readonly ListedElement[]): readonly Range[] {
   // One interval may begin where another ends.
-  const inOrder = edges.toSorted((a, b) => Buffer.compare(a.bytes, b.bytes) || Number(b.isEnd) - Number(a.isEnd));
-  return inOrder.flatMap((edge, at) => {
-    if (edge.isEnd) return [];
+  const inOrder = edges?.toSorted((a, b) => Buffer.compare(a.bytes, b.bytes) || Number(b.isEnd) - Number(a.isEnd));
+  return inOrder?.flatMap(({ bytes, isEnd, data }, at) => {
+    if (isEnd) return [];
     const next = inOrder[at + 1];
-    const last = next === undefined ? Buffer.alloc(edge.bytes.length, 255) : neighbourOf(next.bytes, -1);
-    return [rangeOf(edge, edge.bytes, Buffer.from(last ?? edge.bytes))];
+    const last = next === undefined ? Buffer.alloc(bytes.length, 255) : neighbourOf(next.bytes, -1);
+    const [from, to] = [scalarOf(set.key, bytes), scalarOf(set.key, Buffer.from(last ?? bytes))];
+    return [{ from, to, ...(data === undefined ? {} : { data }) }];
   });
-}
-
-function rangeOf({ data }: ListedElement, from: Buffer, to: Buffer): Range {
-  return { from, to, ...(data === undefined ? {} : { data }) };
 }
 
 function elementIn(element: Attributes, keys: readonly TypeName[], type: NamedSet["data"]): ListedElement {

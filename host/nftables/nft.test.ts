@@ -180,7 +180,6 @@ const inet: TableCase = {
       "meta l4proto { tcp, udp } th dport { 6783, 6784 } drop",
       [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", [6783, 6784]), drop],
     ],
-    ["exthdr frag exists drop", [match("exthdr frag", "==", 1), drop]],
     [
       'limit rate 20/second burst 40 packets log prefix "ingress" group 6783 snaplen 128',
       [limitPerSecond({ packets: 20, burst: 40 }), log("ingress", 6783, 128)],
@@ -191,7 +190,7 @@ const inet: TableCase = {
     ],
     ["udp dport 53-60 accept", [match("udp dport", "==", { from: 53, to: 60 }), accept]],
     ["udp dport != 53-60 accept", [match("udp dport", "!=", { from: 53, to: 60 }), accept]],
-    ["tcp sport < 1024 accept", [match("tcp sport", "<", 1024), accept]],
+    ["tcp dport < 1024 accept", [match("tcp dport", "<", 1024), accept]],
     ["update @mapped { udp sport }", [update("mapped", "udp sport")]],
     ["jump aside", [jump("aside")]],
   ],

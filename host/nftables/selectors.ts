@@ -92,8 +92,6 @@ const table = {
   "ct reply proto-src": tracked("inet_service", "protoSrc", reply),
   /** NFT_RT_NEXTHOP4 */
   "rt ip nexthop": { type: "ipv4_addr", of: "ip", load: { name: "rt", key: 1 } },
-  /** Whether the packet is a fragment: IPv6's extension header 44. NFT_EXTHDR_F_PRESENT */
-  "exthdr frag": { type: "boolean", of: "ip6", load: { name: "exthdr", type: 44, offset: 0, len: 1, flags: 1 } },
   /** Matches the bits of its mask: 0xfff8 are the offset. */
   "frag frag-off": { type: "fragment_bits", of: "ip6", load: { name: "exthdr", type: 44, offset: 2, len: 2 } },
   "ether daddr": payload("ether_addr", "ethernet", "link", 0, 6),
@@ -116,7 +114,6 @@ const table = {
   "icmpv6 type": payload("icmpv6_type", "icmpv6", "transport", 0, 1),
   /** For a rule that has matched the protocol. */
   "igmp type": payload("igmp_type", undefined, "transport", 0, 1),
-  "tcp sport": payload("inet_service", "tcp", "transport", 0, 2),
   "tcp dport": payload("inet_service", "tcp", "transport", 2, 2),
   "tcp flags": payload("tcp_flag", "tcp", "transport", 13, 1),
   "udp sport": payload("inet_service", "udp", "transport", 0, 2),

@@ -63,8 +63,8 @@ test.each([
     { ...arriving, protocol: "tcp", port: 2, isDelivered: true, origin: { netns: other.path } },
   ];
   expect(await send(host, delivered, 10_000)).toMatchObject([
-    { fate: passed, answer: passed, isReset: false },
-    { fate: passed, answer: passed, isReset: true },
+    { fate: passed, answer: passed },
+    { fate: passed, answer: passed },
     { fate: passed, answer: { kind: "dropped" } },
     { fate: policy },
   ]);

@@ -58,7 +58,6 @@ export interface ProbeResult {
   readonly fate: Fate;
   /** Undefined: this host saw no answer. A TCP reset is an answer too. */
   readonly answer?: Fate | undefined;
-  readonly isReset?: boolean;
 }
 
 /** Bytes at an offset from the start of the transport header. */
@@ -83,7 +82,6 @@ const tablePrefix = "probe_of_weave_";
 /** A table's name has the time of its creation. No probe lasts this long. */
 const abandonedAfterMs = 60_000;
 const pollMs = 10;
-const tcpFlags = { offset: 13, reset: 4 };
 
 /**
  * Sends the probes in order, and returns each with its result. It waits for `patienceMs` only if a packet is lost or unanswered.
@@ -219,11 +217,10 @@ function collector(socket: number, watched: readonly Watched[]): () => void {
   };
 }
 
-function resultOf({ probe, sent, answer }: Flight, table: string): ProbeResult {
+function resultOf({ sent, answer }: Flight, table: string): ProbeResult {
   const fate = fateOf(sent.steps, table);
   if (answer?.steps[0] === undefined) return { fate };
-  const flags = probe.protocol === "tcp" ? (answer.steps[0].transport?.[tcpFlags.offset] ?? 0) : 0;
-  return { fate, answer: fateOf(answer.steps, table), isReset: (flags & tcpFlags.reset) !== 0 };
+  return { fate, answer: fateOf(answer.steps, table) };
 }
 
 function fateOf(steps: readonly TraceStep[], ownTable: string): Fate {
