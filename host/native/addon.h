@@ -1,9 +1,11 @@
 // Shared code of the addon's parts: functions for JavaScript whose arguments and results are mostly integers.
 #pragma once
 #include <node_api.h>
+#include <unistd.h>
 
 #include <cstdint>
 #include <functional>
+#include <string>
 
 namespace weave {
 
@@ -19,22 +21,62 @@ inline napi_value integer(napi_env env, int32_t value) {
   return result;
 }
 
-// Argument number `index`, counted from 0; -1 if it is not a number.
-template <size_t index = 0>
-int32_t argument(napi_env env, napi_callback_info info) {
+// Argument number `index`, counted from 0.
+template <size_t index>
+napi_value valueArgument(napi_env env, napi_callback_info info) {
   size_t count = index + 1;
   napi_value values[index + 1] = {};
   napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
+  return values[index];
+}
+
+// -1 if it is not a number.
+template <size_t index = 0>
+int32_t argument(napi_env env, napi_callback_info info) {
   int32_t value = -1;
-  napi_get_value_int32(env, values[index], &value);
+  napi_get_value_int32(env, valueArgument<index>(env, info), &value);
   return value;
+}
+
+template <size_t index>
+bool flagArgument(napi_env env, napi_callback_info info) {
+  bool flag = false;
+  napi_get_value_bool(env, valueArgument<index>(env, info), &flag);
+  return flag;
+}
+
+// Cut off at the length of the longest path.
+template <size_t index>
+std::string textArgument(napi_env env, napi_callback_info info) {
+  char text[4096] = {};
+  napi_get_value_string_utf8(env, valueArgument<index>(env, info), text, sizeof text, nullptr);
+  return text;
+}
+
+struct Bytes {
+  void *start = nullptr;
+  size_t length = 0;
+};
+
+// Empty if it is not a buffer.
+template <size_t index>
+Bytes bytesArgument(napi_env env, napi_callback_info info) {
+  Bytes bytes;
+  napi_get_buffer_info(env, valueArgument<index>(env, info), &bytes.start, &bytes.length);
+  return bytes;
+}
+
+// Returns the negative errno.
+inline int closeWith(int descriptor, int error) {
+  close(descriptor);
+  return -error;
 }
 
 // The netlink port from which this process changes nftables in its own namespace; 0 before the first time.
 extern uint32_t transactionsPort;  // nftables.cc
 
 // Calls `act` in the network namespace with this path, or in ours if it is empty. Returns its result, or a negative errno.
-int inNamespace(const char *path, const std::function<int()> &act);  // nftables.cc
+int inNamespace(const std::string &path, const std::function<int()> &act);  // nftables.cc
 
 void defineKernelWatch(napi_env env, napi_value exports);   // kernel_watch.cc
 void defineDropLog(napi_env env, napi_value exports);       // drop_log.cc

@@ -11,22 +11,6 @@
 namespace weave {
 namespace {
 
-struct Bytes {
-  void *start = nullptr;
-  size_t length = 0;
-};
-
-// Argument number `index`, counted from 0; empty if it is not a buffer.
-template <size_t index>
-Bytes bytesArgument(napi_env env, napi_callback_info info) {
-  size_t count = index + 1;
-  napi_value values[index + 1] = {};
-  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
-  Bytes bytes;
-  napi_get_buffer_info(env, values[index], &bytes.start, &bytes.length);
-  return bytes;
-}
-
 // The kernel reads and writes the map's key and value sizes, regardless of the buffers' lengths. Per-CPU maps never fit.
 bool fits(int map, const Bytes &key, const Bytes *value) {
   bpf_map_info about{};

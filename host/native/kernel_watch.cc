@@ -158,9 +158,7 @@ void callOnMessages() {
 
 // openWatch(function): 0, or an errno. The function is called when `takeChanges` has something to report.
 napi_value openWatch(napi_env env, napi_callback_info info) {
-  size_t count = 1;
-  napi_value function = nullptr, name = nullptr;
-  napi_get_cb_info(env, info, &count, &function, nullptr, nullptr);
+  napi_value function = valueArgument<0>(env, info), name = nullptr;
   // An IPv4 address goes without a message about a route if its local route was replaced.
   routeSocket = listenTo(NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE,
                                          RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_RULE, RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF});

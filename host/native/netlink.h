@@ -88,26 +88,6 @@ class Netlink {
     }
   }
 
-  /** A request whose answer is a list: `each` gets its messages. 0, or the kernel's errno. */
-  template <typename Each>
-  int list(Message &message, Each each) {
-    message.header()->nlmsg_seq = ++sequence_;
-    message.header()->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    if (::send(socket_, message.header(), message.header()->nlmsg_len, 0) < 0) return errno;
-    alignas(NLMSG_ALIGNTO) char bytes[32768];
-    for (;;) {
-      ssize_t got = recv(socket_, bytes, sizeof bytes, 0);
-      if (got < 0 && errno == EINTR) continue;
-      if (got < 0) return errno;
-      size_t left = got;
-      for (auto *one = reinterpret_cast<nlmsghdr *>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) {
-        if (one->nlmsg_type == NLMSG_DONE) return 0;
-        if (one->nlmsg_type == NLMSG_ERROR) return -static_cast<nlmsgerr *>(NLMSG_DATA(one))->error;
-        each(one);
-      }
-    }
-  }
-
  private:
   int socket_;
   uint32_t sequence_ = 0;

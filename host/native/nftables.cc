@@ -27,10 +27,10 @@ namespace weave {
 
 uint32_t transactionsPort = 0;
 
-int inNamespace(const char *path, const std::function<int()> &act) {
-  if (path[0] == 0) return act();
+int inNamespace(const std::string &path, const std::function<int()> &act) {
+  if (path.empty()) return act();
   const int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-  const int other = open(path, O_RDONLY | O_CLOEXEC);
+  const int other = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   const bool isInside = own >= 0 && other >= 0 && setns(other, CLONE_NEWNET) == 0;
   const int result = isInside ? act() : -errno;
   // The rest of this thread's work belongs to our own namespace.
@@ -78,13 +78,8 @@ napi_value promiseOf(napi_env env, std::function<int(std::string &)> act) {
 
 // createTap(path of a network namespace, or "" for ours; name): 0, or a negative errno.
 napi_value createTap(napi_env env, napi_callback_info info) {
-  char path[4096] = {};
   ifreq request = {};
-  size_t count = 2;
-  napi_value values[2] = {};
-  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
-  napi_get_value_string_utf8(env, values[0], path, sizeof path, nullptr);
-  napi_get_value_string_utf8(env, values[1], request.ifr_name, sizeof request.ifr_name, nullptr);
+  textArgument<1>(env, info).copy(request.ifr_name, sizeof request.ifr_name - 1);
   request.ifr_flags = static_cast<short>(IFF_TAP | IFF_NO_PI | IFF_MULTI_QUEUE | IFF_TUN_EXCL);
   const auto create = [&request] {
     const int tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
@@ -93,37 +88,27 @@ napi_value createTap(napi_env env, napi_callback_info info) {
     close(tap);
     return result;
   };
-  return integer(env, inNamespace(path, create));
+  return integer(env, inNamespace(textArgument<0>(env, info), create));
 }
 
 // writeSysctl(path of a network namespace, file, value): 0, or a negative errno. /proc/sys/net shows the namespace of the thread.
 napi_value writeSysctl(napi_env env, napi_callback_info info) {
-  char texts[3][4096] = {};
-  size_t count = 3;
-  napi_value values[3] = {};
-  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
-  for (size_t at = 0; at < 3; at++) napi_get_value_string_utf8(env, values[at], texts[at], sizeof texts[at], nullptr);
-  const auto store = [&texts] {
-    const int file = open(texts[1], O_WRONLY | O_CLOEXEC);
-    const int result = file >= 0 && write(file, texts[2], strlen(texts[2])) >= 0 ? 0 : -errno;
+  const std::string path = textArgument<1>(env, info), value = textArgument<2>(env, info);
+  const auto store = [&] {
+    const int file = open(path.c_str(), O_WRONLY | O_CLOEXEC);
+    const int result = file >= 0 && write(file, value.data(), value.size()) >= 0 ? 0 : -errno;
     if (file >= 0) close(file);
     return result;
   };
-  return integer(env, inNamespace(texts[0], store));
+  return integer(env, inNamespace(textArgument<0>(env, info), store));
 }
 
 // openNetlink(path of a network namespace, or "" for ours; protocol; whether our own changes of nftables go through it): a
 // descriptor, or a negative errno. A netlink socket belongs to the namespace in which it was opened.
 napi_value openNetlink(napi_env env, napi_callback_info info) {
-  char path[4096] = {};
-  size_t count = 3;
-  napi_value values[3] = {};
-  bool isForChanges = false;
-  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
-  napi_get_value_string_utf8(env, values[0], path, sizeof path, nullptr);
   const int protocol = argument<1>(env, info);
-  napi_get_value_bool(env, values[2], &isForChanges);
-  const int descriptor = inNamespace(path, [protocol] {
+  const bool isForChanges = flagArgument<2>(env, info);
+  const int descriptor = inNamespace(textArgument<0>(env, info), [protocol] {
     const int opened = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
     return opened < 0 ? -errno : opened;
   });
@@ -144,19 +129,13 @@ napi_value openNetlink(napi_env env, napi_callback_info info) {
 // openSocketIn(path of a network namespace; whether it is TCP; IPv4 address; port; address to connect to, or 0; its port): a
 // descriptor that does not block, or a negative errno. A TCP socket that does not connect listens.
 napi_value openSocketIn(napi_env env, napi_callback_info info) {
-  char path[4096] = {};
-  size_t count = 2;
-  napi_value values[2] = {};
-  bool isStream = false;
-  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
-  napi_get_value_string_utf8(env, values[0], path, sizeof path, nullptr);
-  napi_get_value_bool(env, values[1], &isStream);
+  const bool isStream = flagArgument<1>(env, info);
   const auto endpoint = [](int32_t address, int32_t port) {
     return sockaddr_in{AF_INET, htons(static_cast<uint16_t>(port)), {htonl(static_cast<uint32_t>(address))}, {}};
   };
   const sockaddr_in own = endpoint(argument<2>(env, info), argument<3>(env, info));
   const sockaddr_in peer = endpoint(argument<4>(env, info), argument<5>(env, info));
-  const int descriptor = inNamespace(path, [isStream] {
+  const int descriptor = inNamespace(textArgument<0>(env, info), [isStream] {
     const int opened = socket(AF_INET, (isStream ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     return opened < 0 ? -errno : opened;
   });
@@ -170,9 +149,7 @@ napi_value openSocketIn(napi_env env, napi_callback_info info) {
     return connect(descriptor, reinterpret_cast<const sockaddr *>(&peer), sizeof peer) == 0 || errno == EINPROGRESS;
   };
   if (bind(descriptor, reinterpret_cast<const sockaddr *>(&own), sizeof own) == 0 && begin()) return integer(env, descriptor);
-  const int error = errno;
-  close(descriptor);
-  return integer(env, -error);
+  return integer(env, closeWith(descriptor, errno));
 }
 
 // Whether these messages end an answer: an acknowledgement, an error or the end of a list.
@@ -227,19 +204,15 @@ std::string bytesOf(napi_env env, napi_value buffer) {
 // askNetlink(descriptor of `openNetlink`, messages, whether to close it afterwards, optional list for `appendWanted`): a promise of
 // the kernel's messages in answer, or of an errno. One at a time.
 napi_value askNetlink(napi_env env, napi_callback_info info) {
-  size_t count = 4;
-  napi_value values[4] = {}, part = nullptr;
-  int32_t descriptor = -1;
+  const int descriptor = argument<0>(env, info);
+  const bool isLast = flagArgument<2>(env, info);
+  napi_value messages = valueArgument<1>(env, info), list = valueArgument<3>(env, info), part = nullptr;
   uint32_t parts = 0;
-  bool isLast = false;
-  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
-  napi_get_value_int32(env, values[0], &descriptor);
-  napi_get_value_bool(env, values[2], &isLast);
-  napi_get_array_length(env, values[3], &parts);
+  napi_get_array_length(env, list, &parts);
   std::vector<std::string> wanted;
-  for (uint32_t at = 0; at < parts && napi_get_element(env, values[3], at, &part) == napi_ok; at++)
+  for (uint32_t at = 0; at < parts && napi_get_element(env, list, at, &part) == napi_ok; at++)
     wanted.push_back(bytesOf(env, part));
-  return promiseOf(env, [descriptor, isLast, wanted, all = bytesOf(env, values[1])](std::string &answer) {
+  return promiseOf(env, [descriptor, isLast, wanted, all = bytesOf(env, messages)](std::string &answer) {
     const int error = ask(descriptor, all, wanted, answer);
     if (isLast) close(descriptor);
     return error;

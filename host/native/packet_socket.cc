@@ -53,9 +53,7 @@ napi_value openPacketSocket(napi_env env, napi_callback_info info) {
       bind(descriptor, reinterpret_cast<const sockaddr *>(&address), sizeof address) == 0) {
     return integer(env, descriptor);
   }
-  const int error = errno;
-  close(descriptor);
-  return integer(env, -error);
+  return integer(env, closeWith(descriptor, errno));
 }
 
 // takeFrames(descriptor, count): at most `count` waiting frames, oldest first.
@@ -77,11 +75,8 @@ napi_value takeFrames(napi_env env, napi_callback_info info) {
 
 // sendFrame(descriptor, interface index, frame): 0, or an errno.
 napi_value sendFrame(napi_env env, napi_callback_info info) {
-  size_t count = 3, length = 0;
-  napi_value values[3] = {};
-  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
-  void *frame = nullptr;
-  if (napi_get_buffer_info(env, values[2], &frame, &length) != napi_ok) return integer(env, EINVAL);
+  const auto [frame, length] = bytesArgument<2>(env, info);
+  if (length == 0) return integer(env, EINVAL);
   sockaddr_ll to{};
   to.sll_family = AF_PACKET;
   to.sll_ifindex = argument<1>(env, info);

@@ -16,11 +16,6 @@
 namespace weave {
 namespace {
 
-int closeWith(int descriptor, int error) {
-  close(descriptor);
-  return -error;
-}
-
 // openTrace(): a descriptor that does not block, or a negative errno.
 napi_value openTrace(napi_env env, napi_callback_info) {
   const int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
@@ -77,14 +72,9 @@ int sendRaw(int family, const Address &to, const void *packet, size_t length) {
 
 // sendPacket(path of a network namespace, or "" for ours; IP packet): 0, or a negative errno.
 napi_value sendPacket(napi_env env, napi_callback_info info) {
-  char path[4096] = {};
-  size_t count = 2, length = 0;
-  napi_value values[2] = {};
-  void *packet = nullptr;
-  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
-  napi_get_value_string_utf8(env, values[0], path, sizeof path, nullptr);
-  if (napi_get_buffer_info(env, values[1], &packet, &length) != napi_ok || length < sizeof(ip)) return integer(env, -EINVAL);
-  const auto send = [packet, length] {
+  const Bytes bytes = bytesArgument<1>(env, info);
+  if (bytes.length < sizeof(ip)) return integer(env, -EINVAL);
+  const auto send = [packet = bytes.start, length = bytes.length] {
     ip header{};
     memcpy(&header, packet, sizeof header);
     if (header.ip_v == 4) return sendRaw(AF_INET, sockaddr_in{AF_INET, 0, header.ip_dst, {}}, packet, length);
@@ -93,7 +83,7 @@ napi_value sendPacket(napi_env env, napi_callback_info info) {
     memcpy(&header6, packet, sizeof header6);
     return sendRaw(AF_INET6, sockaddr_in6{AF_INET6, 0, 0, header6.ip6_dst, 0}, packet, length);
   };
-  return integer(env, inNamespace(path, send));
+  return integer(env, inNamespace(textArgument<0>(env, info), send));
 }
 
 }  // namespace
