@@ -79,7 +79,7 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
     heardMs: heardAt === undefined ? undefined : sources.now - heardAt,
     echoMs,
     candidates: pathCandidates({ ...sources, processIsUp: sources.tables.facts !== undefined }, control, echoMs),
-    session: session && { suite: session.suite },
+    session: session && { suite: session.suite, confirmed: session.confirmed },
     refusal: control.refusal && { code: noCommonSuite, why: refusalText(control.refusal) },
     handshaking: control.isHandshaking,
     framesOut: counters?.framesOut ?? 0,

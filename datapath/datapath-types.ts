@@ -155,7 +155,7 @@ export interface DatapathPeerStatus {
   /** Every way to the peer, best first, with its state and the reason of it. */
   readonly candidates: readonly PathCandidate[];
   /** The one used for sending; undefined: none. */
-  readonly session: Pick<Session, "suite"> | undefined;
+  readonly session: Pick<Session, "suite" | "confirmed"> | undefined;
   /** Why none can be agreed; undefined where nothing is known against it. */
   readonly refusal: { readonly code: typeof noCommonSuite; readonly why: string } | undefined;
   /** We wait for the reply to an init. */

@@ -5,13 +5,12 @@
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, openSync, renameSync, statSync } from "node:fs";
+import { closeSync, openSync, readFileSync, renameSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
-import { readText } from "../host/text-file.ts";
 import { type FromProcess, readEvent, type ToProcess } from "./process-messages.ts";
 import { encodeBatch, MessageReader } from "./process-stream.ts";
 
@@ -126,7 +125,11 @@ export function tapSocketOf(socket: string): string {
 
 /** Why it did not start; empty when it wrote nothing. */
 function lastLineOf(file: string): string {
-  return readText(file)?.trimEnd().split("\n").at(-1)?.slice(-500) ?? "";
+  try {
+    return readFileSync(file, "utf8").trimEnd().split("\n").at(-1)?.slice(-500) ?? "";
+  } catch {
+    return "";
+  }
 }
 
 /** The program's arguments. */
