@@ -65,12 +65,11 @@ const quiet = {
   reason: undefined,
   retryInMs: undefined,
   rttMs: undefined,
-  bytesIn: 0,
   bytesOut: 0,
 } as const;
 
 function openStatus(connection: Connection, maker: ConnectionMaker, translated: boolean): ConnectionStatus {
-  const { id, outbound, remoteEndpoint, remote, hello, rttMs, clockAheadMs, bytesIn, bytesOut } = connection;
+  const { id, outbound, remoteEndpoint, remote, hello, rttMs, clockAheadMs, bytesOut } = connection;
   return {
     connection: id,
     outbound,
@@ -86,7 +85,6 @@ function openStatus(connection: Connection, maker: ConnectionMaker, translated: 
     retryInMs: undefined,
     rttMs,
     clockAheadMs,
-    bytesIn,
     bytesOut,
     translated,
   };

@@ -212,7 +212,6 @@ export interface MeshStatus {
   readonly port: number;
   readonly protocolMin: number;
   readonly protocolMax: number;
-  readonly encrypted: boolean;
   readonly discovery: boolean;
   /** 0: none. */
   readonly connectionLimit: number;
@@ -286,7 +285,6 @@ export interface ConnectionStatus {
   readonly clockAheadMs?: number | undefined;
   readonly retryInMs: number | undefined;
   readonly rttMs: number | undefined;
-  readonly bytesIn: number;
   readonly bytesOut: number;
 }
 

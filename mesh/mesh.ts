@@ -166,7 +166,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       id: identity.id,
       key: identity.key,
       port,
-      encrypted: this.#deps.secrets().length > 0,
       discovery,
       connectionLimit,
       protocolMin: protocolVersion,

@@ -60,8 +60,6 @@ export interface ListedSet {
 export interface ListedElement {
   /** One value for each part of the key. In a set of intervals: the first value, or with `isEnd` the one after the last. */
   readonly key: readonly Scalar[];
-  /** For a concatenation of intervals: the last value of each part. */
-  readonly last?: readonly Scalar[];
   /** The same as a register holds it. */
   readonly bytes: Buffer;
   readonly isEnd: boolean;
@@ -185,13 +183,11 @@ export async function listIntervals(
 
 function elementIn(element: Attributes, keys: readonly TypeName[], type: NamedSet["data"]): ListedElement {
   const bytes = element.nested(nfta.setElem.key)?.bytes(nfta.data.value) ?? Buffer.alloc(0);
-  const lastBytes = element.nested(nfta.setElem.keyEnd)?.bytes(nfta.data.value);
   const data = dataIn(element, type);
   const counter = element.nested(nfta.setElem.expr);
   const remainingMs = element.number(nfta.setElem.expiration);
   return {
     key: scalarsOf(keys, bytes),
-    ...(lastBytes === undefined ? {} : { last: scalarsOf(keys, lastBytes) }),
     bytes,
     isEnd: ((element.number(nfta.setElem.flags) ?? 0) & endOfInterval) !== 0,
     ...(data === undefined ? {} : { data }),

@@ -149,7 +149,6 @@ export class Connection {
   hasSentHello = false;
   /** Until when the verdict on the peer's hello is put off. */
   waitsUntil: Millis = never;
-  bytesIn = 0;
   bytesOut = 0;
   activeSince: Millis = never;
   weAccepted = false;
@@ -276,7 +275,6 @@ export class Connection {
 
   /** A generator, because the consumer may close the connection between two frames. */
   *received(now: Millis, bytes: Uint8Array): Generator<ConnectionEvent> {
-    this.bytesIn += bytes.length;
     this.#reader.push(bytes);
     while (this.state !== "ended") {
       const next = this.#reader.next(this.state === "handshaking" ? handshakeFrameBytesMax : frameBytesMax);

@@ -115,7 +115,7 @@ class RecentRows<Row> {
 }
 
 function refusalRow(now: Millis, connection: Connection, address: string, end: ConnectionEnd): ConnectionStatus {
-  const { remote, hello, bytesIn, bytesOut } = connection;
+  const { remote, hello, bytesOut } = connection;
   return {
     connection: undefined,
     outbound: false,
@@ -129,7 +129,6 @@ function refusalRow(now: Millis, connection: Connection, address: string, end: C
     failedAt: now,
     retryInMs: undefined,
     rttMs: undefined,
-    bytesIn,
     bytesOut,
   };
 }

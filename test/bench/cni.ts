@@ -3,6 +3,7 @@
  * rounds, alone and 50 at once. Plugins are called by direct execution or by cnitool, libcni's own client
  * (`cni-program.ts`); or by containerd, which starts a pod each time (`cni-pods.ts`).
  */
+
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";
@@ -13,6 +14,7 @@ import { endContainers } from "../lab/docker-host.ts";
 import { timePods } from "./cni-pods.ts";
 import type { CniTimes } from "./cni-rounds.ts";
 import { goProgram, pathOf } from "./programs.ts";
+import { say } from "./progress.ts";
 import { quantileOf, ratioOf } from "./statistics.ts";
 
 const standardPlugins = "/usr/lib/cni";
@@ -33,12 +35,7 @@ export interface CniReport {
 }
 
 /** Needs containernetworking-plugins; cnitool Go, containerd its package and busybox-static. Throws with the program's own words. */
-export async function measureCni(
-  way: CniWay,
-  rounds: number,
-  say: (line: string) => void,
-  signal: AbortSignal,
-): Promise<CniReport> {
+export async function measureCni(way: CniWay, rounds: number, signal: AbortSignal): Promise<CniReport> {
   const name = `bench-${process.pid}`;
   const folder = mkdtempSync(`${tmpdir()}/weave-bench-`);
   const exec = (member: string, command = "", ...args: string[]) =>

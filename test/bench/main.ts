@@ -2,6 +2,7 @@
  * `./test/bench/run`: sets up two hosts for each row, measures, and prints medians and ratios. Options choose other benchmarks.
  * Progress goes to standard error, and the table to standard output. The help lists the exit statuses.
  */
+
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
 import { resolve } from "node:path";
@@ -16,6 +17,7 @@ import { type Figure, figures } from "./measure.ts";
 import { measureNames, missingForNames, namesText } from "./names.ts";
 import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
 import { missingInstruments } from "./programs.ts";
+import { say } from "./progress.ts";
 import { mediansText, rowReports, tableText } from "./report.ts";
 import { playRounds } from "./rounds.ts";
 import { nameBefore, type Row } from "./row.ts";
@@ -141,7 +143,7 @@ async function main(): Promise<number> {
   const chosen = await chooseRows(options);
   if (lacks(await missingInstruments())) return 69;
   const signal = interruption();
-  const results = await playRounds({ rows: chosen, figures: wanted, condition, seconds, rounds, say, signal });
+  const results = await playRounds({ rows: chosen, figures: wanted, condition, seconds, rounds, signal });
   const reports = rowReports(chosen, results);
   const congestion = condition === "cubic" ? "cubic" : congestionControl();
   const set = `${condition} (${conditions[condition]}), TCP by ${congestion}, ${rounds} rounds, ${seconds} s a figure`;
@@ -173,7 +175,7 @@ async function programOf(version: string): Promise<string> {
 }
 
 async function measurePlugins(way: CniWay, options: Options): Promise<number> {
-  const report = await measureCni(way, options.rounds, say, interruption());
+  const report = await measureCni(way, options.rounds, interruption());
   publish(options, cniText(report), report);
   return 0;
 }
@@ -181,7 +183,7 @@ async function measurePlugins(way: CniWay, options: Options): Promise<number> {
 async function measurePolicies(options: Options): Promise<number> {
   if (lacks(await missingForPolicy())) return 69;
   const { rounds } = options;
-  const report = await measurePolicy(rounds, say, interruption());
+  const report = await measurePolicy(rounds, interruption());
   if (report === undefined) return 130;
   publish(options, `${rounds} rounds\n\n${policyText(report)}`, { rounds, ...report });
   return 0;
@@ -189,7 +191,7 @@ async function measurePolicies(options: Options): Promise<number> {
 
 async function measureQuestions(options: Options): Promise<number> {
   if (lacks(await missingForNames())) return 69;
-  const report = await measureNames(options.seconds, say, interruption());
+  const report = await measureNames(options.seconds, interruption());
   publish(options, namesText(report), report);
   return 0;
 }
@@ -220,7 +222,7 @@ async function measureBadLinks(options: Options): Promise<number> {
   const results = [];
   for (const { name, what, measure } of situations.filter(({ name }) => wanted === true || wanted.includes(name))) {
     say(`measuring ${name}`);
-    const taken = await measure({ rounds, seconds, say, signal }).catch((error: Error) => [
+    const taken = await measure({ rounds, seconds, signal }).catch((error: Error) => [
       { name: error.message, value: null, readings: [] },
     ]);
     if (signal.aborted) return 130;
@@ -242,8 +244,6 @@ function interruption(): AbortSignal {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => interrupt.abort());
   return interrupt.signal;
 }
-
-const say = (line: string): void => void process.stderr.write(`${line}\n`);
 
 const machine = {
   processor: cpus()[0]?.model ?? "unknown",

@@ -2,6 +2,7 @@
  * `./test/bench/run --names`: 10,000 names of one host, asked for by Debian's dnsperf from a container: at 10,000 questions a second; at
  * 5,000 while the host's datapath is busy with a stream; and as many as are answered.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +12,7 @@ import { labDownOrFail } from "../../weave-cli/lab/down.ts";
 import { labRun } from "../../weave-cli/lab/exec.ts";
 import { labUp } from "../../weave-cli/lab/up.ts";
 import { debianProgram, missingInstruments, reasonOf } from "./programs.ts";
+import { say } from "./progress.ts";
 import { quantileOf } from "./statistics.ts";
 
 export interface NamesFigure {
@@ -38,11 +40,7 @@ export async function missingForNames(): Promise<string | undefined> {
   return reasonOf([await debianProgram("dnsperf", "dnsperf", ["-h"])]) ?? (await missingInstruments());
 }
 
-export async function measureNames(
-  seconds: number,
-  say: (line: string) => void,
-  signal: AbortSignal,
-): Promise<NamesReport> {
+export async function measureNames(seconds: number, signal: AbortSignal): Promise<NamesReport> {
   const name = `bench-${process.pid}`;
   const folder = mkdtempSync(join(tmpdir(), "weave-bench-"));
   const exec = (member: string, command: string, ...args: readonly string[]) =>

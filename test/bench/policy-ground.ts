@@ -2,7 +2,8 @@
  * Two hosts of a lab for the benchmark of NetworkPolicy, with pods that the CNI plugin creates as for kubelet: a
  * hundred on the first host, and on the second the pods that they call. The cluster's other pods are objects only.
  */
-import { mkdtemp, rm } from "node:fs/promises";
+
+import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { PodObject, PolicyObjects } from "../../api/policy-types.ts";
@@ -17,6 +18,7 @@ import { labUp } from "../../weave-cli/lab/up.ts";
 import { cniCaller } from "../lab/cni-calls.ts";
 import { calledPods, podsHere, policyCluster } from "./policy-cluster.ts";
 import { PolicyHost } from "./policy-host.ts";
+import { say } from "./progress.ts";
 
 const addsAtOnce = 10;
 /** For an answer of a router, on a machine with much else to do. */
@@ -37,7 +39,7 @@ export interface PolicyGround extends AsyncDisposable {
   readonly called: readonly [PodPlace, PodPlace];
 }
 
-export async function policyGround(say: (line: string) => void, signal: AbortSignal): Promise<PolicyGround> {
+export async function policyGround(signal: AbortSignal): Promise<PolicyGround> {
   const name = `bench-${process.pid}`;
   await using making = new AsyncDisposableStack();
   making.defer(() => labDownOrFail(name).then(undefined, (error: Error) => say(error.message)));
@@ -51,8 +53,7 @@ export async function policyGround(say: (line: string) => void, signal: AbortSig
     onProgress: say,
     signal,
   });
-  const plugins = await mkdtemp(join(tmpdir(), "weave-bench-"));
-  making.defer(() => rm(plugins, { recursive: true, force: true }));
+  const { path: plugins } = making.use(await mkdtempDisposable(join(tmpdir(), "weave-bench-")));
   await labRun({
     lab: name,
     member: "h1",

@@ -11,6 +11,7 @@ import { atOnce } from "../../weave-cli/lab/at-once.ts";
 import { acceptConnections, type ConnectionReading, connectionReading, isLetThrough } from "./connections.ts";
 import { forbiddenPort, policyCounts, servicePort, someOf } from "./policy-cluster.ts";
 import type { PolicyGround } from "./policy-ground.ts";
+import { say } from "./progress.ts";
 import { tcpReading } from "./readings.ts";
 
 export interface TrafficReading extends ConnectionReading {
@@ -46,11 +47,8 @@ add rule ${tracker} forward ct state established accept
 
 export async function measureTraffic(
   ground: PolicyGround,
-  {
-    rounds,
-    say,
-    signal,
-  }: { readonly rounds: number; readonly say: (line: string) => void; readonly signal: AbortSignal },
+  rounds: number,
+  signal: AbortSignal,
 ): Promise<TrafficReport> {
   const [first, second] = ground.called;
   const servers: number[] = [];

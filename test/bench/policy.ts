@@ -2,10 +2,12 @@
  * `./test/bench/run --policy`: the cost of NetworkPolicy with 1,000 policies and 5,000 pods, 100 of them here: until it
  * is in force, in memory, and of connections.
  */
+
 import { policyGround } from "./policy-ground.ts";
 import { measureTraffic, reference, type TrafficReading, type TrafficReport } from "./policy-traffic.ts";
 import { type Changes, measureUpdates, type UpdatesReport } from "./policy-updates.ts";
 import { debianProgram, missingInstruments, reasonOf } from "./programs.ts";
+import { say } from "./progress.ts";
 import { quantileOf, ratioOf, summaryOf } from "./statistics.ts";
 
 export interface PolicyReport {
@@ -20,16 +22,12 @@ export async function missingForPolicy(): Promise<string | undefined> {
 }
 
 /** Undefined when it was interrupted. */
-export async function measurePolicy(
-  rounds: number,
-  say: (line: string) => void,
-  signal: AbortSignal,
-): Promise<PolicyReport | undefined> {
+export async function measurePolicy(rounds: number, signal: AbortSignal): Promise<PolicyReport | undefined> {
   try {
-    await using ground = await policyGround(say, signal);
+    await using ground = await policyGround(signal);
     say("handing in everything, then changes");
     const updates = await measureUpdates(ground, signal);
-    return { updates, traffic: await measureTraffic(ground, { rounds, say, signal }) };
+    return { updates, traffic: await measureTraffic(ground, rounds, signal) };
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;

@@ -18,10 +18,9 @@ export interface ProcessUsage {
 export function cpuOf(stat: string, hertz = 100): { readonly cpuSeconds: number } | undefined {
   // The program's name, in parentheses, may hold anything.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  const [user, system, childUser, childSystem] = fields.slice(11, 15).map(Number);
-  if (user === undefined || system === undefined || childUser === undefined || childSystem === undefined)
-    return undefined;
-  return { cpuSeconds: (user + system + childUser + childSystem) / hertz };
+  // In user space and in the kernel, its own and its children's.
+  const ticks = fields.slice(11, 15).map(Number);
+  return ticks.length < 4 ? undefined : { cpuSeconds: ticks.reduce((sum, one) => sum + one) / hertz };
 }
 
 /** Parses /proc/PID/smaps_rollup. */

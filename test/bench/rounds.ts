@@ -6,6 +6,7 @@ import { countedSeconds, measureAtRest, settleSeconds } from "./at-rest.ts";
 import { awaitDirect, measureFailover } from "./failover.ts";
 import { Ground } from "./ground.ts";
 import { type MeasureOptions, measure, type Reading, restFigures, serve } from "./measure.ts";
+import { say } from "./progress.ts";
 import type { Row, Way } from "./row.ts";
 
 export interface Results {
@@ -18,8 +19,6 @@ export interface Results {
 export interface RoundsOptions extends MeasureOptions {
   readonly rows: readonly Row[];
   readonly rounds: number;
-  /** A line of progress. */
-  readonly say: (line: string) => void;
   /** Ends after the row at hand when aborted. */
   readonly signal: AbortSignal;
 }
@@ -29,7 +28,7 @@ const failoversMax = 3;
 
 /** All rows are up from the first round to the last: to start one takes longer than to measure it. */
 export async function playRounds(options: RoundsOptions): Promise<Results> {
-  const { rows, figures = [], rounds, condition, say, signal } = options;
+  const { rows, figures = [], rounds, condition, signal } = options;
   const troubles = new Map<string, string>();
   const readings = new Map<string, Reading[]>();
   const ways: Started[] = [];

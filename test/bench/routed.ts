@@ -40,22 +40,17 @@ export async function startWireguard(
     processes.push(await ground.start(host, program, ["-f", wireguardLink(index)], environment));
     await awaitLink(host, wireguardLink(index));
     const secret = `${ground.folder}/wireguard-${index}`;
-    writeFileSync(secret, (keys[index] as WireguardKeys).secret, { mode: 0o600 });
+    writeFileSync(secret, keys[index]!.secret, { mode: 0o600 });
     await run("ip", ["address", "add", `${wireguardAddress(index)}/24`, "dev", wireguardLink(index)], { netns: host });
     await run("ip", ["link", "set", wireguardLink(index), "mtu", String(containerMtu), "up"], { netns: host });
-    const peer = ["peer", (keys[other] as WireguardKeys).open, "allowed-ips", "0.0.0.0/0"];
+    const peer = ["peer", keys[other]!.open, "allowed-ips", "0.0.0.0/0"];
     const to = ["endpoint", `${ground.places[other]?.address}:51820`];
     await run(tool, ["set", wireguardLink(index), "listen-port", "51820", "private-key", secret, ...peer, ...to]);
   }
   return processes;
 }
 
-interface WireguardKeys {
-  readonly secret: string;
-  readonly open: string;
-}
-
-async function wireguardKeys(tool: string): Promise<WireguardKeys> {
+async function wireguardKeys(tool: string): Promise<{ readonly secret: string; readonly open: string }> {
   const secret = (await run(tool, ["genkey"])).stdout;
   return { secret, open: (await run(tool, ["pubkey"], { input: secret })).stdout.trim() };
 }

@@ -60,7 +60,7 @@ export function ours(row: OurRow): Row {
         for (const index of [0, 1])
           await status(ground, index, ({ connections }) => connections.some((one) => one.carrier === carrier));
       }
-      const { router, datapath } = await established(ground, 0, path, cipher);
+      const { router, datapath } = await established(ground, path, cipher);
       await launch(ground, 2, program, [...common, one.address]);
       return {
         hasRelay: true,
@@ -101,14 +101,11 @@ async function attach(ground: Ground, index: number, program: string): Promise<s
 }
 
 /** Waits until exactly the path under test is established. */
-function established(ground: Ground, index: number, path: string, cipher: string | undefined): Promise<StatusView> {
-  return status(
-    ground,
-    index,
-    ({ connections, datapath }) =>
-      connections.some(({ state }) => state === "established") &&
-      datapath.peers.some((peer) => peer.path === path && (cipher === undefined || peer.suite === cipher)),
-  );
+function established(ground: Ground, path: string, cipher: string | undefined): Promise<StatusView> {
+  const isEnough = ({ connections, datapath }: StatusView) =>
+    connections.some(({ state }) => state === "established") &&
+    datapath.peers.some((peer) => peer.path === path && (cipher === undefined || peer.suite === cipher));
+  return status(ground, 0, isEnough);
 }
 
 async function status(ground: Ground, index: number, isEnough: (view: StatusView) => boolean): Promise<StatusView> {

@@ -13,7 +13,6 @@ import {
   defaultPort,
   defaultRange,
   defaultStateDirectory,
-  tunnelBytes,
 } from "../../api/defaults.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
 import { configFile } from "../../api/launch-options.ts";
@@ -158,7 +157,6 @@ function optionsOf(
         ? (JSON.parse(metricsAt) as { port: number }).port
         : (parseHostPort(given("metrics-addr") ?? "", defaultMetricsPort)?.port ?? defaultMetricsPort),
     overlayMtu: status?.router.mtu ?? numberOf(given("mtu")) ?? defaultMtu,
-    tunnelBytes,
     range: parseCidr(status?.ipam.range ?? given("ipalloc-range") ?? defaultRange) ?? (parseCidr(defaultRange) as Cidr),
     passwordFiles: [given("password-file") ?? []].flat(),
     ours: status === undefined ? [] : [status.router.pid, status.datapath.pid].filter((pid) => pid !== null),

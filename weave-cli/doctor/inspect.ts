@@ -8,7 +8,7 @@
 import { existsSync } from "node:fs";
 import { access, constants, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import { defaultCniFolders } from "../../api/defaults.ts";
+import { defaultCniFolders, tunnelBytes } from "../../api/defaults.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { checkRequirements } from "../../host/preflight.ts";
@@ -33,7 +33,6 @@ export interface InspectOptions {
   readonly port: number;
   readonly metricsPort: number;
   readonly overlayMtu: number;
-  readonly tunnelBytes: number;
   readonly range: Cidr;
   readonly stateDirectory: string;
   /** Why a launch would refuse the state directory, according to the router's own check. */
@@ -48,7 +47,7 @@ export interface InspectOptions {
 }
 
 export async function inspectHost(options: InspectOptions): Promise<readonly Finding[]> {
-  const { port, metricsPort, overlayMtu, tunnelBytes, range, ours, ways, seenAt } = options;
+  const { port, metricsPort, overlayMtu, range, ours, ways, seenAt } = options;
   const devices = await underlayDevices(ways.map(({ address }) => address));
   const packetBytes = Math.min(overlayMtu + tunnelBytes, ...devices.map(({ mtu }) => mtu));
   const [kernel, listeners, overlapping, resources, state, waysFound] = await Promise.all([

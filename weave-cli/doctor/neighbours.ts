@@ -72,9 +72,6 @@ async function flushFindings(): Promise<readonly Finding[]> {
 
 /** Empty if the command fails. */
 async function outputOf(command: string): Promise<string> {
-  try {
-    return (await run("env", ["LC_ALL=C", ...command.split(" ")])).stdout;
-  } catch {
-    return "";
-  }
+  const [program = "", ...words] = command.split(" ");
+  return (await run(program, words).catch(() => undefined))?.stdout ?? "";
 }

@@ -80,10 +80,7 @@ async function lossTo(address: string): Promise<number> {
 async function passes(address: string, bytes: number): Promise<boolean> {
   const payload = bytes - (familyOf(address) === "IPv6" ? 48 : 28);
   const args = ["-n", "-q", "-c1", `-W${patienceSeconds}`, "-M", "do", "-s", String(payload), address];
-  return run("ping", args).then(
-    () => true,
-    () => false,
-  );
+  return run("ping", args).then(Boolean, () => false);
 }
 
 function dial(host: string, port: number, roundTripMs: number): Promise<WayFacts["dialled"]> {

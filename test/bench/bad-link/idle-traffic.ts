@@ -1,8 +1,10 @@
 /** Counts the traffic of an idle host: TCP and UDP on its uplink, sent and received, with IP headers. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../../host/netns.ts";
 import { underlayInterface } from "../../../weave-cli/lab/underlay.ts";
 import { megabytesPerDay } from "../at-rest.ts";
+import { say } from "../progress.ts";
 import { BenchLab } from "./bench-lab.ts";
 import { figureOf, type Situation } from "./situation.ts";
 import { pings } from "./traffic.ts";
@@ -10,7 +12,7 @@ import { pings } from "./traffic.ts";
 const restMinutes = 4;
 const countedMinutes = 10;
 
-export const idleTraffic: Situation = async ({ say, signal }) => {
+export const idleTraffic: Situation = async ({ signal }) => {
   await using small = await BenchLab.up(signal, { hosts: 3 });
   await using homes = await BenchLab.up(signal, { hosts: 3, nats: { h2: "port-restricted", h3: "port-restricted" } });
   await using large = await BenchLab.up(signal, { hosts: 11 });

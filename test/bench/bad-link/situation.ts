@@ -1,11 +1,11 @@
 /** The options and results of each measurement of `--bad-link`. */
+import { say } from "../progress.ts";
 import { summaryOf } from "../statistics.ts";
 
 export interface BadLinkOptions {
   readonly rounds: number;
   /** The duration of a stream on a fast link. Situations with slow links choose a longer one. */
   readonly seconds: number;
-  readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
@@ -21,7 +21,7 @@ export type Situation = (options: BadLinkOptions) => Promise<readonly Figure[]>;
 
 /** Plays the rounds. Each returns its readings by name, with NaN for one that failed. */
 export async function inRounds(
-  { rounds, say, signal }: BadLinkOptions,
+  { rounds, signal }: BadLinkOptions,
   play: (round: number) => Promise<Readonly<Record<string, number>>>,
 ): Promise<readonly Figure[]> {
   const taken = new Map<string, number[]>();
