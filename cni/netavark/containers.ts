@@ -11,7 +11,7 @@ import type { Overlay } from "../../features/containers/overlay.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
 import type { Task } from "../../host/periodic.ts";
-import { inspectPod, type PodmanEvent, watchPodman } from "../../host/podman.ts";
+import { inspectPod, networksWithPodmansDns, type PodmanEvent, watchPodman } from "../../host/podman.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
 import { atMost, queuesByName, sharedTurns } from "../../host/turns.ts";
 import { StoppedContainers } from "./stopped.ts";
@@ -23,7 +23,7 @@ const firstRetryMs: Millis = 100;
 const retryMsMax: Millis = 10_000;
 /** Each is a process of podman. */
 const readsAtOnce = 4;
-const stoppedEveryMs: Millis = 20_000;
+const pollEveryMs: Millis = 20_000;
 const fastArpMs: Millis = 50;
 
 /**
@@ -62,7 +62,10 @@ interface Watched {
 
 export class PodmanContainers {
   readonly name = "podman";
-  readonly tasks: readonly Task[] = [{ everyMs: stoppedEveryMs, run: () => this.#reconcileStopped() }];
+  readonly tasks: readonly Task[] = [
+    { everyMs: pollEveryMs, run: () => this.#reconcileStopped() },
+    { everyMs: pollEveryMs, run: () => this.#readPodmansDns() },
+  ];
   readonly #deps: Deps;
   readonly #stopped: StoppedContainers;
   /** podman does not run on a host whose containers have never used it. A container may be removed while it answers. */
@@ -70,6 +73,8 @@ export class PodmanContainers {
     if (this.#isClosed || this.#deps.overlay.containers.stored.withNames("podman").length === 0) return;
     await this.#stopped.reconcile().catch(() => ignoreError("podman-is-asked-again"));
   });
+  /** As `networksWithPodmansDns` last returned it. */
+  #withPodmansDns: ReadonlyMap<string, string> = new Map();
   readonly #byContainer = queuesByName();
   readonly #limited = atMost(readsAtOnce);
   readonly #watched = new Map<string, Watched>();
@@ -100,7 +105,24 @@ export class PodmanContainers {
 
   warnings(): readonly string[] {
     const troubles = Array.from(this.#retries.values(), ({ trouble }) => trouble);
-    return [...troubles, this.#eventsTrouble].filter((trouble) => trouble !== undefined);
+    return [...troubles, this.#eventsTrouble, ...this.#twoServersWarnings()].filter((trouble) => trouble !== undefined);
+  }
+
+  /** Polled, because podman does not call the plugin when it connects a container to another driver's network. */
+  async #readPodmansDns(): Promise<void> {
+    if (!this.#deps.overlay.endpoints.all().some(({ tag }) => tag === podmanTag)) return;
+    this.#withPodmansDns = await networksWithPodmansDns().catch(() => this.#withPodmansDns);
+  }
+
+  /** podman lists the servers of a container's networks in random order, and neither knows the other's names (decision 0116). */
+  #twoServersWarnings(): ReadonlySet<string> {
+    const warnings = this.#deps.overlay.endpoints.all().flatMap(({ containerId: id, tag, names, description }) => {
+      const network = this.#withPodmansDns.get(id);
+      // A network with --disable-dns gives neither names nor a server.
+      if (network === undefined || tag !== podmanTag || !names.some(({ source }) => source === "runtime")) return [];
+      return `the container ${description?.name ?? id.slice(0, 12)} may miss the mesh's names, or take them for those of podman's network ${network}, because podman orders its two DNS servers at random. Create ${network} again with -d weave, or with --disable-dns if it publishes ports`;
+    });
+    return new Set(warnings);
   }
 
   close(): void {

@@ -103,6 +103,27 @@ test("a stopped container keeps its names without an address, until it loses the
   await has({});
 });
 
+test("weave status names a container that has podman's DNS server too, and both remedies work", async () => {
+  const warned = async () => (await lab.exec("h1", "weave", "status")).stdout.match(/\S+ may miss the mesh.*/g) ?? [];
+  const run = (name: string, flags: string) => shell(`podman run -d --name ${name} ${flags} ${webImage}`);
+  await shell(`podman network create back; podman network create --disable-dns ports
+    podman network create -d weave --disable-dns --internal -o network=mesh nameless; podman network create -d weave inner`);
+  await run("inner-db", "--network inner --network-alias db");
+  await start("mended", "--network inner");
+  await start("published", "--network ports");
+  await run("local", "--network back --network nameless");
+  await start("torn");
+  await shell("podman network connect back torn");
+  await expect
+    .poll(warned, { timeout: 45_000, interval: 1_000 })
+    .toEqual([expect.stringMatching(/^torn .* network back,/)]);
+  // The policy closes the mesh's db to this container.
+  for (const name of ["db", "web"]) await prints("mended", get(name), "hello");
+  await prints("published", get("web"), "hello");
+  await shell("podman rm -f -t0 inner-db mended published local torn");
+  expect(await warned()).toEqual([]);
+}, 180_000);
+
 test("the labels of an image select nothing", async () => {
   await shell("podman commit -q web labelled");
   expect(await shell("podman image inspect -f {{.Labels.app}} labelled")).toBe("web");
