@@ -37,6 +37,7 @@ export const NamesView = v.object({
   names: v.array(
     v.object({
       ...RegisteredName.entries,
+      container: v.optional(about(v.string(), "The name of its container, if that runs.")),
       host: about(v.object({ id: v.string(), name: v.string() }), "The host that published it."),
       away: about(
         v.boolean(),

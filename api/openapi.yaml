@@ -2402,6 +2402,7 @@ components:
               owner:
                 type: string
                 description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
+              container: {type: string, description: "The name of its container, if that runs."}
               host:
                 type: object
                 properties: {id: {type: string}, name: {type: string}}

@@ -5,6 +5,7 @@ import { WeaveClient } from "../api/client.ts";
 import { invalidField } from "../api/error.ts";
 import type { NameRequest, NamesView } from "../api/names.ts";
 import { ipOf, isIp } from "../base/ip.ts";
+import { isRuntimeId } from "../host/attachment.ts";
 import { cliError } from "./error.ts";
 import { note, print } from "./output.ts";
 import { table } from "./render.ts";
@@ -91,15 +92,12 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
   const headings = ["NAME", ...(hasSeparate ? ["NETWORK"] : []), "ADDRESSES", "CONTAINER", "HOST"];
   const short = (name: string) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name);
   const approved = approvals.map(({ name, host }) => [short(name), host.name || "(gone)"]);
-  // A runtime's container is known to other hosts only by its DNS names. The aliases are marked.
-  const own = new Map(
-    names
-      .filter(({ alias }) => !alias)
-      .toReversed()
-      .map((one) => [`${one.host.id} ${one.owner}`, short(one.name)]),
-  );
-  const containerOf = (owner: string, host: string) =>
-    (/^([0-9a-f]{64}$|\+docker:)/.test(owner) ? own.get(`${host} ${owner}`) : undefined) ?? owner;
+  // A stopped container is known only by its DNS names. The aliases are marked.
+  const own = new Map([
+    ...names.flatMap((one) => (one.alias ? [] : [[`${one.host.id} ${one.owner}`, short(one.name)] as const])),
+    ...names.flatMap((one) => (one.container ? [[`${one.host.id} ${one.owner}`, one.container] as const] : [])),
+  ]);
+  const containerOf = (owner: string, host: string) => (isRuntimeId(owner) && own.get(`${host} ${owner}`)) || owner;
   const rows = names.map(({ name, network, addresses, owner, host, away, unhealthy, overridden }) => [
     short(name),
     ...(hasSeparate ? [network ?? "weave"] : []),

@@ -208,9 +208,10 @@ export class MeshNames {
   status(): NamesView {
     const { listening, counts, upstream } = this.server;
     const names = [...this.#hosts].flatMap(([, { holdings, isAway: away }]) =>
-      [...holdings].flatMap(([{ hostId, hostName }, list]) =>
+      [...holdings].flatMap(([{ hostId, hostName, name: container }, list]) =>
         list.map((holding) => ({
           ...this.viewOf(holding),
+          ...(container !== undefined && { container }),
           host: { id: hostId, name: hostName },
           away,
           ...(this.server.index.winnerOver(holding) && { overridden: true }),

@@ -15,7 +15,7 @@ import { ipOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
 import type { Overlay } from "../containers/overlay.ts";
-import { type AddressOwner, dockersPrefix, isDockers } from "../containers/owners.ts";
+import { type AddressOwner, dockersPrefix, isDockers, portOf } from "../containers/owners.ts";
 import { dockerError, unsupported } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { separateSubnets } from "./network-routes.ts";
@@ -156,7 +156,9 @@ async function ensureNetworkOf(pool: Cidr, overlay: DockerOverlay, signal: Abort
 /** An unknown address is not an error: it was released when its container vanished. */
 export async function releaseAddress(request: Fields, overlay: Overlay): Promise<object> {
   const owner = ownerOf(parseIpv4(textAt(request, "Address") ?? ""), overlay);
-  if (owner !== undefined) await overlay.release(owner);
+  // Docker may release the address of a stale endpoint late, when another container has it.
+  if (owner !== undefined && overlay.endpoints.get(portOf(owner))?.nameInside === undefined)
+    await overlay.release(owner);
   return {};
 }
 

@@ -220,7 +220,12 @@ export class HostDocker {
 
   /** Notes the names that a container has also without a row. Undefined: it is removed. Call it in the container's turn. */
   async #read(id: string): Promise<DockerContainer | undefined> {
+    // Before the question, whose answer waits for a start that is under way.
+    const waiting = this.overlay.endpoints.all().filter((row) => row.waits && row.description?.id === id);
     const container = await inspectContainer(id);
+    // Docker has deleted these endpoints while no router ran.
+    const tags = container?.networks.map(({ endpoint }) => recordTag(endpoint));
+    for (const row of waiting) if (!tags?.includes(row.tag ?? "")) await this.overlay.containers.leave(ownerBy(row));
     const ours = await this.overlay.dockerNetworks.namesWhenRead();
     const memberships = container?.networks.filter(({ network }) => !withoutNames.includes(network)) ?? [];
     this.#resolvers?.setOwnNetworks(

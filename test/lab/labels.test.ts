@@ -141,7 +141,7 @@ test("weave attach changes a container that is on the network, also for after it
 test("a policy covers a container's addresses on all networks", async () => {
   for (const host of hosts)
     for (const name of ["a", "b"])
-      await docker(host, "network", "create", "-d", "weave", "--ipam-driver", "null", name);
+      await docker(host, "network", "create", "-d", "weave", "--ipam-driver", "weave", "--ipv6", name);
   const onBoth = async (host: string, name: string, ...words: string[]) => {
     await docker(host, "create", "--name", name, "--network", "a", ...words);
     await docker(host, "start", name);

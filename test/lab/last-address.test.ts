@@ -72,6 +72,21 @@ test.each(
   },
 );
 
+test("a container that is removed while no router runs leaves at the next launch, and its successor gets its address", async () => {
+  const run = `run -d --network weave --name ghost ${busyboxImage}`;
+  await docker("h2", run);
+  const address = await addressOf("h2", "ghost");
+  await lab.ok("h2", "weave", "stop");
+  await docker("h2", "rm -f ghost");
+  await labStart(lab.name, "h2");
+  const isGone = async () => !(await lab.ok("h2", "weave", "ps")).includes(address.trim());
+  // The sweep would need a minute.
+  await until(isGone, { what: "the row to go", timeoutMs: 40_000 });
+  await docker("h2", run);
+  expect(await addressOf("h2", "ghost")).toBe(address);
+  await docker("h2", "rm -f ghost");
+});
+
 test("a Redis Cluster forms again after its three hosts lost power", { timeout: 300_000 }, async () => {
   const members = ["h1", "h2", "h3"] as const;
   const server = "/opt/redis-server --cluster-enabled yes --protected-mode no --appendonly yes --appendfsync always";
