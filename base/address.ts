@@ -60,6 +60,10 @@ export function formatCidr(cidr: Cidr): Prefix {
   return prefixOf(formatIpv4(cidr.address), cidr.prefixLength);
 }
 
+export function isSameCidr(a: Cidr, b: Cidr | undefined): boolean {
+  return a.address === b?.address && a.prefixLength === b.prefixLength;
+}
+
 /** How many addresses a prefix of this length spans: 1 to 2^32. */
 export function cidrSize(prefixLength: number): number {
   return 2 ** (32 - prefixLength);

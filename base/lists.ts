@@ -1,8 +1,8 @@
 /** Lists, item by item. */
 
-/** The very same items in the same order: then the work on them need not be repeated. */
-export function areSameItems<T>(a: readonly T[], b: readonly T[]): boolean {
-  return a.length === b.length && a.every((item, at) => item === b[at]);
+/** The same items in the same order, by default the very same: then the work on them need not be repeated. */
+export function areSameItems<T>(a: readonly T[], b: readonly T[], areSame = (x: T, y: T) => x === y): boolean {
+  return a.length === b.length && a.every((item, at) => areSame(item, b[at] as T));
 }
 
 /** The first item of each group, then the second of each, and so on. */

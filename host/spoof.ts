@@ -19,6 +19,7 @@
 import { formatIpv4, type Ipv4 } from "../base/address.ts";
 import { type IpFamily, parseIp } from "../base/ip.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
+import { getOrCreate } from "../base/maps.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { listCounters, listElements } from "./nftables/listing.ts";
@@ -41,9 +42,7 @@ type PortElements = Readonly<Record<keyof typeof identitySets, readonly Element[
 const portsByNetns = new Map<string, Map<string, PortElements>>();
 
 function portsIn(netns = ""): Map<string, PortElements> {
-  const ports = portsByNetns.get(netns) ?? new Map<string, PortElements>();
-  portsByNetns.set(netns, ports);
-  return ports;
+  return getOrCreate(portsByNetns, netns, () => new Map<string, PortElements>());
 }
 
 /** Allows these ports and no others. For a router that starts. @throws HOST_NFTABLES_REFUSED */

@@ -12,8 +12,10 @@
  * container, and usage records stay short. Durable under `ipam/allocation/`, `ipam/rest/`, `ipam/lease/` and
  * `ipam/forgot`. Cost of a pick: O(our ranges + leases).
  */
+
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { DurableState } from "../base/machine.ts";
+import { getOrCreate } from "../base/maps.ts";
 import type { Millis } from "../base/time.ts";
 import { isChoosable } from "./address-checks.ts";
 import { type AddressOwner, floatingOwner } from "./ipam-types.ts";
@@ -365,10 +367,7 @@ export class AssignedAddresses {
   #remember(address: Ipv4, allocation: Allocation): void {
     this.#allocated.set(address, allocation);
     this.#allocations = undefined;
-    const key = ownerKey(allocation.owner);
-    const addresses = this.#byOwner.get(key) ?? new Set();
-    addresses.add(address);
-    this.#byOwner.set(key, addresses);
+    getOrCreate(this.#byOwner, ownerKey(allocation.owner), () => new Set<Ipv4>()).add(address);
   }
 
   #rest(address: Ipv4, now: Millis, isClaimed: boolean): void {

@@ -2,8 +2,10 @@
  * Finds addresses that containers of several hosts have. That happens if two admins took the addresses of a removed host
  * while they were separated, or if a host went on with an old copy of its store. Cost: O(blocks of all usage records).
  */
+
 import type { Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { getOrCreate } from "../base/maps.ts";
 import type { DuplicateAddress } from "./ipam-types.ts";
 import { type Block, type Usage, usedIn } from "./record.ts";
 
@@ -29,10 +31,6 @@ function duplicatesInBlock(
 ): readonly DuplicateAddress[] {
   const users = new Map<Ipv4, PeerKey[]>();
   for (const { host, block } of sharers)
-    for (const address of usedIn(block)) {
-      const hosts = users.get(address) ?? [];
-      hosts.push(host);
-      users.set(address, hosts);
-    }
+    for (const address of usedIn(block)) getOrCreate(users, address, () => []).push(host);
   return [...users].flatMap(([address, hosts]) => (hosts.length > 1 ? [{ address, hosts: hosts.toSorted() }] : []));
 }

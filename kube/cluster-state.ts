@@ -108,14 +108,10 @@ class Kind<T> implements Listener<Named<T>> {
   readonly #byName = new Map<string, T>();
   /** Names of the objects that were added, changed or deleted since the last update of the router. */
   readonly #news = new Set<string>();
-  #isListed = false;
+  isListed = false;
 
   constructor(noted: () => void) {
     this.#noted = noted;
-  }
-
-  get isListed(): boolean {
-    return this.#isListed;
   }
 
   get hasNews(): boolean {
@@ -126,8 +122,8 @@ class Kind<T> implements Listener<Named<T>> {
     const names = new Set(listed.map(({ name }) => name));
     for (const name of this.#byName.keys()) if (!names.has(name)) this.remove({ name });
     for (const one of listed) this.set(one);
-    if (this.#isListed) return;
-    this.#isListed = true;
+    if (this.isListed) return;
+    this.isListed = true;
     this.#noted();
   }
 

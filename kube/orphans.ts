@@ -15,7 +15,7 @@ export const orphanedAfterMs: Millis = 15 * 60_000;
 
 export class Orphans {
   /** For each container, the time since which its pod has been gone. */
-  readonly #since = new Map<string, Millis>();
+  #since = new Map<string, Millis>();
 
   /** `pods`: all of this node. @returns the containers to be taken off the mesh */
   update<Container extends PodContainer>(
@@ -24,9 +24,7 @@ export class Orphans {
     pods: ReadonlySet<string>,
   ): readonly Container[] {
     const alone = containers.filter(({ pod }) => !pods.has(pod));
-    const names = new Set(alone.map(nameOf));
-    for (const name of this.#since.keys()) if (!names.has(name)) this.#since.delete(name);
-    for (const name of names) if (!this.#since.has(name)) this.#since.set(name, now);
+    this.#since = new Map(alone.map(nameOf).map((name) => [name, this.#since.get(name) ?? now]));
     return alone.filter((one) => now - (this.#since.get(nameOf(one)) ?? now) >= orphanedAfterMs);
   }
 

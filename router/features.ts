@@ -22,8 +22,8 @@ import { dockerFeature } from "../features/docker/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
 import { lanFeature } from "../features/lan/feature.ts";
-import { multicastFeature } from "../features/multicast/feature.ts";
-import { networksFeature } from "../features/networks/feature.ts";
+import { HostMulticast } from "../features/multicast/host-multicast.ts";
+import { Networks } from "../features/networks/host-networks.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
@@ -46,7 +46,7 @@ export function featuresOf(
   status: () => RouterStatus,
 ) {
   // Features that others use. Each gets only those above it.
-  const networks = networksFeature(context, config);
+  const networks = new Networks(context, config);
   const table = context.endpoints;
   const storedNames = new StoredNames(context.store);
   const stored = new StoredContainers(context, table);
@@ -98,7 +98,7 @@ export function featuresOf(
     hostNameFeature(context, config),
     routes,
     docker,
-    multicastFeature(context, networks),
+    new HostMulticast({ ...context, networks }),
     refusedSenders,
     {
       name: "containers' API",

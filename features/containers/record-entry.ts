@@ -2,12 +2,14 @@
  * The entries of a host's record: what the host tells all others about its containers and itself. The record is a list of pages, so
  * that a change among thousands of entries sends a few dozen of them again. Pure.
  */
+
 import * as v from "valibot";
 import type { Labels } from "../../api/policy-types.ts";
 import { wholeNumber } from "../../api/schema.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { parseIp } from "../../base/ip.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import { isPrintable } from "../../base/printable.ts";
 import { containerIdPattern } from "../../host/attachment.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
@@ -125,9 +127,7 @@ const texts = new WeakMap<RecordEntry, string>();
 
 /** The entry as JSON. Entries with the same text are the same. */
 export function textOf(entry: RecordEntry): string {
-  const text = texts.get(entry) ?? JSON.stringify(entry);
-  texts.set(entry, text);
-  return text;
+  return getOrCreate(texts, entry, () => JSON.stringify(entry));
 }
 
 /**

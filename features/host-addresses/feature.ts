@@ -169,8 +169,7 @@ export class HostAddresses implements Feature {
   }
 
   #list(key: ListKey): readonly string[] {
-    const bytes = this.#context.store.get(key);
-    return v.parse(v.fallback(v.array(v.string()), []), bytes ? jsonIn(bytes) : []);
+    return v.parse(v.fallback(v.array(v.string()), []), jsonIn(this.#context.store.get(key)));
   }
 
   #prepend(key: ListKey, items: readonly string[]): void {

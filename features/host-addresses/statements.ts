@@ -1,5 +1,7 @@
 /** The addresses of hosts that members share, and which of them a router uses (decision 0092). Pure. */
+
 import * as v from "valibot";
+import { wholeNumber } from "../../api/schema.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { parseIp } from "../../base/ip.ts";
@@ -29,12 +31,7 @@ export const hostAddresses = new SharedValue({
   schema: v.object({
     addresses: validItems(Address, perAuthorMax),
     /** The author's TCP and UDP port on the outside of its home router. */
-    mapped: v.optional(
-      v.object({
-        host: v.pipe(v.string(), v.ipv4()),
-        port: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535)),
-      }),
-    ),
+    mapped: v.optional(v.object({ host: v.pipe(v.string(), v.ipv4()), port: wholeNumber(1, 65_535) })),
   }),
   toJson: (value) => (value.addresses.length === 0 ? undefined : value),
 });

@@ -21,12 +21,8 @@ export function lanFeature(context: FeatureContext, networks: Networks, machine 
   const keepReachFresh = () => {
     if (context.clock.now() - checkedAt < checkEveryMs) return;
     checkedAt = context.clock.now();
-    context.check(
-      context
-        .peers()
-        ?.get(context.self)
-        ?.connections.map(({ peer }) => peer) ?? [],
-    );
+    const connections = context.peers()?.get(context.self)?.connections ?? [];
+    context.check(connections.map(({ peer }) => peer));
   };
   const lan = new HostLan({ ...context, networks, machine, reach, keepReachFresh });
   const handlers: Feature["handlers"] = {

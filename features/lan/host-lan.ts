@@ -14,7 +14,7 @@ import { isLanPort } from "./lan-interface.ts";
 import { LanPort, type LanPortParts } from "./lan-port.ts";
 import { type LanFilter, lanMtu, lanRules } from "./lan-rules.ts";
 import { lanPorts, lanPortsMax, type PortSetting } from "./settings.ts";
-import { TunnelEnds } from "./tunnel-ends.ts";
+import { endpointsOf, hostEndsOf, tunnelEnds } from "./tunnel-ends.ts";
 
 interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "keepReachFresh" | "machine"> {
   readonly networks: Pick<Networks, "find" | "get" | "hold" | "release">;
@@ -29,7 +29,7 @@ export class HostLan {
   readonly #parts: HostLanParts;
   readonly #inTurn = oneAtATime();
   readonly #shared: ReturnType<typeof lanPorts.on>;
-  readonly #ends: TunnelEnds;
+  readonly #ends: ReturnType<typeof tunnelEnds.on>;
   #settings: readonly PortSetting[];
   readonly #working = new Map<string, LanPort>();
   /** By port, why it does not work. */
@@ -42,7 +42,7 @@ export class HostLan {
   constructor(parts: HostLanParts) {
     this.#parts = parts;
     this.#shared = lanPorts.on(parts);
-    this.#ends = new TunnelEnds(parts, parts.machine.ownAddresses);
+    this.#ends = tunnelEnds.on(parts);
     this.#settings = this.#shared.get({ host: parts.self })?.ports ?? [];
   }
 
@@ -61,8 +61,13 @@ export class HostLan {
     this.#inBackground(() => this.#shareEnds());
   }
 
+  /** Shares this host's tunnel ends, or withdraws them. @throws SHARED_VALUES_FULL */
   async #shareEnds(): Promise<void> {
-    if (!this.#isClosed) await this.#ends.share(this.#shared.all().length > 0);
+    if (this.#isClosed) return;
+    const { self: host, machine, port } = this.#parts;
+    const isNeeded = this.#shared.all().length > 0 && this.#parts.confinement() === undefined;
+    const value = isNeeded ? hostEndsOf(machine.ownAddresses(), port) : undefined;
+    if (!this.#ends.has({ host }, value)) await this.#ends.set({ host }, value);
   }
 
   /** The filter depends on the ring's range. */
@@ -72,7 +77,7 @@ export class HostLan {
 
   update(names: ReadonlySet<string>): void {
     const changedPorts = this.#shared.update(names);
-    const haveEndsChanged = this.#ends.update(names);
+    const haveEndsChanged = this.#ends.update(names).length > 0;
     if (!this.#hasBegun) return;
     // After a host's disk was put back to an earlier day, the mesh returns the settings that the host stored since.
     if (changedPorts.some(({ host }) => host === this.#parts.self)) this.#inBackground(() => this.#readSettings());
@@ -103,11 +108,8 @@ export class HostLan {
   }
 
   statusLine(): string | undefined {
-    return (
-      this.list()
-        .map(({ port, state }) => `${port} ${state}`)
-        .join(", ") || undefined
-    );
+    const states = this.list().map(({ port, state }) => `${port} ${state}`);
+    return states.join(", ") || undefined;
   }
 
   warnings(): readonly string[] {
@@ -135,7 +137,14 @@ export class HostLan {
 
   /** @throws LAN_PORT_UNKNOWN */
   unbridge(port: string): Promise<void> {
-    return this.#inTurn(() => this.#remove(port));
+    return this.#inTurn(async () => {
+      const others = this.#settings.filter((one) => one.port !== port);
+      if (others.length === this.#settings.length)
+        throw apiError("LAN_PORT_UNKNOWN", `${port} is not a LAN port; weave lan ls lists them`, { port });
+      await this.#release(port);
+      await this.#store(others);
+      this.#unusable.delete(port);
+    });
   }
 
   list(): readonly LanPortView[] {
@@ -177,15 +186,6 @@ export class HostLan {
       await (before === undefined ? this.#release(port) : this.#reconcilePort(before));
       throw error;
     }
-  }
-
-  async #remove(port: string): Promise<void> {
-    const others = this.#settings.filter((one) => one.port !== port);
-    if (others.length === this.#settings.length)
-      throw apiError("LAN_PORT_UNKNOWN", `${port} is not a LAN port; weave lan ls lists them`, { port });
-    await this.#release(port);
-    await this.#store(others);
-    this.#unusable.delete(port);
   }
 
   async #store(settings: readonly PortSetting[]): Promise<void> {
@@ -259,11 +259,12 @@ export class HostLan {
   }
 
   #filterOf({ shareDhcp }: PortSetting): LanFilter {
+    const own = hostEndsOf(this.#parts.machine.ownAddresses(), this.#parts.port);
     return {
       range: this.#parts.settings().range,
       ipv6Prefix: this.#parts.ipam().ipv6Prefix,
       sharesDhcp: shareDhcp,
-      tunnelEnds: this.#ends.all(),
+      tunnelEnds: endpointsOf([own, ...this.#ends.all().map(([, ends]) => ends)]),
     };
   }
 

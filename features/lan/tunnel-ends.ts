@@ -6,7 +6,6 @@ import * as v from "valibot";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { parseIp } from "../../base/ip.ts";
 import { vxlanPortOf } from "../../host/network-devices.ts";
-import type { FeatureContext } from "../feature.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 
 const addressesMax = 16;
@@ -27,39 +26,17 @@ export const tunnelEnds = new SharedValue({
   toJson: (value) => (value.addresses.length === 0 ? undefined : value),
 });
 
-export class TunnelEnds {
-  readonly #context: FeatureContext;
-  readonly #ownAddresses: () => readonly string[];
-  readonly #shared: ReturnType<typeof tunnelEnds.on>;
+type HostEnds = { readonly addresses: readonly string[]; readonly port: number };
 
-  constructor(context: FeatureContext, ownAddresses: () => readonly string[]) {
-    this.#context = context;
-    this.#ownAddresses = ownAddresses;
-    this.#shared = tunnelEnds.on(context);
-  }
+/** `addresses`: those of the host's interfaces. */
+export function hostEndsOf(addresses: readonly string[], port: number): HostEnds {
+  return { addresses: addresses.flatMap((text) => parseIp(text) ?? []).slice(0, addressesMax), port };
+}
 
-  /** Returns whether the ends of a host changed. */
-  update(names: ReadonlySet<string>): boolean {
-    return this.#shared.update(names).length > 0;
-  }
-
-  /** Shares this host's ends, or withdraws them. @throws SHARED_VALUES_FULL */
-  async share(isNeeded: boolean): Promise<void> {
-    const key = { host: this.#context.self };
-    const value = isNeeded && this.#context.confinement() === undefined ? this.#own() : undefined;
-    if (!this.#shared.has(key, value)) await this.#shared.set(key, value);
-  }
-
-  /** The ends of all hosts, each once. */
-  all(): readonly Endpoint[] {
-    const ends = [this.#own(), ...this.#shared.all().map(([, value]) => value)].flatMap(({ addresses, port }) =>
-      addresses.flatMap((host) => [port, vxlanPortOf(port)].map((one) => ({ host, port: one }))),
-    );
-    return [...new Map(ends.map((end) => [formatEndpoint(end), end])).values()];
-  }
-
-  #own() {
-    const addresses = this.#ownAddresses().flatMap((text) => parseIp(text) ?? []);
-    return { addresses: addresses.slice(0, addressesMax), port: this.#context.port };
-  }
+/** The ends of all these hosts, each once. */
+export function endpointsOf(hosts: readonly HostEnds[]): readonly Endpoint[] {
+  const ends = hosts.flatMap(({ addresses, port }) =>
+    addresses.flatMap((host) => [port, vxlanPortOf(port)].map((one) => ({ host, port: one }))),
+  );
+  return [...new Map(ends.map((end) => [formatEndpoint(end), end])).values()];
 }

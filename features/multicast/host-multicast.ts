@@ -7,10 +7,12 @@ import type { MulticastView } from "../../api/multicast.ts";
 import { event } from "../../base/machine.ts";
 import { Pacing } from "../../base/pacing.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
+import { listGroupEntries } from "../../host/netlink/neighbour.ts";
+import { networkOfBridge } from "../../host/network-devices.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import type { EndpointsView, FeatureContext } from "../feature.ts";
-import { listGroupPorts } from "./group-ports.ts";
+import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
 import { memberships } from "./memberships.ts";
 import { type GroupRate, multicastView } from "./view.ts";
 
@@ -19,10 +21,14 @@ const sharePacing = { leastMs: 50, mostMs: 1_000, mostPerPeerMs: 10 };
 /** The process reports rates every 1 to 1.5 s, and none while there is no traffic. */
 const ratesFreshMs = 2_000;
 
-export type MulticastDeps = Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointsView<EndpointRow> };
+type MulticastDeps = Omit<FeatureContext, "endpoints"> & {
+  readonly endpoints: EndpointsView<EndpointRow>;
+  readonly networks: Networks;
+};
 
-export class HostMulticast {
+export class HostMulticast implements Feature {
   readonly name = "multicast";
+  readonly handlers = { "GET /v1/multicast": () => this.#view() };
   readonly #deps: MulticastDeps;
   readonly #shared: ReturnType<typeof memberships.on>;
   readonly #pacing = new Pacing(sharePacing);
@@ -60,8 +66,12 @@ export class HostMulticast {
     this.#cancelShare?.();
   }
 
-  async view(networkName: (network: number) => string): Promise<MulticastView> {
-    const groupPorts = await listGroupPorts();
+  async #view(): Promise<MulticastView> {
+    const networkName = (number: number) => this.#deps.networks.find(number)?.name ?? String(number);
+    const groupPorts = (await listGroupEntries()).flatMap(({ bridge, port, group }) => {
+      const network = networkOfBridge(bridge);
+      return network === undefined ? [] : [{ network, group, port }];
+    });
     const hosts = [...(this.#deps.datapath.isRouted() ? [] : (this.#deps.peers()?.values() ?? []))]
       .filter(({ reachable, stale, isControlOnly }) => (reachable || stale) && isControlOnly !== true)
       .map(({ key, id, name }) => ({

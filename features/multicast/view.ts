@@ -1,15 +1,19 @@
 /** The answer of `weave status multicast`. Pure. */
+
 import type { MulticastView } from "../../api/multicast.ts";
-import type { NetworkGroups } from "../../datapath/process-messages.ts";
+import { getOrCreate } from "../../base/maps.ts";
+import type { FromProcess, NetworkGroups } from "../../datapath/process-messages.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import type { GroupPort } from "./group-ports.ts";
 
 /** Bytes a second. */
-export interface GroupRate {
+export type GroupRate = Extract<FromProcess, { readonly kind: "group-rates" }>["rates"][number];
+
+/** A port behind which one of our bridges has seen a listener (bridge(8), "mdb"). */
+interface GroupPort {
   readonly network: number;
   readonly group: string;
-  readonly sent: number;
-  readonly received: number;
+  /** The bridge itself for a program of the host. */
+  readonly port: string;
 }
 
 interface Host {
@@ -30,11 +34,8 @@ export function multicastView(
   networkName: (network: number) => string,
 ): MulticastView {
   const rows = new Map<string, ReturnType<typeof emptyRow>>();
-  const rowOf = (network: number, group: string) => {
-    const row = rows.get(`${network} ${group}`) ?? emptyRow(networkName(network), group);
-    rows.set(`${network} ${group}`, row);
-    return row;
-  };
+  const rowOf = (network: number, group: string) =>
+    getOrCreate(rows, `${network} ${group}`, () => emptyRow(networkName(network), group));
   const unfiltered: MulticastView["unfiltered"][number][] = [];
   for (const { networks, ...host } of hosts) {
     if (networks === undefined) unfiltered.push({ host, network: null });

@@ -5,8 +5,9 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { DatapathContext, FeatureContext } from "../feature.ts";
 import { declarations } from "./declaration.ts";
-import { HostNetworks } from "./host-networks.ts";
+import { Networks } from "./host-networks.ts";
 
 test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also before it has the ring", async (text) => {
   const meshRange = parseCidr("10.32.0.0/12") as Cidr;
@@ -15,7 +16,8 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
   const values = new Map([[`${"b".repeat(64)}/networks`, value]]);
   let range: Cidr | undefined;
   const unexpected = () => expect.fail("the host began to use the network");
-  const networks = new HostNetworks({
+  const devices: DatapathContext["devices"] = { ensure: unexpected, remove: unexpected, present: () => [] };
+  const context: Partial<FeatureContext> = {
     self: "a".repeat(64) as PeerKey,
     values: { get: (name) => values.get(name), all: () => values.entries() },
     share: unexpected,
@@ -29,10 +31,12 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     members: unexpected,
     random: seededRandom(1),
     settings: () => ({ range: meshRange, defaultSubnet: meshRange, isRouted: false }),
-    devices: { ensure: unexpected, remove: unexpected, present: () => [] },
+    datapath: { devices } as DatapathContext,
     kernel: { set: async () => {}, watch: () => {} },
     endpoints: { all: () => [], get: () => undefined, watch: () => {} },
     event: unexpected,
-  });
+    allowForwarding: unexpected,
+  };
+  const networks = new Networks(context as FeatureContext);
   await expect(networks.hold("db", "LAN port eth1")).rejects.toThrow("is not a part of the mesh's range");
 });

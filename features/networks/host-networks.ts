@@ -7,7 +7,8 @@
 import { apiError } from "../../api/error.ts";
 import { hostLabel } from "../../api/host-label.ts";
 import type { NetworkView } from "../../api/networks.ts";
-import { type Cidr, formatCidr } from "../../base/address.ts";
+import type { Handlers } from "../../api/routes.ts";
+import { type Cidr, formatCidr, isSameCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { abridged } from "../../base/lists.ts";
@@ -20,66 +21,37 @@ import type { Task } from "../../host/periodic.ts";
 import { oneAtATime, sharedTurns } from "../../host/turns.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
 import type { Terms } from "../../mesh/members/terms.ts";
-import type { DatapathContext, FeatureContext } from "../feature.ts";
+import type { Feature, FeatureContext } from "../feature.ts";
 import { declarations, declarationsMax, type HostDeclarations, removalsMax } from "./declaration.ts";
-import { isSameSubnet, MeshNetworks } from "./mesh-networks.ts";
+import { MeshNetworks } from "./mesh-networks.ts";
 import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
 import { isolationState } from "./network-isolation.ts";
 import { assertUsable, newNetwork, refused } from "./new-network.ts";
 
-type NetworksDeps = Pick<DatapathContext, "devices"> &
-  Pick<
-    FeatureContext,
-    | "self"
-    | "values"
-    | "share"
-    | "present"
-    | "host"
-    | "ipam"
-    | "settings"
-    | "awaitRing"
-    | "confinement"
-    | "members"
-    | "endpoints"
-    | "random"
-    | "event"
-    | "kernel"
-  >;
-
-export interface NetworksOptions {
+interface NetworksOptions {
   /** The default network has IPv6. */
   readonly ipv6?: boolean;
   /** On a Kubernetes node all networks have IPv6. */
   readonly isNode?: boolean;
 }
 
-/** The interface for other modules. All methods also accept the default network. */
-export type Networks = Pick<
-  HostNetworks,
-  | "find"
-  | "get"
-  | "hasIpv6"
-  | "separate"
-  | "usedHere"
-  | "list"
-  | "create"
-  | "remove"
-  | "hold"
-  | "release"
-  | "during"
-  | "prune"
-  | "here"
-  | "watch"
->;
-
 const sweepEveryMs: Millis = 20_000;
 /** Hosts that an error names, and conflicts in `weave status`. */
 const namedMax = 3;
 
-export class HostNetworks {
+/** All methods also accept the default network. */
+export class Networks implements Feature {
   readonly name = "networks";
   readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: (changed) => this.#sweep(changed) }];
-  readonly #deps: NetworksDeps;
+  readonly handlers: Partial<Handlers> = {
+    "GET /v1/networks": () => this.list(),
+    "POST /v1/networks": async ({ name, subnet, ipv6 }, signal) => {
+      const created = await this.create(name, subnet, signal, ipv6);
+      return this.list().find((one) => one.name === created.name) as NetworkView;
+    },
+    "DELETE /v1/networks/{name}": ({ name }) => this.remove(name).then(() => ({ done: true })),
+  };
+  readonly #deps: FeatureContext;
   readonly #options: NetworksOptions;
   readonly #declarations: ReturnType<typeof declarations.on>;
   /** By holder. A symbol represents an attach that is under way. */
@@ -91,10 +63,11 @@ export class HostNetworks {
   /** Until then the devices do not show which networks this host uses. */
   #hasBegun = false;
 
-  constructor(deps: NetworksDeps, options: NetworksOptions = {}) {
+  constructor(deps: FeatureContext, options: NetworksOptions = {}) {
     this.#options = options;
     this.#deps = deps;
     this.#declarations = declarations.on(deps);
+    this.watch(deps.allowForwarding);
   }
 
   /** Removes nothing, because holders begin later. */
@@ -162,7 +135,7 @@ export class HostNetworks {
   /** The separate networks that have a bridge on this host. */
   usedHere(): readonly Network[] {
     const held = [...this.#holds.values()];
-    return this.#deps.devices
+    return this.#deps.datapath.devices
       .present()
       .flatMap((number) => held.find((one) => one.number === number) ?? this.find(number) ?? []);
   }
@@ -197,13 +170,17 @@ export class HostNetworks {
       throw apiError("NETWORK_INVALID", text, { network: name });
     }
     if (name === defaultNetworkName && ipv6)
-      throw refused(name, "it exists. For IPv6 run weave set ipv6=true on each host");
+      throw refused("create", name, "it exists. For IPv6 run weave set ipv6=true on each host");
     if (name !== defaultNetworkName) await this.#deps.awaitRing(signal);
     this.#assertMayUse(name);
     return this.#inTurn(async () => {
       const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#deps.ipam());
-      if (subnet !== undefined && !isSameSubnet(subnet, network.subnet))
-        throw refused(name, `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`);
+      if (subnet !== undefined && !isSameCidr(subnet, network.subnet))
+        throw refused(
+          "create",
+          name,
+          `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`,
+        );
       if (this.find(name) !== undefined && !ipv6) return network;
       const { networks, removed } = this.#revised();
       const own = networks.find((one) => one.name === name) ?? {
@@ -214,7 +191,11 @@ export class HostNetworks {
       };
       const others = networks.filter((one) => one !== own);
       if (others.length >= declarationsMax)
-        throw refused(name, `this host knows ${declarationsMax} networks already. Remove one with weave network rm`);
+        throw refused(
+          "create",
+          name,
+          `this host knows ${declarationsMax} networks already. Remove one with weave network rm`,
+        );
       await this.#share({ networks: [...others, { ...own, ipv6 }], removed });
       return network;
     });
@@ -227,8 +208,7 @@ export class HostNetworks {
   async remove(name: string): Promise<void> {
     if (name === defaultNetworkName)
       throw apiError("NETWORK_REFUSED", `cannot remove the default network ${name}`, { network: name });
-    const refusal = (reason: string) =>
-      apiError("NETWORK_REFUSED", `cannot remove network ${name}: ${reason}`, { network: name });
+    const refusal = (reason: string) => refused("remove", name, reason);
     if (this.#deps.confinement() !== undefined) throw refusal("this host is confined. Run the command on another host");
     // Their records keep its subnet, which another network must not get.
     const confined = this.#confinedTo(name);
@@ -300,7 +280,7 @@ export class HostNetworks {
 
   /** The numbers of the networks that have a bridge on this host, the default network first. */
   here(): readonly number[] {
-    return [defaultNetwork, ...this.#deps.devices.present()];
+    return [defaultNetwork, ...this.#deps.datapath.devices.present()];
   }
 
   /** `listener` is awaited between a new bridge and its first container, and after a removal. It must not hold or release. */
@@ -369,12 +349,12 @@ export class HostNetworks {
   #assertMayUse(name: string): void {
     const granted = this.#deps.confinement();
     if (granted === undefined || granted.some((one) => one.name === name)) return;
-    throw apiError("NETWORK_REFUSED", `cannot use network ${name}: ${confinementText(granted)}`, { network: name });
+    throw refused("use", name, confinementText(granted));
   }
 
   async #addDevices(number: number): Promise<void> {
     const isNew = !this.here().includes(number);
-    await this.#deps.devices.ensure(number);
+    await this.#deps.datapath.devices.ensure(number);
     if (!isNew) return;
     // Before the bridge has an address, without which the host routes nothing from it.
     await this.#isolate();
@@ -384,9 +364,9 @@ export class HostNetworks {
   async #removeUnused(): Promise<void> {
     const held = Array.from(this.#holds.values(), ({ number }) => number);
     const used = new Set([...held, ...this.#deps.endpoints.all().map(({ network }) => network)]);
-    const unused = this.#deps.devices.present().filter((number) => !used.has(number));
+    const unused = this.#deps.datapath.devices.present().filter((number) => !used.has(number));
     if (unused.length === 0) return;
-    for (const number of unused) await this.#deps.devices.remove(number);
+    for (const number of unused) await this.#deps.datapath.devices.remove(number);
     await this.#isolate();
     await this.#share(this.#revised());
     await this.#notify();

@@ -5,7 +5,7 @@
  * the network, its declaration counts regardless. If declarations differ in the subnet, a host that uses the network keeps its
  * own. All other hosts choose the same one: that with the most users, then the most declarations, then the lowest address.
  */
-import { type Cidr, formatCidr } from "../../base/address.ts";
+import { type Cidr, formatCidr, isSameCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
 import { type Declaration, type HostDeclarations, noDeclarations } from "./declaration.ts";
@@ -91,17 +91,13 @@ export class MeshNetworks {
     });
     const idle = this.#own.networks
       .filter(({ id, name }) => !this.#removedIds.has(id) && !used.some((one) => one.name === name))
-      .filter(({ name, subnet }) => isSameSubnet(subnet, this.named(name)?.subnet))
+      .filter(({ name, subnet }) => isSameCidr(subnet, this.named(name)?.subnet))
       .map((one) => ({ ...one, used: false }));
     return {
       networks: [...inUse, ...idle],
       removed: this.#own.removed.filter((id) => this.#declaredIds.has(id)),
     };
   }
-}
-
-export function isSameSubnet(a: Cidr, b: Cidr | undefined): boolean {
-  return a.address === b?.address && a.prefixLength === b.prefixLength;
 }
 
 function merged(name: string, declarations: readonly Counted[], self: PeerKey): MeshNetwork {

@@ -1,6 +1,7 @@
 /** A container's interface on this host's bridge, as policies see it. */
 
 import { linkLocalOfMac } from "../../base/ipv6.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { addressesOn } from "../containers/endpoint-row.ts";
 
@@ -12,7 +13,5 @@ const formatted = new WeakMap<Attachment, readonly string[]>();
  * not identify the container as a peer (`Pod.peerAddresses`).
  */
 export function judgedAddresses(row: Attachment): readonly string[] {
-  const addresses = formatted.get(row) ?? [...addressesOn(row), linkLocalOfMac(row.mac)];
-  formatted.set(row, addresses);
-  return addresses;
+  return getOrCreate(formatted, row, () => [...addressesOn(row), linkLocalOfMac(row.mac)]);
 }

@@ -1,5 +1,7 @@
 /** The home router as all three protocols see it, and questions to it by UDP. */
+
 import { createSocket } from "node:dgram";
+import type { Endpoint } from "../../base/address.ts";
 
 export type Transport = "TCP" | "UDP";
 
@@ -11,17 +13,11 @@ export interface Way {
   readonly port: number;
 }
 
-/** The external endpoint, unchecked. */
-export interface Granted {
-  readonly host: string;
-  readonly port: number;
-}
-
 /** Errors have a message that continues "the gateway ...". */
 export interface Gateway {
   readonly protocol: "PCP" | "NAT-PMP" | "UPnP";
-  /** Creates or renews a mapping, perhaps of another port. Undefined: the port is taken or not permitted. */
-  map(transport: Transport, externalPort: number): Promise<Granted | undefined>;
+  /** Creates or renews a mapping, perhaps of another port. The answer is unchecked. Undefined: the port is taken or not permitted. */
+  map(transport: Transport, externalPort: number): Promise<Endpoint | undefined>;
   unmap(transport: Transport, externalPort: number): Promise<unknown>;
 }
 

@@ -1,18 +1,18 @@
 /** One external port for both TCP and UDP, by the first protocol that grants it. */
 
 import { randomInt } from "node:crypto";
-import { cidrContains, parseAddressWithPrefix } from "../../base/address.ts";
+import { cidrContains, type Endpoint, parseAddressWithPrefix } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { printable } from "../../base/printable.ts";
 import { notPublic } from "../subnet-routes/destinations.ts";
-import type { Gateway, Granted, Way } from "./gateway.ts";
+import type { Gateway, Way } from "./gateway.ts";
 import { findNatPmp, findPcp } from "./pcp.ts";
 import { findUpnp } from "./upnp.ts";
 
 export interface Mapping {
   readonly way: Way;
   readonly gateway: Gateway;
-  readonly external: Granted;
+  readonly external: Endpoint;
 }
 
 const portsTriedMax = 4;
@@ -54,7 +54,7 @@ export async function mapBoth(way: Way, gateway: Gateway, wantedPort: number): P
 }
 
 /** False: UDP cannot have the port that TCP got. @throws as `Gateway` */
-async function mapUdpBeside({ host, port }: Granted, way: Way, gateway: Gateway): Promise<boolean> {
+async function mapUdpBeside({ host, port }: Endpoint, way: Way, gateway: Gateway): Promise<boolean> {
   if (!isPublicIpv4(host) || port === 0)
     throw new Error(
       `reports ${host.slice(0, 40)}:${port}, which is not a public address: it may be behind another NAT`,

@@ -1,7 +1,7 @@
 /** The routes that all hosts announce, and the changes that this host makes to them. */
 
 import { apiError } from "../../api/error.ts";
-import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { oneAtATime } from "../../host/turns.ts";
@@ -43,8 +43,9 @@ export class Announcements {
     return this.#announced.get({ host: this.#deps.self }) ?? { address: undefined, routes: [] };
   }
 
-  /** Without routes that overlap the mesh's range. */
-  all(range: Cidr): readonly HostRoute[] {
+  /** Without routes that overlap the mesh's range. None while the range is unknown. */
+  all(range: Cidr | undefined): readonly HostRoute[] {
+    if (range === undefined) return [];
     return this.#announced
       .all()
       .flatMap(([{ host }, { address, routes }]) =>
@@ -61,7 +62,7 @@ export class Announcements {
 
   /** The approved routes whose next hop is an address of their own host. */
   candidates({ range, addressOwners }: Pick<IpamStatus, "range" | "addressOwners">): readonly Candidate[] {
-    return (range === undefined ? [] : this.all(range)).flatMap(({ isApproved, address, ...route }) =>
+    return this.all(range).flatMap(({ isApproved, address, ...route }) =>
       isApproved && address !== undefined && addressOwners?.isOwner(route.host, formatIpv4(address)) === true
         ? [{ ...route, address }]
         : [],
@@ -131,5 +132,5 @@ export class Announcements {
 }
 
 function isTo(network: Cidr): (route: AnnouncedRoute) => boolean {
-  return (route) => formatCidr(route.network) === formatCidr(network);
+  return (route) => isSameCidr(route.network, network);
 }

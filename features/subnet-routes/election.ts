@@ -37,11 +37,8 @@ type Ranked = Pick<Candidate, "network" | "term" | "host">;
 
 /** By network, and then the best first. */
 export function compareCandidates(a: Ranked, b: Ranked): number {
-  return compareNetworks(a.network, b.network) || b.term - a.term || (a.host < b.host ? -1 : 1);
-}
-
-export function compareNetworks(a: Cidr, b: Cidr): number {
-  return a.address - b.address || a.prefixLength - b.prefixLength;
+  const byNetwork = a.network.address - b.network.address || a.network.prefixLength - b.network.prefixLength;
+  return byNetwork || b.term - a.term || (a.host < b.host ? -1 : 1);
 }
 
 /**

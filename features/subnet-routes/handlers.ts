@@ -3,14 +3,14 @@
 import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
-import { type Cidr, formatCidr } from "../../base/address.ts";
+import { type Cidr, formatCidr, isSameCidr } from "../../base/address.ts";
 import { keyBytes } from "../../base/host-id.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
 import { alignedBlocks, joined } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRoute } from "./announcements.ts";
 import { destinationText, isDefault, overlap, parseDestination } from "./destinations.ts";
-import { compareCandidates, compareNetworks, type Election } from "./election.ts";
+import { compareCandidates, type Election } from "./election.ts";
 import type { MeshRoutes } from "./mesh-routes.ts";
 import { conflictOf } from "./plan.ts";
 
@@ -29,8 +29,8 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
       assertPossible(parts, network, twoWay);
       await routes.announcements.add(network, twoWay);
       await routes.apply();
-      const isMeant = (route: HostRoute) => route.host === parts.self && compareNetworks(route.network, network) === 0;
-      const added = announced(parts).find(isMeant);
+      const isMeant = (route: HostRoute) => route.host === parts.self && isSameCidr(route.network, network);
+      const added = routes.announcements.all(parts.ipam().range).find(isMeant);
       if (added !== undefined) return routeView(parts, added, routes.elections());
       throw apiError("ROUTE_UNKNOWN", `another request removed the route to ${text}`, { network: text });
     },
@@ -59,14 +59,9 @@ function assertPossible(parts: RoutesParts, network: Cidr, twoWay: boolean): voi
     );
 }
 
-function announced(parts: RoutesParts): readonly HostRoute[] {
-  const { range } = parts.ipam();
-  return range === undefined ? [] : parts.routes.announcements.all(range);
-}
-
 function routesView(parts: RoutesParts): RoutesView {
   const elections = parts.routes.elections();
-  const routes = announced(parts).toSorted(compareCandidates);
+  const routes = parts.routes.announcements.all(parts.ipam().range).toSorted(compareCandidates);
   return {
     mode: parts.ipam().mode ?? null,
     routes: [...routes.map((route) => routeView(parts, route, elections)), ...approvedSubnets(parts)],
@@ -88,7 +83,7 @@ function approvedSubnets(parts: RoutesParts): readonly RouteView[] {
 function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView {
   const { network, host, twoWay } = route;
   const state = stateOf(parts, route, elections);
-  const isOwn = parts.routes.announcements.own().routes.some((one) => compareNetworks(one.network, network) === 0);
+  const isOwn = parts.routes.announcements.own().routes.some((one) => isSameCidr(one.network, network));
   const isForHost = state === "active" && !isOwn && parts.ipam().mode === "bridged";
   const conflict = isForHost ? conflictOf(network, { networks: parts.routes.networks() }) : undefined;
   return {
@@ -104,7 +99,7 @@ function stateOf(parts: RoutesParts, route: HostRoute, elections: readonly Elect
   const isPresent = route.host === parts.self || parts.host(route.host)?.isAway === false;
   if (parts.ipam().mode === "routed") return isPresent ? "active" : "down";
   if (!route.isApproved) return "unapproved";
-  const election = elections.find(({ network }) => compareNetworks(network, route.network) === 0);
+  const election = elections.find(({ network }) => isSameCidr(network, route.network));
   const candidate = election?.candidates.find(({ host }) => host === route.host);
   if (election === undefined || candidate === undefined) return "down";
   // The only gateway of a network is not probed.

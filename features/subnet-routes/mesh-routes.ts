@@ -22,7 +22,7 @@ import { type Candidate, type Election, elect, termToClaim } from "./election.ts
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
 import { forwardedBy, planOf, type Surroundings } from "./plan.ts";
 import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
-import { hasRouteGuard, removeRouteGuard, routedRouteGuard, setRouteGuard } from "./route-guard.ts";
+import { hasRouteGuard, removeRouteGuard, setRoutedGuard } from "./route-guard.ts";
 
 /** The access to the kernel in a bridged mesh, beside `FeatureContext.kernel`. A simulator has its own. */
 export const routesKernel = {
@@ -207,7 +207,8 @@ export class MeshRoutes {
       await this.#deps.entrances.apply();
       await this.#deps.machine.setGatewayRoutes(this.#deps.kernel, plan);
     });
-    await this.#useAddress(address);
+    if (address !== this.#address) await this.#deps.allowForwarding();
+    this.#address = address;
     this.#reportGateways(elections);
     if (own.routes.length > 0 && own.address !== address) await this.announcements.setAddress(address);
     this.#probeLater();
@@ -234,7 +235,7 @@ export class MeshRoutes {
     // The control port, and those of the fast path and the tunnels. Containers must not reach them.
     const hostPorts = [0, 1, 2].map((offset) => this.#deps.port + offset).filter((port) => port <= 65_535);
     await this.#change(forwarded, async () => {
-      if (routes.length > 0) await setRouteGuard(routedRouteGuard(forwarded, formatCidr(range), hostPorts));
+      if (routes.length > 0) await setRoutedGuard(forwarded, formatCidr(range), hostPorts);
       await setOutsideNetworks(forwarded);
       if (routes.length === 0) await removeRouteGuard();
     });
@@ -255,11 +256,6 @@ export class MeshRoutes {
     this.#networks ??= await this.#deps.machine.ownNetworks();
     this.#peers ??= [...new Set(this.#deps.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
     return { networks: this.#networks, peers: this.#peers };
-  }
-
-  async #useAddress(address: Ipv4): Promise<void> {
-    if (address !== this.#address) await this.#deps.allowForwarding();
-    this.#address = address;
   }
 
   #hearsPeers(): boolean {

@@ -1,5 +1,5 @@
 /** Plans this host's kernel state for the routes of a bridged mesh (gateway-routes.ts). Pure. */
-import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
 import { joined, type Range, rangeOf } from "../../ipam-crdt/range.ts";
@@ -76,7 +76,7 @@ export function conflictOf(network: Cidr, { networks }: Pick<Surroundings, "netw
 
 /** A standby reaches its own network directly. For `default` it uses the gateway, so that all traffic has one address. */
 function usesOwnWay({ network, gateway }: Election, { self, own }: PlanInput): boolean {
-  const announced = own.find((route) => formatCidr(route.network) === formatCidr(network));
+  const announced = own.find((route) => isSameCidr(route.network, network));
   return gateway.host === self || (announced !== undefined && (announced.twoWay || !isDefault(network)));
 }
 

@@ -47,12 +47,10 @@ export class Probes {
    */
   send(gateways: ReadonlyMap<Ipv4, { readonly isPresent: boolean }>): void {
     this.#unanswered = new Map([...gateways.keys()].map((one) => [one, (this.#unanswered.get(one) ?? 0) + 1]));
-    for (const [address, { isPresent }] of gateways) if (isPresent || this.answers(address)) this.#probe(address);
-  }
-
-  #probe(address: Ipv4): void {
-    this.#send(address, () => {
-      if (this.#unanswered.has(address)) this.#unanswered.set(address, 0);
-    });
+    for (const [address, { isPresent }] of gateways)
+      if (isPresent || this.answers(address))
+        this.#send(address, () => {
+          if (this.#unanswered.has(address)) this.#unanswered.set(address, 0);
+        });
   }
 }

@@ -26,11 +26,6 @@ export interface RouteGuardSets {
   readonly masqueraded: readonly Interval[];
 }
 
-export interface RouteGuard {
-  readonly sets: Partial<RouteGuardSets>;
-  readonly chains: readonly ChainSpec[];
-}
-
 const table: Table = { family: "inet", name: "weave_routes" };
 const fromMesh = match("iifname", "==", overlayBridge);
 const toMesh = match("oifname", "==", overlayBridge);
@@ -50,7 +45,7 @@ function forgeryChain(twoWay: keyof RouteGuardSets, range: string): ChainSpec {
 }
 
 /** `address`: this host's. `range`: the mesh's. */
-export function bridgedRouteGuard(address: string, range: string, sets: RouteGuardSets): RouteGuard {
+export function setBridgedGuard(address: string, range: string, sets: RouteGuardSets): Promise<void> {
   const translate = masquerade({ isRandom: true });
   // A port that Docker publishes at the gateway's own address.
   const isPublished = [
@@ -75,31 +70,28 @@ export function bridgedRouteGuard(address: string, range: string, sets: RouteGua
     // Replies then return through this host too. A stateful firewall drops connections of which it sees one direction.
     [fromMesh, toMesh, isIn("ip daddr", "masqueraded"), translate],
   ];
-  return {
-    sets,
-    chains: [
-      ...(sets.twoWay.length > 0 ? [forgeryChain("twoWay", range)] : []),
-      // Before the guard of the entrances, which drops connections to this address.
-      { name: "arriving", hook: { ...filter("input"), priority: -40 }, rules: arriving },
-      { name: "forwarding", hook: filter("forward"), rules: forwarding },
-      { name: "leaving", hook: filter("output"), rules: leaving },
-      { name: "translating", hook: { type: "nat", hook: "postrouting", priority: 99 }, rules: translating },
-    ],
-  };
+  return setGuard(sets, [
+    ...(sets.twoWay.length > 0 ? [forgeryChain("twoWay", range)] : []),
+    // Before the guard of the entrances, which drops connections to this address.
+    { name: "arriving", hook: { ...filter("input"), priority: -40 }, rules: arriving },
+    { name: "forwarding", hook: filter("forward"), rules: forwarding },
+    { name: "leaving", hook: filter("output"), rules: leaving },
+    { name: "translating", hook: { type: "nat", hook: "postrouting", priority: 99 }, rules: translating },
+  ]);
 }
 
 /** A routed mesh has its own guard (routed-rules.ts). This one adds the `ports` of hosts in announced networks, and forgeries. */
-export function routedRouteGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): RouteGuard {
+export function setRoutedGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): Promise<void> {
   const toPorts = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", ports)];
   const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop]];
   const chains = [forgeryChain("forwarded", range), { name: "forwarding", hook: filter("forward"), rules }];
-  return { sets: { forwarded }, chains };
+  return setGuard({ forwarded }, chains);
 }
 
 const protection = "the guard of weave route";
 
 /** @throws HOST_NFTABLES_REFUSED */
-export function setRouteGuard({ sets, chains }: RouteGuard): Promise<void> {
+function setGuard(sets: Partial<RouteGuardSets>, chains: readonly ChainSpec[]): Promise<void> {
   const intervals = Object.entries(sets).map(([name, keys]) =>
     setOf({ name, key: "ipv4_addr", flags: ["interval"] }, keys),
   );

@@ -9,6 +9,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { recordProtection } from "../protections.ts";
 import { sharedTurns } from "../turns.ts";
@@ -30,9 +31,7 @@ const reconcilers = new Map<string, Reconciler>();
 
 /** The reconciler of a network namespace; by default of this process's own. */
 export function kernelOf(netns?: string): Reconciler {
-  const reconciler = reconcilers.get(netns ?? "") ?? new Reconciler(netns);
-  reconcilers.set(netns ?? "", reconciler);
-  return reconciler;
+  return getOrCreate(reconcilers, netns ?? "", () => new Reconciler(netns));
 }
 
 export class Reconciler implements Kernel {
@@ -65,8 +64,7 @@ export class Reconciler implements Kernel {
   }
 
   async set(name: string, wanted: KernelState): Promise<void> {
-    const owner = this.#owners.get(name) ?? new Owner(this.#netns);
-    this.#owners.set(name, owner);
+    const owner = getOrCreate(this.#owners, name, () => new Owner(this.#netns));
     owner.want(wanted);
     await this.#reconcile(name, owner);
     if (!owner.hasRemovedAddress) return;

@@ -2,7 +2,9 @@
  * Writes declared nftables tables. Rules are never read back and compared: either we know the table because only we changed it, and
  * write the difference, or we write all of it. Both are one transaction, and keep counters and the sets that packets fill.
  */
+
 import { areSameItems } from "../../base/lists.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import { commit } from "../nftables/kernel.ts";
 import { hasTable, listChains, listSets, listTables } from "../nftables/listing.ts";
 import type { Element } from "../nftables/rules.ts";
@@ -100,9 +102,7 @@ function changeElements(to: Transaction, set: SetSpec, present: readonly Element
 const texts = new WeakMap<object, string>();
 
 function textOf(value: object): string {
-  const text = texts.get(value) ?? JSON.stringify(value);
-  texts.set(value, text);
-  return text;
+  return getOrCreate(texts, value, () => JSON.stringify(value));
 }
 
 const isSame = (a: object, b: object | undefined) => a === b || (b !== undefined && textOf(a) === textOf(b));

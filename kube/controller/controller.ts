@@ -8,6 +8,7 @@ import { formatEndpoint, parseHostPort } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { abridged } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { systemRandom } from "../../crypto/primitives.ts";
@@ -204,6 +205,6 @@ function viewOf({ connections, peers, targets }: MeshStatus): MeshView {
 }
 
 function namesOf(nodes: readonly NodeFacts[]): string {
-  const names = nodes.slice(0, namedMax).map(({ name }) => name);
-  return names.join(", ") + (nodes.length > namedMax ? ` and ${nodes.length - namedMax} more` : "");
+  const names = nodes.map(({ name }) => name);
+  return abridged(names, namedMax);
 }

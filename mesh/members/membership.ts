@@ -7,6 +7,7 @@
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
 import { freeName } from "./host-name.ts";
 import {
@@ -108,9 +109,7 @@ export class Membership {
   standingOf(peer: PeerKey): Standing {
     // Outsiders can make us look up any number of keys, so do not cache unknown ones.
     if (!this.wasMember(peer)) return unknown;
-    const standing = this.#standings.get(peer) ?? this.#findStanding(peer);
-    this.#standings.set(peer, standing);
-    return standing;
+    return getOrCreate(this.#standings, peer, () => this.#findStanding(peer));
   }
 
   /** An ejection wins. The oldest admission names the admin that admitted the host first. */

@@ -5,6 +5,7 @@
 
 import type { NamedPort } from "../../../api/policy-types.ts";
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
+import { getOrCreate } from "../../../base/maps.ts";
 import { counterNamed, decide, goto, match, set } from "../../../host/nftables/rules.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import { addressOf, version } from "../objects/ip.ts";
@@ -86,18 +87,14 @@ export class Classes {
   constructor(direction: Direction, subjectGroups: SubjectGroups, before?: Classes) {
     this.#direction = direction;
     this.#subjectGroups = new Set(subjectGroups.values());
-    const others = (all: ReadonlySet<SubjectGroup>, known: ReadonlySet<SubjectGroup>) =>
-      [...all].filter((one) => !known.has(one));
     const past = before === undefined ? new Set<SubjectGroup>() : before.#subjectGroups;
-    this.#come = others(this.#subjectGroups, past);
-    this.#gone = others(past, this.#subjectGroups);
+    this.#come = [...this.#subjectGroups.difference(past)];
+    this.#gone = [...past.difference(this.#subjectGroups)];
     this.#before = before === undefined ? new Map() : before.#known;
   }
 
   of(peer: PeerIdentity): PeerClass {
-    const known = this.#known.get(peer.key) ?? this.#make(peer);
-    this.#known.set(peer.key, known);
-    return known;
+    return getOrCreate(this.#known, peer.key, () => this.#make(peer));
   }
 
   #make(peer: PeerIdentity): PeerClass {
@@ -117,8 +114,7 @@ export class Classes {
     const members = new Map(before?.members);
     for (const group of gone) members.delete(group);
     for (const [group, member] of come) members.set(group, member);
-    const ports = new Set<PortVerdict>();
-    for (const member of members.values()) ports.add(member.ports);
+    const ports = new Set(Array.from(members.values(), (member) => member.ports));
     const otherwise = broader?.verdict ?? unmatched[this.#direction];
     return { ...this.#leadingTo(members, key, spoken, otherwise), broader, members, ports };
   }
@@ -146,18 +142,13 @@ export class Classes {
 
   /** Most classes are the same to a subject. */
   #memberOf(group: SubjectGroup, ports: PortVerdict): Member {
-    const known = this.#members.get(ports) ?? new Map<SubjectGroup, Member>();
-    this.#members.set(ports, known);
-    const member = known.get(group) ?? { ports, elements: elementsOf(group, ports.verdict) };
-    known.set(group, member);
-    return member;
+    const known = getOrCreate(this.#members, ports, () => new Map<SubjectGroup, Member>());
+    return getOrCreate(known, group, () => ({ ports, elements: elementsOf(group, ports.verdict) }));
   }
 
   #ports(matching: readonly Rule[], named: readonly NamedPort[]): PortVerdict {
     const key = JSON.stringify([matching.map(({ id }) => id), named]);
-    const known = this.#ofPorts.get(key) ?? this.#makePorts(matching, named);
-    this.#ofPorts.set(key, known);
-    return known;
+    return getOrCreate(this.#ofPorts, key, () => this.#makePorts(matching, named));
   }
 
   #makePorts(matching: readonly Rule[], named: readonly NamedPort[]): PortVerdict {

@@ -13,7 +13,7 @@ import { version } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
-import { frameOf, fromHost, fromHostOf, toHost, toHostOf } from "./frame.ts";
+import { frameOf, fromHost, fromHostRules, toHost, toHostOf } from "./frame.ts";
 import type { RuleGroup, RuleSet, Table } from "./rule-set.ts";
 import { areSame, type Subject, type Subjects, subjectsOf } from "./subjects.ts";
 import { byDefault } from "./tiers.ts";
@@ -36,17 +36,14 @@ interface Isolated extends Omit<Compiled, "rules"> {
 
 export class Compiler {
   readonly #frame: RuleGroup;
-  readonly #fromHost: RuleGroup;
   readonly #directions = new Map<Direction, DirectionRules>();
   #from: Pick<Cluster, "here" | "policies" | "namespaces"> | undefined;
   #known = new WeakMap<Pod, Subjects>();
-  #isolated: Isolated;
+  #isolated = isolatedOf({ egress: [], ingress: [] });
 
   /** `isLogging`: the kernel reports dropped packets. */
   constructor(isLogging = true) {
-    this.#isolated = isolatedOf({ egress: [], ingress: [] });
     this.#frame = frameOf(isLogging);
-    this.#fromHost = fromHostOf();
   }
 
   compile(cluster: Cluster): Compiled {
@@ -55,7 +52,7 @@ export class Compiler {
     // Without isolated pods there are no rules, so packets cost nothing.
     if (subjects.egress.length + subjects.ingress.length > 0) {
       rules.set("frame", this.#frame).set("subjects", ruleGroup);
-      if (cluster.judgesHost) rules.set(fromHost, this.#fromHost);
+      if (cluster.judgesHost) rules.set(fromHost, fromHostRules);
       if (hostRules !== undefined) rules.set(toHost, hostRules);
       for (const direction of directions) this.#rulesOf(direction, subjects, cluster).compile(cluster, rules);
     } else this.#directions.clear();

@@ -2,14 +2,16 @@
  * The rules of one direction, egress or ingress: they lead from the address of a subject's peer to the peer's class. Policies,
  * namespaces and this host's pods are compiled once; after that, each pod of another host that comes or goes is looked up once.
  */
+
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { areSameItems } from "../../../base/lists.ts";
+import { getOrCreate } from "../../../base/maps.ts";
 import { decide, goto, set } from "../../../host/nftables/rules.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import { addressOf, blockKey, version } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
-import type { PodGroup } from "../objects/pod-group.ts";
+import type { Part, PodGroup } from "../objects/pod-group.ts";
 import type { PodGroups } from "../objects/pod-groups.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
 import { areTogether, type Interval, intervalAt, intervalsOf } from "./blocks.ts";
@@ -23,8 +25,6 @@ import { areSame, type Subject } from "./subjects.ts";
 
 /** The interval of IP blocks that an address is in; undefined: none. */
 type Place = Interval | undefined;
-/** Verdict by address: the chain that decides. */
-type Part = ReadonlyMap<string, string>;
 
 /** The decision for a group of pods. */
 interface Judged {
@@ -83,19 +83,12 @@ export class DirectionRules {
     this.#subjects = subjects;
     this.#namespaces = namespaces;
     this.#judged = before === undefined || before.#isNew ? [] : before.#judged;
-    this.#subjectGroups = subjectGroupsOf(
-      direction,
-      subjects,
-      before === undefined ? new Map() : before.#subjectGroups,
-    );
+    const [groupsBefore, identitiesBefore, classesBefore] =
+      before === undefined ? [] : [before.#subjectGroups, before.#identities, before.#classes];
+    this.#subjectGroups = subjectGroupsOf(direction, subjects, groupsBefore);
     const rules = [...this.#subjectGroups.values()].flatMap((group) => group.rules);
-    this.#identities = new PeerIdentities(
-      direction,
-      rules,
-      namespaces,
-      before === undefined ? undefined : before.#identities,
-    );
-    this.#classes = new Classes(direction, this.#subjectGroups, before === undefined ? undefined : before.#classes);
+    this.#identities = new PeerIdentities(direction, rules, namespaces, identitiesBefore);
+    this.#classes = new Classes(direction, this.#subjectGroups, classesBefore);
     this.#anyone = this.#classes.of(anyone);
     const { blocks } = this.#identities;
     this.#areIntervalsAsBefore = before !== undefined && areSameBlocks(before.#identities.blocks, blocks);
@@ -150,7 +143,7 @@ export class DirectionRules {
       const shared = this.#judgeShared(pods.values(), podGroups.shared, use);
       for (const family of ipFamilies) parts[family].push(shared[family]);
     }
-    if (used.size !== this.#used.classes.size || ![...used].every((one) => this.#used.classes.has(one)))
+    if (used.size !== this.#used.classes.size || !used.isSubsetOf(this.#used.classes))
       this.#used = { classes: used, ruleGroups: ruleGroupsOf(used) };
     to.set(`${this.#direction}_peers`, this.#peers(parts));
     for (const [name, ruleGroup] of this.#used.ruleGroups) to.set(name, ruleGroup);
@@ -204,13 +197,8 @@ export class DirectionRules {
 
   #judge(group: PodGroup, shared: PodGroups["shared"]): Judged {
     const peer = this.#identities.of(group.any);
-    if (peer === undefined) return { group, shared, peer, by: { IPv4: unjudged, IPv6: unjudged } };
-    return {
-      group,
-      shared,
-      peer,
-      by: { IPv4: this.#judgeIn("IPv4", peer, group, shared), IPv6: this.#judgeIn("IPv6", peer, group, shared) },
-    };
+    const judgeIn = (family: IpFamily) => (peer === undefined ? unjudged : this.#judgeIn(family, peer, group, shared));
+    return { group, shared, peer, by: { IPv4: judgeIn("IPv4"), IPv6: judgeIn("IPv6") } };
   }
 
   #judgeIn(family: IpFamily, peer: PeerIdentity, group: PodGroup, shared: PodGroups["shared"]): JudgedAddresses {
@@ -269,11 +257,8 @@ export class DirectionRules {
   }
 
   #classOf(peer: PeerIdentity, place: Place): PeerClass {
-    const classes = this.#of.get(peer) ?? new Map<Place, PeerClass>();
-    this.#of.set(peer, classes);
-    const of = classes.get(place) ?? this.#classes.of(this.#peerAt(place, peer));
-    classes.set(place, of);
-    return of;
+    const classes = getOrCreate(this.#of, peer, () => new Map<Place, PeerClass>());
+    return getOrCreate(classes, place, () => this.#classes.of(this.#peerAt(place, peer)));
   }
 
   #peerAt(place: Place, peer: PeerIdentity): PeerIdentity {

@@ -144,8 +144,6 @@ export function toHostOf(senders: (family: IpFamily) => Table): RuleGroup {
 }
 
 /** Judges the host's connections to its own pods. */
-export function fromHostOf(): RuleGroup {
-  return {
-    chains: [[fromHost, [[match("oifname", "!=", anyBridge), accept], ...alwaysAccepted, [goto("ingress")]]]],
-  };
-}
+export const fromHostRules: RuleGroup = {
+  chains: [[fromHost, [[match("oifname", "!=", anyBridge), accept], ...alwaysAccepted, [goto("ingress")]]]],
+};

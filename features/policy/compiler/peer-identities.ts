@@ -2,7 +2,9 @@
  * A pod's identity for the rules of one direction: the peers in rules that match it, and its named ports that rules
  * mention. Pods with the same identity need the same nftables rules.
  */
+
 import { areSameItems } from "../../../base/lists.ts";
+import { getOrCreate } from "../../../base/maps.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import type { Pod } from "../objects/pod.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
@@ -13,6 +15,7 @@ import { PeerIndex, type PodPeers } from "./peers.ts";
 const otherPod: PeerIdentity = { key: "other pod", isNamedBy: () => false, ports: [] };
 
 export class PeerIdentities {
+  readonly blocks: PeerIndex["blocks"];
   readonly #direction: Direction;
   readonly #namespaces: Cluster["namespaces"];
   readonly #index: PeerIndex;
@@ -31,6 +34,7 @@ export class PeerIdentities {
     this.#direction = direction;
     this.#namespaces = namespaces;
     this.#index = new PeerIndex(rules);
+    this.blocks = this.#index.blocks;
     this.#unmatched = rules.some((rule) => rule.isForStrangers) ? otherPod : undefined;
     const isLike =
       before !== undefined &&
@@ -40,13 +44,9 @@ export class PeerIdentities {
     this.#changed = isLike ? this.#index.changedSince(before.#index) : undefined;
   }
 
-  get blocks(): PeerIndex["blocks"] {
-    return this.#index.blocks;
-  }
-
   /** Whether the pod has the same identity under the previous rules. */
   isAsBefore(pod: Pod): boolean {
-    return this.#changed !== undefined && !this.#changed.anyMatches(pod, this.#namespaces);
+    return this.#changed?.matching(pod, this.#namespaces).length === 0;
   }
 
   /** Undefined when the rules treat the pod as any other address. */
@@ -56,15 +56,13 @@ export class PeerIdentities {
     if (peers.length === 0 && ports.length === 0) return this.#unmatched;
     const portsKey = ports.map(({ name, protocol, port }) => `${name} ${protocol} ${port}`).join();
     const id = `${peers.map(({ text }) => this.#index.numberOf(text)).join()} ${portsKey}`;
-    const known = this.#named.get(id);
-    if (known !== undefined) return known;
     const named = (by: readonly string[], broader?: PeerIdentity): PeerIdentity => {
       return { key: `${this.#index.keyOf(by)} ${portsKey}`, isNamedBy: namingAnyOf(new Set(by)), broader, ports };
     };
-    const knownBy = this.#index.knownBy(peers);
-    const made = named(knownBy, knownBy.length > 1 ? named(knownBy.slice(0, 1)) : undefined);
-    this.#named.set(id, made);
-    return made;
+    return getOrCreate(this.#named, id, () => {
+      const knownBy = this.#index.knownBy(peers);
+      return named(knownBy, knownBy.length > 1 ? named(knownBy.slice(0, 1)) : undefined);
+    });
   }
 }
 

@@ -1,6 +1,8 @@
 /** The peers that the rules of this host's subjects name, found by pod without trying each of them. */
+
 import type { Labels } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
+import { getOrCreate } from "../../../base/maps.ts";
 import type { Pod } from "../objects/pod.ts";
 import type { BlockPeer, PodPeer, Rule } from "../objects/policy.ts";
 import { selects } from "../objects/selector.ts";
@@ -30,17 +32,16 @@ export class PeerIndex {
     for (const rule of rules)
       for (const peer of rule.peers ?? []) {
         peers.set(peer.text, peer);
-        const those = naming.get(peer.text) ?? [];
-        naming.set(peer.text, those);
-        those.push(rule);
+        getOrCreate(naming, peer.text, () => []).push(rule);
       }
     this.#naming = naming;
     const blocks = [...peers.values()].filter((peer) => peer.kind === "block");
     this.blocks = new Map(blocks.map((peer) => [peer, naming.get(peer.text) ?? []]));
     this.#pods = new PodPeers([...peers.values()].filter((peer) => peer.kind === "pods"));
-    this.portNames = new Set([...rules].flatMap(({ ports = [] }) => ports.map(({ port }) => port)).filter(isName));
+    const ports = [...rules].flatMap(({ ports = [] }) => ports.map(({ port }) => port));
+    this.portNames = new Set(ports.filter((port) => typeof port === "string"));
     this.#numbers = new Map([...naming.keys()].map((text, number) => [text, number]));
-    this.#representatives = representativesOf([...naming].sort(byText));
+    this.#representatives = representativesOf([...naming].sort(([a], [b]) => (a < b ? -1 : 1)));
     this.#names = new Map([...new Set(this.#representatives.values())].map((text) => [text, nameOf("peer", text)]));
   }
 
@@ -100,21 +101,14 @@ export class PodPeers {
     return this.#aboutOf(pod, namespaces).filter(({ pods }) => selects(pods, pod.labels));
   }
 
-  anyMatches(pod: Pod, namespaces: Namespaces): boolean {
-    return this.#aboutOf(pod, namespaces).some(({ pods }) => selects(pods, pod.labels));
-  }
-
   #aboutOf({ namespace }: Pod, namespaces: Namespaces): readonly PodPeer[] {
-    return this.#about.get(namespace) ?? this.#findAbout(namespace, namespaces.get(namespace));
-  }
-
-  #findAbout(namespace: string, labels: Labels | undefined): readonly PodPeer[] {
-    const selecting = (this.#of.get(undefined) ?? []).filter(
-      ({ namespaces }) => typeof namespaces !== "string" && labels !== undefined && selects(namespaces, labels),
-    );
-    const about = [...(this.#of.get(namespace) ?? []), ...selecting];
-    this.#about.set(namespace, about);
-    return about;
+    return getOrCreate(this.#about, namespace, () => {
+      const labels = namespaces.get(namespace);
+      const selecting = (this.#of.get(undefined) ?? []).filter(
+        (peer) => typeof peer.namespaces !== "string" && labels !== undefined && selects(peer.namespaces, labels),
+      );
+      return [...(this.#of.get(namespace) ?? []), ...selecting];
+    });
   }
 }
 
@@ -126,17 +120,7 @@ export function representativesOf<T>(
   return new Map(
     items.map(([item, rules]) => {
       const key = JSON.stringify(rules.map(({ id, isForStrangers }) => `${id} ${isForStrangers}`).sort());
-      const first = firsts.get(key) ?? item;
-      firsts.set(key, first);
-      return [item, first];
+      return [item, getOrCreate(firsts, key, () => item)];
     }),
   );
-}
-
-function byText([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
-  return a < b ? -1 : 1;
-}
-
-function isName(port: unknown): port is string {
-  return typeof port === "string";
 }

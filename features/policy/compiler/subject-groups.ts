@@ -2,8 +2,10 @@
  * Groups of subjects to which the same rules apply, with the same named ports. A group without changes stays the same
  * object, so the compiler can reuse its result.
  */
+
 import type { NamedPort } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
+import { getOrCreate } from "../../../base/maps.ts";
 import type { NumberedIp } from "../objects/ip.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
 import type { Subject } from "./subjects.ts";
@@ -21,7 +23,7 @@ export type SubjectGroups = ReadonlyMap<string, SubjectGroup>;
 export function subjectGroupsOf(
   direction: Direction,
   subjects: readonly Subject[],
-  before: SubjectGroups,
+  before: SubjectGroups | undefined,
 ): SubjectGroups {
   const found = new Map<string, SubjectGroup & { readonly addresses: NumberedIp[] }>();
   const taken = new Set<string>();
@@ -29,14 +31,13 @@ export function subjectGroupsOf(
     const names = new Set(rules.flatMap(({ ports = [] }) => ports.map(({ port }) => port)));
     const named = direction === "ingress" ? pod.ports.filter(({ name }) => names.has(name)) : [];
     const key = JSON.stringify([rules.map(({ id }) => id), named]);
-    const group = found.get(key) ?? { rules, named, addresses: [] };
-    found.set(key, group);
+    const group = getOrCreate(found, key, () => ({ rules, named, addresses: [] }));
     for (const ip of pod.addresses) if (!taken.has(ip.text)) group.addresses.push(ip);
     for (const { text } of pod.addresses) taken.add(text);
   }
   return new Map(
     [...found].map(([key, group]) => {
-      const known = before.get(key);
+      const known = before?.get(key);
       return [key, known !== undefined && areSame(known, group) ? known : group];
     }),
   );
@@ -44,9 +45,5 @@ export function subjectGroupsOf(
 
 /** Compares groups with the same key. A new policy may have the name of an old one. */
 function areSame(a: SubjectGroup, b: SubjectGroup): boolean {
-  return (
-    areSameItems(a.rules, b.rules) &&
-    a.addresses.length === b.addresses.length &&
-    a.addresses.every(({ text }, at) => text === b.addresses[at]?.text)
-  );
+  return areSameItems(a.rules, b.rules) && areSameItems(a.addresses, b.addresses, (x, y) => x.text === y.text);
 }

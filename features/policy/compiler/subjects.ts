@@ -1,5 +1,7 @@
 /** Pods of this host that policies select in a direction, with the rules that apply to them, in the order in which they decide. */
+
 import { areSameItems } from "../../../base/lists.ts";
+import { getOrCreate } from "../../../base/maps.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import type { Pod } from "../objects/pod.ts";
 import { type Direction, type Policy, type Rule, selectsPod, tiers } from "../objects/policy.ts";
@@ -34,11 +36,8 @@ export function subjectsOf(
     return selecting.length === 0 ? [] : [{ pod, ...rulesOf(direction, selecting) }];
   };
   const pods = [...here].filter(({ addresses }) => addresses.length > 0).sort(byId);
-  const each = pods.map((pod) => {
-    const subjects = known.get(pod) ?? { egress: on("egress", pod), ingress: on("ingress", pod) };
-    known.set(pod, subjects);
-    return subjects;
-  });
+  const both = (pod: Pod) => ({ egress: on("egress", pod), ingress: on("ingress", pod) });
+  const each = pods.map((pod) => getOrCreate(known, pod, () => both(pod)));
   return { egress: each.flatMap(({ egress }) => egress), ingress: each.flatMap(({ ingress }) => ingress) };
 }
 
@@ -74,13 +73,7 @@ export function isolates({ tier }: Policy): boolean {
 
 /** Whether pods and rules are the very same objects, and those that were cut the same. */
 export function areSame(a: readonly Subject[], b: readonly Subject[]): boolean {
-  return (
-    a.length === b.length &&
-    a.every((one, at) => {
-      const other = b[at];
-      return one.pod === other?.pod && one.isCut === other.isCut && areSameItems(one.rules, other.rules);
-    })
-  );
+  return areSameItems(a, b, (x, y) => x.pod === y.pod && x.isCut === y.isCut && areSameItems(x.rules, y.rules));
 }
 
 /** The policies that apply to a pod in a direction, in the order in which they decide. */

@@ -73,30 +73,25 @@ export class Objects implements Cluster {
 
   /** Replaces all objects. Returns the policies that cannot be enforced as they were written. */
   replace(objects: PolicyObjects): readonly RefusedObject[] {
-    const named = new Set(objects.namespaces.map(({ name }) => name));
-    const pods = new Set(objects.pods.map((pod) => this.#keyOf(pod)));
-    const policies = new Set(objects.policies.map(({ metadata }) => idOf(metadata)));
-    const clusterPolicies = new Set(objects.clusterPolicies?.map(({ metadata }) => metadata.name));
-    const nodes = new Set(objects.nodes?.map(({ name }) => name));
-    const others = (names: Iterable<string>, wanted: ReadonlySet<string>) =>
-      [...names].filter((one) => !wanted.has(one));
-    return this.change({
-      set: objects,
-      removed: {
-        namespaces: others(this.namespaces.keys(), named),
-        pods: others(this.#uids.keys(), pods),
-        policies: others(this.#policyObjects.keys(), policies),
-        clusterPolicies: others(this.#clusterPolicyObjects.keys(), clusterPolicies),
-        nodes: others(this.#nodes.keys(), nodes),
-      },
-    });
+    const { namespaces, pods, policies, clusterPolicies = [], nodes = [] } = objects;
+    const others = <T>(known: ReadonlyMap<string, unknown>, wanted: readonly T[], keyOf: (one: T) => string) => [
+      ...new Set(known.keys()).difference(new Set(wanted.map(keyOf))),
+    ];
+    const removed = {
+      namespaces: others(this.namespaces, namespaces, ({ name }) => name),
+      pods: others(this.#uids, pods, (pod) => this.#keyOf(pod)),
+      policies: others(this.#policyObjects, policies, ({ metadata }) => idOf(metadata)),
+      clusterPolicies: others(this.#clusterPolicyObjects, clusterPolicies, ({ metadata }) => metadata.name),
+      nodes: others(this.#nodes, nodes, ({ name }) => name),
+    };
+    return this.change({ set: objects, removed });
   }
 
   /**
    * Applies changes, and returns the refused objects. If a policy cannot be read at all, its previous version stays in
    * force. `removed.pods`: `namespace/name` in Kubernetes, uids in a mesh.
    */
-  change({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
+  change({ set, removed }: PolicyChanges): readonly RefusedObject[] {
     const gone = new Set(removed.namespaces);
     // A new map makes the compiler look at all pods again.
     const isNew = ({ name, labels }: NamespaceObject) =>
@@ -125,11 +120,9 @@ export class Objects implements Cluster {
     if (this.#clusterPolicyObjects.size === 0) return;
     const [policies, network] = [new Map(this.policies), this.#podNetwork()];
     // Their errors were reported when they arrived.
+    const tolerate = () => {};
     for (const [name, object] of this.#clusterPolicyObjects)
-      policies.set(
-        name,
-        readClusterPolicy(object, network, () => {}),
-      );
+      policies.set(name, readClusterPolicy(object, network, tolerate));
     this.policies = policies;
   }
 
@@ -138,7 +131,7 @@ export class Objects implements Cluster {
     return { nodes, ranges: this.#podRanges.flatMap((text) => parseBlock(text) ?? []) };
   }
 
-  #changePolicies({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
+  #changePolicies({ set, removed }: PolicyChanges): readonly RefusedObject[] {
     if (![set.policies, removed.policies, set.clusterPolicies, removed.clusterPolicies].some(hasItems)) return [];
     const policies = new Map(this.policies);
     for (const id of removed.policies) if (this.#policyObjects.delete(id)) policies.delete(id);
@@ -236,16 +229,14 @@ export class Objects implements Cluster {
     for (const object of objects) {
       const pod = left.includes(object) ? this.#podOf(object, object === owner ? addresses : undefined) : undefined;
       const before = this.pods.get(object.uid);
-      this.podGroups.change(before, pod);
+      if (before !== undefined) this.podGroups.remove(before);
+      if (pod !== undefined) this.podGroups.add(pod);
       if (before?.isHere === true || pod?.isHere === true) this.#changeHere(before, pod);
       if (pod !== undefined) this.pods.set(object.uid, pod);
       else for (const map of [this.pods, this.#podObjects]) map.delete(object.uid);
     }
-    if (left.length > 0)
-      this.#sharing.set(
-        tag,
-        left.map(({ uid }) => uid),
-      );
+    const uids = left.map(({ uid }) => uid);
+    if (uids.length > 0) this.#sharing.set(tag, uids);
     else this.#sharing.delete(tag);
   }
 

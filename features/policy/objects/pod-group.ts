@@ -4,8 +4,8 @@ import type { NumberedIp } from "./ip.ts";
 import type { Pod } from "./pod.ts";
 import type { Direction } from "./policy.ts";
 
-/** Verdict by address. */
-type Part = ReadonlyMap<string, string>;
+/** Verdict by address: the chain that decides. */
+export type Part = ReadonlyMap<string, string>;
 
 interface Made {
   readonly verdict: string;

@@ -18,10 +18,6 @@ export class PodGroups {
   readonly #several = new Set<string>();
   #shared: ReadonlySet<string> | undefined;
 
-  constructor(pods: Iterable<Pod> = []) {
-    for (const pod of pods) this.change(undefined, pod);
-  }
-
   /** Addresses that several pods have, for example while one of them is ending. A new set after every change. */
   get shared(): ReadonlySet<string> {
     this.#shared ??= new Set(this.#several);
@@ -53,20 +49,14 @@ export class PodGroups {
     if (last !== undefined && group !== undefined && last !== name) this.#put(last, index, group);
   }
 
-  /** Adds a pod, removes one, or replaces one by another. */
-  change(before: Pod | undefined, after: Pod | undefined): void {
-    if (before !== undefined) this.#remove(before);
-    if (after !== undefined) this.#add(after);
-  }
-
-  #add(pod: Pod): void {
+  add(pod: Pod): void {
     const name = nameOf(pod);
     this.#pods.set(name, (this.#pods.get(name) ?? new Set()).add(pod));
     this.#changed.add(name);
     this.#count(pod, 1);
   }
 
-  #remove(pod: Pod): void {
+  remove(pod: Pod): void {
     const name = nameOf(pod);
     const pods = this.#pods.get(name);
     pods?.delete(pod);

@@ -22,7 +22,7 @@ import {
   protocols,
   type Rule,
 } from "./policy.ts";
-import { cidrOf, type Forgive, forgiving, isPort, isPortName, readSelector, type Tolerate } from "./read.ts";
+import { cidrOf, forgiven, forgiving, isPort, isPortName, readSelector, type Tolerate } from "./read.ts";
 import { selectorOf, selects } from "./selector.ts";
 
 /** The limit for rules in a direction, and for a rule's peers, networks and protocols. */
@@ -64,7 +64,9 @@ export function readClusterPolicy(
     throw wrong("spec.priority", priority, `a number from 0 to ${priorityMax}`);
   const subjects = readPods(...onlyFieldOf(fields.subject, "spec.subject", ["namespaces", "pods"]));
   const rulesOf = (direction: Direction) => {
-    const rules = rulesIn(fields[direction], `spec.${direction}`, forgive).flatMap((value, at): Rule | Rule[] => {
+    // A list that cannot be read counts as one rule that denies everything.
+    const given = forgiven(forgive, () => listOf(fields[direction], `spec.${direction}`, itemsMax), [unreadable]);
+    const rules = given.flatMap((value, at): Rule | Rule[] => {
       const place = { id: `${id} ${direction} ${at + 1}`, tier };
       try {
         if (isUnderstood && value !== unreadable)
@@ -82,16 +84,6 @@ export function readClusterPolicy(
     return rules.length === 0 ? undefined : rules;
   };
   return { id, tier, priority, subjects, ingress: rulesOf("ingress"), egress: rulesOf("egress") };
-}
-
-/** A list that cannot be read counts as one rule that denies everything. */
-function rulesIn(value: unknown, where: string, forgive: Forgive): readonly unknown[] {
-  try {
-    return listOf(value, where, itemsMax);
-  } catch (error) {
-    forgive(error);
-    return [unreadable];
-  }
 }
 
 function readRule(

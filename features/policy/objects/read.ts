@@ -38,23 +38,11 @@ const matchLabelsMax = 1_000;
 export type Tolerate = (error: FieldError) => void;
 
 /** @throws FieldError */
-export function readPolicy({ metadata: { namespace, name }, spec }: PolicyObject, tolerate?: Tolerate): Policy {
+export function readPolicy({ metadata: { namespace, name }, spec: value }: PolicyObject, tolerate?: Tolerate): Policy {
   dnsLabelOf(namespace, "metadata.namespace");
   dnsSubdomainOf(name, "metadata.name");
-  return readSpec(spec, { id: `${namespace}/${name}`, namespace }, forgiving(tolerate));
-}
-
-/** Throws, or returns when the error is tolerated. */
-export type Forgive = (error: unknown) => void;
-
-export function forgiving(tolerate: Tolerate | undefined): Forgive {
-  return (error) => {
-    if (tolerate === undefined || !(error instanceof FieldError)) throw error;
-    tolerate(error);
-  };
-}
-
-function readSpec(value: unknown, { id, namespace }: Pick<Place, "id" | "namespace">, forgive: Forgive): Policy {
+  const id = `${namespace}/${name}`;
+  const forgive = forgiving(tolerate);
   let isUnderstood = true;
   const names = ["podSelector", "policyTypes", "ingress", "egress"] as const;
   const spec = fieldsOf(value, "spec", names, (error) => {
@@ -65,7 +53,7 @@ function readSpec(value: unknown, { id, namespace }: Pick<Place, "id" | "namespa
   const types = given.map((type, at) => oneOf(type, `spec.policyTypes[${at}]`, ["Ingress", "Egress"]));
   const rules = (direction: Direction) => {
     const all = listOf(spec[direction], `spec.${direction}`).flatMap((rule, at) =>
-      orNothing(forgive, () => [readRule(rule, { id, namespace, direction, at }, forgive)]),
+      forgiven(forgive, () => [readRule(rule, { id, namespace, direction, at }, forgive)]),
     );
     return isUnderstood ? all : [];
   };
@@ -82,12 +70,23 @@ function readSpec(value: unknown, { id, namespace }: Pick<Place, "id" | "namespa
   };
 }
 
-function orNothing<T>(forgive: Forgive, read: () => readonly T[]): readonly T[] {
+/** Throws, or returns when the error is tolerated. */
+type Forgive = (error: unknown) => void;
+
+export function forgiving(tolerate: Tolerate | undefined): Forgive {
+  return (error) => {
+    if (tolerate === undefined || !(error instanceof FieldError)) throw error;
+    tolerate(error);
+  };
+}
+
+/** Returns `fallback` if `read` throws an error that is tolerated. */
+export function forgiven<T>(forgive: Forgive, read: () => readonly T[], fallback: readonly T[] = []): readonly T[] {
   try {
     return read();
   } catch (error) {
     forgive(error);
-    return [];
+    return fallback;
   }
 }
 
@@ -106,7 +105,7 @@ function readRule(value: unknown, { id, namespace, direction, at }: Place, forgi
   const partsOf = <T>(name: typeof end | "ports", read: (one: unknown, where: string) => T) => {
     const parts = listOf(rule[name], `${where}.${name}`);
     if (parts.length === 0) return undefined;
-    return parts.flatMap((one, n) => orNothing(forgive, () => [read(one, `${where}.${name}[${n}]`)]));
+    return parts.flatMap((one, n) => forgiven(forgive, () => [read(one, `${where}.${name}[${n}]`)]));
   };
   return {
     id: `${id} ${direction} ${at + 1}`,

@@ -14,7 +14,7 @@ import { RowWriter } from "../../../features/containers/row-writer.ts";
 import { namesFeature } from "../../../features/dns/feature.ts";
 import type { DatapathContext, FeatureContext } from "../../../features/feature.ts";
 import { lanFeature } from "../../../features/lan/feature.ts";
-import { networksFeature } from "../../../features/networks/feature.ts";
+import { Networks } from "../../../features/networks/host-networks.ts";
 import { policyFeature } from "../../../features/policy/feature.ts";
 import type { PolicyKernel } from "../../../features/policy/host-policy.ts";
 import { routesFeature } from "../../../features/subnet-routes/feature.ts";
@@ -68,7 +68,7 @@ export class FeatureRouter {
     table.remove(table.all().flatMap((row) => (site.machine.containers.has(row.containerId) ? [] : row.hostInterface)));
     const context = this.#context();
     this.context = context;
-    const networks = networksFeature(context);
+    const networks = new Networks(context);
     this.networks = networks;
     const record = new HostRecord(context, table, { entries: () => [] }, { entries: () => [], watch: () => {} });
     const directory = new Directory(context, record);
