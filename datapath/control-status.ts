@@ -1,43 +1,35 @@
 /** The control machine's status, for API, CLI and metrics: each peer's path with its reason, session and counters. */
-import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type {
+  DatapathOptions,
   DatapathPath,
   DatapathPeerStatus,
   DatapathStatus,
-  FastPathProbes,
   PathMtu,
   SessionHandshakeCounters,
 } from "./datapath-types.ts";
-import type { FastPathReason } from "./fast-path-reason.ts";
+import type { FastPath } from "./fast-path.ts";
 import type { FlappingMac } from "./flapping-macs.ts";
-import { answersDirectly, pathCandidates, tcpFallbackWhy } from "./path-candidates.ts";
+import { answersDirectly, type CandidateSources, pathCandidates, tcpFallbackWhy } from "./path-candidates.ts";
 import type { FromProcess, PeerCounters } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
 import { noCommonSuite, refusalText } from "./session-refusal.ts";
-import type { DataSuite } from "./suite.ts";
 
-interface StatusSources {
-  readonly now: Millis;
+interface StatusSources extends CandidateSources {
   readonly tables: ProcessTables;
+  readonly fastPath: FastPath;
   readonly shortId: number;
-  readonly encrypted: boolean;
-  readonly suites: readonly DataSuite[];
-  readonly relayKbits: number | undefined;
-  readonly peers: ReadonlyMap<PeerKey, ControlPeer>;
+  readonly options: DatapathOptions;
   readonly peersByShortId: ReadonlyMap<number, ControlPeer>;
   readonly counters: Extract<FromProcess, { readonly kind: "counters" }> | undefined;
   readonly countersAt: Millis;
   readonly handshakes: SessionHandshakeCounters;
   readonly flapping: readonly FlappingMac[];
-  /** The kernel's own path to a peer. */
-  fastPathOf(peer: PeerKey): FastPathReason;
-  fastProbesOf(peer: PeerKey): FastPathProbes | undefined;
 }
 
 export function controlStatus(sources: StatusSources): DatapathStatus {
-  const { now, tables, shortId, encrypted, suites, peers, counters, handshakes } = sources;
+  const { now, tables, shortId, options, peers, counters, handshakes } = sources;
   const facts = tables.facts;
   return {
     asOf: now,
@@ -50,9 +42,9 @@ export function controlStatus(sources: StatusSources): DatapathStatus {
       answeredMs: counters && now - sources.countersAt,
     },
     shortId,
-    encrypted,
-    suites,
-    relayKbits: sources.relayKbits,
+    encrypted: options.encrypted,
+    suites: options.suites,
+    relayKbits: options.relayKbits,
     peers: [...peers.values()].map((peer) => peerStatus(sources, peer)),
     totals: counters?.totals ?? {},
     macs: counters?.macs ?? 0,
@@ -78,7 +70,7 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
     rttMicros: counters && counters.rttMicros >= 0 ? counters.rttMicros : undefined,
     heardMs: heardAt === undefined ? undefined : sources.now - heardAt,
     echoMs,
-    candidates: pathCandidates({ ...sources, processIsUp: sources.tables.facts !== undefined }, control, echoMs),
+    candidates: pathCandidates(sources, control, echoMs),
     session: session && { suite: session.suite, confirmed: session.confirmed },
     refusal: control.refusal && { code: noCommonSuite, why: refusalText(control.refusal) },
     handshaking: control.isHandshaking,
@@ -92,7 +84,7 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
     relayedForRate: counters?.relayedForRate ?? 0,
     probes: counters?.probes ?? 0,
     probesLost: counters?.probesLost ?? 0,
-    fast: sources.fastProbesOf(peer.key),
+    fast: sources.fastPath.probesOf(peer.key),
     forgedAddress: counters?.forgedAddress,
     drops: counters?.drops ?? {},
   };
@@ -113,7 +105,7 @@ function pathOf(
   { peer, counters, sessions, refusal, isHandshaking, liveness }: ControlPeer,
 ): { readonly path: DatapathPath; readonly why: string } {
   const none = (why: string) => ({ path: { kind: "none" } as const, why });
-  const fast = sources.fastPathOf(peer.key);
+  const fast = sources.fastPath.reasonOf(peer.key);
   if (fast.state === "in-use")
     return { path: { kind: "fast", ...(fast.carrier && { carrier: fast.carrier }) }, why: fast.why };
   if (!sources.tables.facts) return none("the datapath process is not there");

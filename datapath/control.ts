@@ -105,17 +105,14 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       now: this.#now,
       tables: this.#tables,
       shortId: this.#shortId,
-      encrypted: this.#options.encrypted,
-      suites: this.#options.suites,
-      relayKbits: this.#options.relayKbits,
+      options: this.#options,
       peers: this.#peers,
       peersByShortId: this.#peersByShortId,
       counters: this.#counters,
       countersAt: this.#countersAt,
       handshakes: this.#sessions.counts,
-      fastPathOf: (peer) => this.#fastPath.reasonOf(peer),
+      fastPath: this.#fastPath,
       flapping: this.#flapping.at(this.#now),
-      fastProbesOf: (peer) => this.#fastPath.probesOf(peer),
     });
   }
 

@@ -39,9 +39,11 @@ function peerOf(key: string, shape: Shape): ControlPeer {
 function statesTo(shape: Shape, echoMs: number | undefined, relay: Shape = {}, rest: object = {}) {
   const peer = peerOf("b", shape);
   const peers = new Map([["c", peerOf("c", relay)]]) as never;
-  return pathCandidates({ now, processIsUp: true, peers, fastPathOf: () => noFastPath, ...rest }, peer, echoMs).map(
-    ({ kind, state, why }) => `${kind} ${state}: ${why}`,
-  );
+  return pathCandidates(
+    { now, tables: { isUp: true }, peers, fastPath: { reasonOf: () => noFastPath }, ...rest },
+    peer,
+    echoMs,
+  ).map(({ kind, state, why }) => `${kind} ${state}: ${why}`);
 }
 const direct = (shape: Shape, echoMs: number | undefined, rest: object = {}) => statesTo(shape, echoMs, {}, rest)[1];
 
@@ -91,7 +93,7 @@ test("the control connection that stands in for UDP is named, and in which direc
 test("UDP that does not pass is told by direction, also while TCP carries the packets", () => {
   const blocked = (shape: Shape, echoMs: number | undefined) =>
     pathCandidates(
-      { now, processIsUp: true, peers: new Map(), fastPathOf: () => noFastPath },
+      { now, tables: { isUp: true }, peers: new Map(), fastPath: { reasonOf: () => noFastPath } },
       peerOf("b", shape),
       echoMs,
     ).find(({ kind }) => kind === "sleeve")?.blocked;
@@ -118,7 +120,7 @@ test("an idle pair, a handshake, a peer that is out of the question", () => {
   expect(direct({ session: undefined, handshaking: true }, undefined)).toMatch(/down: the session is being agreed/);
   expect(direct({ hops: ["c"] }, undefined)).toMatch(/unavailable: the peer's underlay address is unknown/);
   expect(direct({ underlay: undefined }, undefined)).toMatch(/unavailable: no underlay address/);
-  expect(direct({}, 100, { processIsUp: false })).toMatch(/down: the datapath process/);
+  expect(direct({}, 100, { tables: { isUp: false } })).toMatch(/down: the datapath process/);
 });
 
 test("relays follow in order, one in use where the direct path fails, also before anything was sent", () => {
@@ -153,7 +155,7 @@ test("a relay is shown with the reason for its choice, and with the relay that t
 });
 
 test("the kernel's path has its place in front, with what it says of itself", () => {
-  const fastPathOf = () => ({ state: "in-use", why: "both ends agreed" }) as const;
+  const reasonOf = () => ({ state: "in-use", why: "both ends agreed" }) as const;
   expect(statesTo({}, 100)[0]).toBe("fast unavailable: it is switched off");
-  expect(statesTo({}, 100, {}, { fastPathOf })[0]).toBe("fast in-use: both ends agreed");
+  expect(statesTo({}, 100, {}, { fastPath: { reasonOf } })[0]).toBe("fast in-use: both ends agreed");
 });

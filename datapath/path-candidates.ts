@@ -12,16 +12,16 @@ import { familyOf } from "../base/ip.ts";
 import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { BlockedUdp, PathCandidate } from "./datapath-types.ts";
-import type { FastPathReason } from "./fast-path-reason.ts";
+import type { FastPath } from "./fast-path.ts";
 import type { PeerCounters, RelayCounters } from "./process-messages.ts";
+import type { ProcessTables } from "./process-tables.ts";
 import { refusalText } from "./session-refusal.ts";
 
 export interface CandidateSources {
   readonly now: Millis;
-  readonly processIsUp: boolean;
+  readonly tables: Pick<ProcessTables, "isUp">;
   readonly peers: ReadonlyMap<PeerKey, ControlPeer>;
-  /** The state of the kernel's own path. */
-  fastPathOf(peer: PeerKey): FastPathReason;
+  readonly fastPath: Pick<FastPath, "reasonOf">;
 }
 
 /** `echoMs`: since the peer answered a heartbeat directly; undefined: never. */
@@ -33,7 +33,7 @@ export function pathCandidates(
   const { peer, sessions } = control;
   const relays = peer.hops.filter((hop) => hop !== peer.key);
   const candidates: PathCandidate[] = [
-    { kind: "fast", via: undefined, ...sources.fastPathOf(peer.key) },
+    { kind: "fast", via: undefined, ...sources.fastPath.reasonOf(peer.key) },
     { kind: "sleeve", via: undefined, ...direct(sources, control, echoMs) },
     ...relays.map((via): PathCandidate => ({ kind: "relay", via, ...relay(sources, control, via) })),
   ];
@@ -75,7 +75,7 @@ function direct(
   { peer, counters, sessions, refusal, handshake, liveness }: ControlPeer,
   echoMs: number | undefined,
 ): Reasoned {
-  if (!sources.processIsUp) return { state: "down", why: "the datapath process of this host is not running" };
+  if (!sources.tables.isUp) return { state: "down", why: "the datapath process of this host is not running" };
   if (!peer.hops.includes(peer.key)) return { state: "unavailable", why: "the peer's underlay address is unknown" };
   if (!peer.underlay) return { state: "unavailable", why: "no underlay address of the peer is known" };
   if (!sessions.current) {
@@ -154,7 +154,7 @@ function silence(
 
 function relay(sources: CandidateSources, control: ControlPeer, via: PeerKey): Reasoned {
   const { peer, counters, sessions, refusal } = control;
-  if (!sources.processIsUp) return { state: "down", why: "the datapath process of this host is not running" };
+  if (!sources.tables.isUp) return { state: "down", why: "the datapath process of this host is not running" };
   const hop = sources.peers.get(via);
   if (!hop) return { state: "unavailable", why: "the relay has left the mesh" };
   if (hop.relays === false) return { state: "unavailable", why: "the host does not relay (launched with --relay off)" };

@@ -90,26 +90,15 @@ export class SessionControl {
     else if (!this.#tables.isUp && message.value.kind === "init") peer.early = { payload, at: now };
     else if (!this.#tables.isUp) this.drop(peer.peer.key, "no datapath process");
     else if (message.value.kind === "close") this.#closeReceived(peer, message.value);
-    else if (message.value.kind === "init") {
-      const index = this.#freeIndex();
-      this.#applyStep(
-        now,
-        peer,
-        peer.handshake.initReceived(
-          now,
-          message.value.init,
-          index,
-          this.#options.suites,
-          this.#meshId,
-          this.#settingsFor(peer),
-        ),
-      );
-    } else if (message.value.kind === "refusal") {
-      this.#applyStep(now, peer, peer.handshake.refusalReceived(message.value));
-    } else {
-      const { initIndex, reply } = message.value;
-      this.#applyStep(now, peer, peer.handshake.replyReceived(initIndex, reply, this.#options.suites));
-    }
+    else this.#applyStep(now, peer, this.#handshakeStep(now, peer, message.value));
+  }
+
+  #handshakeStep(now: Millis, peer: ControlPeer, message: Exclude<SessionMessage, Close>): HandshakeStep {
+    const { suites } = this.#options;
+    if (message.kind === "refusal") return peer.handshake.refusalReceived(message);
+    if (message.kind === "reply") return peer.handshake.replyReceived(message.initIndex, message.reply, suites);
+    const index = this.#freeIndex();
+    return peer.handshake.initReceived(now, message.init, index, suites, this.#meshId, this.#settingsFor(peer));
   }
 
   /** Counts and reports a message that had no effect. */
@@ -204,11 +193,8 @@ export class SessionControl {
   #initiate(now: Millis, peer: ControlPeer): void {
     peer.handshakeAt = never;
     const settings = this.#settingsFor(peer);
-    this.#applyStep(
-      now,
-      peer,
-      peer.handshake.start(now, this.#freeIndex(), this.#options.suites, this.#meshId, settings),
-    );
+    const step = peer.handshake.start(now, this.#freeIndex(), this.#options.suites, this.#meshId, settings);
+    this.#applyStep(now, peer, step);
   }
 
   #settingsFor({ peer }: ControlPeer): Uint8Array {

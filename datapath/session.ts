@@ -5,8 +5,7 @@
  * confirmed. A peer has at most `sessionsMax` sessions; beyond that the oldest one that is not used for sending is
  * removed.
  */
-import type { Millis } from "../base/time.ts";
-import { never } from "../base/time.ts";
+import { type Millis, never } from "../base/time.ts";
 import type { DataSuite } from "./suite.ts";
 
 /** Keys are never used longer than this. A router that restarts within this time loses no session. */

@@ -15,6 +15,7 @@ import { usedIn, versionStep } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
 export interface ExplanationParts {
+  /** The time of the last step. */
   readonly now: Millis;
   readonly replica: Replica;
   readonly assigned: AssignedAddresses;

@@ -21,6 +21,7 @@ const hesitationMs: Millis = 500;
 const requestsMax = 16;
 /** The number of the request that asks a peer to be the heir. */
 const questionNumber = 0;
+const handOverNumber = 1;
 
 export class GracefulLeave {
   readonly #replica: Replica;
@@ -31,8 +32,8 @@ export class GracefulLeave {
   readonly #asked = new Map<PeerKey, "silent" | "leaves">();
   #askAgainAt: Millis = 0;
   #heir: PeerKey | undefined;
-  /** The numbers of the hand-overs that the heir has not confirmed yet. */
-  readonly #unmerged = new Set<number>();
+  /** The heir has not confirmed the hand-over yet. */
+  #awaitsMerge = false;
   /** Until then another host may hand its space to us. */
   #inheritsUntil: Millis = 0;
   /** When the answer leaves at the latest. */
@@ -75,7 +76,7 @@ export class GracefulLeave {
     if (!this.left && (mayWrite || !this.#replica.ring)) this.#leave(now, present);
     if (!this.left) return;
     this.#wakeAt = this.#until;
-    if (this.#unmerged.size === 0 || now >= this.#until) this.#reply();
+    if (!this.#awaitsMerge || now >= this.#until) this.#reply();
   }
 
   /** A host that leaves gives us its space, or asks whether we would take it. */
@@ -86,7 +87,7 @@ export class GracefulLeave {
   /** An answer of the heir, or of a peer that may become the heir. */
   merged(from: PeerKey, number: number, leaves: boolean): void {
     if (number !== questionNumber) {
-      if (from === this.#heir) this.#unmerged.delete(number);
+      if (from === this.#heir && number === handOverNumber) this.#awaitsMerge = false;
     } else if (this.#asked.has(from) && !this.left) {
       if (!leaves) this.#heir ??= from;
       else {
@@ -142,17 +143,16 @@ export class GracefulLeave {
 
   #handOver(heir: PeerKey): void {
     const owned = this.#replica.owned();
-    const number = questionNumber + 1;
-    this.#unmerged.add(number);
+    this.#awaitsMerge = true;
     const records = this.#replica.assign(owned, heir);
-    this.#outbox.message(heir, this.#replica.meshId, { kind: "hand-over", number, records });
+    this.#outbox.message(heir, this.#replica.meshId, { kind: "hand-over", number: handOverNumber, records });
     this.#outbox.event("info", "space-handed-over", { to: heir, addresses: sizeOf(owned) });
   }
 
   #reply(): void {
     for (const request of this.#requests) this.#outbox.reply(request, { ok: true, done: true });
     this.#requests = [];
-    this.#unmerged.clear();
+    this.#awaitsMerge = false;
   }
 }
 

@@ -9,10 +9,9 @@
  */
 import { type Cidr, formatCidr } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
-import type { DurableState, Machine } from "../base/machine.ts";
+import type { Machine } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import type { AddressUsers } from "./address-users.ts";
 import { Allocator, type Moment } from "./allocator.ts";
@@ -20,32 +19,20 @@ import { AssignedAddresses } from "./assigned-addresses.ts";
 import { ForeignMeshes } from "./foreign-meshes.ts";
 import { type Genesis, newGenesis } from "./genesis.ts";
 import { GracefulLeave } from "./graceful-leave.ts";
-import type {
-  Authority,
-  IpamInput,
-  IpamOptions,
-  IpamOutput,
-  IpamRequest,
-  IpamState,
-  IpamStatus,
-  Ownership,
-} from "./ipam-types.ts";
+import type { IpamInput, IpamOptions, IpamOutput, IpamState, IpamStatus, Ownership } from "./ipam-types.ts";
 import { Messages } from "./messages.ts";
 import { Outbox } from "./outbox.ts";
 import { holdersOf, type Ownership as RingOwnership } from "./ownership.ts";
 import { Reconciler } from "./reconcile.ts";
-import { Replica } from "./replica.ts";
+import { Replica, type ReplicaDeps } from "./replica.ts";
 import { RingAdmin } from "./ring-admin.ts";
 import { ringChannel } from "./ring-channel.ts";
 import { SpaceRequests } from "./space-request.ts";
 import { statusOf } from "./status.ts";
 import { StoreCheck } from "./store-check.ts";
 
-export interface IpamDeps {
+export interface IpamDeps extends ReplicaDeps {
   readonly random: Random;
-  readonly crypto: Crypto;
-  readonly durable: DurableState;
-  readonly authority: Authority;
   /** Called for each part of the ring, so it must be cheap. */
   readonly idOf: (peer: PeerKey) => HostId;
   /** A host as errors name it. */
@@ -61,11 +48,9 @@ const reclaimsMax = 32;
 export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly channelState: ChannelState = ringChannel(() => this.#replica.ring);
   readonly #options: IpamOptions;
-  readonly #durable: DurableState;
-  readonly #roundTripMs: IpamDeps["roundTripMs"];
+  readonly #deps: IpamDeps;
   readonly #self: PeerKey;
-  readonly #idOf: IpamDeps["idOf"];
-  readonly #outbox: Outbox;
+  readonly #outbox = new Outbox();
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
   readonly #ringAdmin: RingAdmin;
@@ -85,16 +70,12 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #ownership: (Ownership & { readonly ring: RingOwnership }) | undefined;
 
   constructor(deps: IpamDeps, options: IpamOptions) {
-    const { random, durable } = deps;
     this.#options = options;
-    this.#idOf = deps.idOf;
-    this.#durable = durable;
-    this.#roundTripMs = deps.roundTripMs;
+    this.#deps = deps;
     const { identity, range } = options;
     this.#self = identity.key;
     this.#present = new Set([identity.key]);
-    this.#outbox = new Outbox();
-    this.#storeCheck = new StoreCheck(random);
+    this.#storeCheck = new StoreCheck(deps.random);
     this.#replica = new Replica(deps, identity, this.#outbox);
     this.#assigned = new AssignedAddresses(this.#outbox);
     this.#ringAdmin = new RingAdmin(this.#replica, this.#outbox, (...args) => this.#reconciler.takeOver(...args));
@@ -121,7 +102,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
 
   step(now: Millis, input: IpamInput): readonly IpamOutput[] {
     this.#now = now;
-    this.#outbox.roundTripMs = this.#storeCheck.roundTripMs = this.#roundTripMs?.() ?? 0;
+    this.#outbox.roundTripMs = this.#storeCheck.roundTripMs = this.#deps.roundTripMs?.() ?? 0;
     if (!this.#started) this.#start(now);
     switch (input.kind) {
       case "wake":
@@ -157,7 +138,8 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         if (this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
         break;
       case "request":
-        this.#request(input.request, input.body);
+        if (input.body.kind === "leave") this.#gracefulLeave.request(input.request);
+        else this.#allocator.add(input.request, input.body);
         break;
       case "cancel":
         this.#allocator.cancel(now, input.request);
@@ -186,7 +168,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       replica: this.#replica,
       assigned: this.#assigned,
       present: this.#present,
-      idOf: this.#idOf,
+      idOf: this.#deps.idOf,
       defaultSubnet: this.#options.defaultSubnet,
       foreignMeshes: this.#foreignMeshes,
       pending: [
@@ -219,7 +201,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (genesis?.mode !== "routed" || !ring) return undefined;
     const present = this.#present;
     if (this.#ownership?.ring !== ring || this.#ownership.present !== present) {
-      const idOf = this.#idOf;
+      const { idOf } = this.#deps;
       const owned = holdersOf(ring, this.#self);
       this.#ownership = { ring, self: this.#self, range: genesis.cidr, owned, present, idOf };
     }
@@ -235,7 +217,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
 
   #start(now: Millis): void {
     this.#started = true;
-    this.#assigned.open(this.#durable, now);
+    this.#assigned.open(this.#deps.durable, now);
     const { range, rangeExplicit, founds, hasTargets } = this.#options;
     const { ring } = this.#replica;
     if (founds) this.#found(range);
@@ -272,11 +254,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #becomePrimed(genesis: Genesis): void {
     this.#replica.adopt(genesis);
     this.#outbox.event("info", "ring-known", { range: formatCidr(genesis.cidr) });
-  }
-
-  #request(request: number, body: IpamRequest): void {
-    if (body.kind === "leave") this.#gracefulLeave.request(request);
-    else this.#allocator.add(request, body);
   }
 
   #advance(now: Millis): void {

@@ -125,7 +125,7 @@ export class Messages {
     const { replica, spaceRequests, gracefulLeave } = this.#parts;
     switch (message.kind) {
       case "space-request":
-        this.#spaceRequest(now, from, message);
+        this.#tell(from, this.#donate(now, from, message));
         return;
       case "space-answer":
         if (spaceRequests.answered(from, message.number, { ...message, gave: message.records.length > 0 })) {
@@ -152,26 +152,20 @@ export class Messages {
     }
   }
 
-  #spaceRequest(now: Millis, from: PeerKey, message: Of<"space-request">): void {
+  /** Gives space if it can, and returns the answer. */
+  #donate(now: Millis, from: PeerKey, message: Of<"space-request">): Of<"space-answer"> {
     const { replica, assigned, outbox, storeCheck, gracefulLeave } = this.#parts;
     const { number, address, prefixLength } = message;
     const answer = { kind: "space-answer", number, records: none, inUse: false, busy: false, holder: "" } as const;
     const mayGive = storeCheck.mayGive && replica.mayGiveMore && this.#present.has(from);
-    if (!replica.ring || !mayGive) {
-      this.#tell(from, { ...answer, busy: true });
-      return;
-    }
+    if (!replica.ring || !mayGive) return { ...answer, busy: true };
     const wanted = rangeOf({ address, prefixLength });
     const terms = replica.authority.termsOf(from);
-    if (gracefulLeave.left || !mayOwn(terms, wanted)) {
-      this.#tell(from, answer);
-      return;
-    }
+    if (gracefulLeave.left || !mayOwn(terms, wanted)) return answer;
     const single = prefixLength === 32;
     if (single && assigned.isUsed(address)) {
       const holder = assigned.holder(address);
-      this.#tell(from, { ...answer, inUse: true, holder: holder ? holderText(holder) : "" });
-      return;
+      return { ...answer, inUse: true, holder: holder ? holderText(holder) : "" };
     }
     const isEphemeral = terms.ephemeralSeconds !== undefined;
     const most = isEphemeral ? ephemeralGiftMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
@@ -180,17 +174,11 @@ export class Messages {
       return donatedBlock(replica.owned(), busy, { address, prefixLength }, most);
     };
     const block = blockOf(true) ?? (message.sparesLeases ? undefined : blockOf(false));
-    if (!block) {
-      this.#tell(from, answer);
-      return;
-    }
-    if (!alignedBlocks(block).every((prefix) => replica.hasRoomFor(prefix))) {
-      this.#tell(from, { ...answer, busy: true });
-      return;
-    }
+    if (!block) return answer;
+    if (!alignedBlocks(block).every((prefix) => replica.hasRoomFor(prefix))) return { ...answer, busy: true };
     const records = replica.assign([block], from);
     outbox.event("info", "space-donated", { to: from, first: block.start, size: block.end - block.start });
-    this.#tell(from, { ...answer, records });
+    return { ...answer, records };
   }
 
   #recordQuestion(now: Millis, from: PeerKey, { number, digest }: Of<"record-question">): void {

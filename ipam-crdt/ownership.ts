@@ -58,21 +58,12 @@ export function ownershipOf({ range, founder }: Genesis, tokens: readonly RingRe
     for (const gift of contradictedGifts(claims, claim)) provenGifts.delete(gift);
     overlay(claims, claim);
   }
-  const ranges = new Map<PeerKey, Range[]>();
-  for (const { owners, start, end } of claims) {
-    const [owner] = owners;
-    if (owner === undefined || owners.length > 1) continue;
-    const known = ranges.get(owner);
-    if (known) known.push({ start, end });
-    else ranges.set(owner, [{ start, end }]);
-  }
   const disputes = claims.filter(({ owners }) => owners.length > 1);
-  return {
-    claims,
-    disputes,
-    owned: new Map([...ranges].map(([owner, parts]) => [owner, joined(parts)])),
-    provenGifts: [...provenGifts],
-  };
+  const undisputed = claims.filter(({ owners }) => owners.length === 1);
+  const owned = new Map<PeerKey, readonly Range[]>();
+  for (const [owner, parts] of Map.groupBy(undisputed, ({ owners }) => owners[0] as PeerKey))
+    owned.set(owner, joined(parts.map(({ start, end }) => ({ start, end }))));
+  return { claims, disputes, owned, provenGifts: [...provenGifts] };
 }
 
 /** Moves those addresses that the giver owns. Those that it has given already have two owners then. */

@@ -29,7 +29,7 @@ import {
   type Usage,
   versionStep,
 } from "./record.ts";
-import { Ring } from "./ring.ts";
+import { type RecordOrder, Ring } from "./ring.ts";
 
 /** Refused records that are listed; all are counted. */
 const refusedListMax = 64;
@@ -42,6 +42,12 @@ export const genesisKey = "ipam/mesh";
 export interface RefusedRecord {
   readonly source: PeerKey;
   readonly reason: string;
+}
+
+export interface ReplicaDeps {
+  readonly crypto: Crypto;
+  readonly durable: DurableState;
+  readonly authority: Authority;
 }
 
 export class Replica {
@@ -59,15 +65,7 @@ export class Replica {
   #wasCrowded = false;
   #confirmed: { readonly ownership: Ownership; readonly ranges: readonly Range[] } | undefined;
 
-  constructor(
-    {
-      crypto,
-      durable,
-      authority,
-    }: { readonly crypto: Crypto; readonly durable: DurableState; readonly authority: Authority },
-    identity: Identity,
-    outbox: Outbox,
-  ) {
+  constructor({ crypto, durable, authority }: ReplicaDeps, identity: Identity, outbox: Outbox) {
     this.crypto = crypto;
     this.authority = authority;
     this.identity = identity;
@@ -150,10 +148,7 @@ export class Replica {
   }
 
   /** Signs, persists and publishes. Empty: there is no room for it. */
-  write(
-    content: RingContent,
-    order: { readonly epoch?: number; readonly version?: number } = {},
-  ): readonly RingRecord[] {
+  write(content: RingContent, order: RecordOrder = {}): readonly RingRecord[] {
     assert(this.ring, "records are written to a ring");
     const changes = this.ring.write(content, order);
     this.#persist(changes);

@@ -12,6 +12,8 @@ import type { Authority } from "./ipam-types.ts";
 import { type Ownership, ownershipOf } from "./ownership.ts";
 import { type Decision, encodeContent, isTransfer, keyOf, type RingContent, ringKind, type Usage } from "./record.ts";
 
+export type RecordOrder = { readonly epoch?: number; readonly version?: number };
+
 export class Ring {
   readonly genesis: Genesis;
   readonly records: RecordSet<RingContent>;
@@ -36,10 +38,7 @@ export class Ring {
   }
 
   /** Signs and adds a record. */
-  write(
-    content: RingContent,
-    order: { readonly epoch?: number; readonly version?: number } = {},
-  ): RecordChanges<RingContent> {
+  write(content: RingContent, order: RecordOrder = {}): RecordChanges<RingContent> {
     return this.#noticed(this.records.write(keyOf(this.#identity.key, content), encodeContent(content), order));
   }
 

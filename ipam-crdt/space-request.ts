@@ -8,8 +8,7 @@
  * reach, because they may come back; after `patienceMs` if a peer was busy or silent, or if one address of an absent
  * owner is wanted. The outcome names the peers that could not be asked. Cost: O(donors) a call.
  */
-import type { Cidr } from "../base/address.ts";
-import { formatCidr } from "../base/address.ts";
+import { type Cidr, formatCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Outbox } from "./outbox.ts";
@@ -119,13 +118,17 @@ export class SpaceRequests {
     const answering = [...search.asked.values()].filter(({ hesitatesAt }) => now < hesitatesAt).length;
     const room = Math.min(askedMax - search.asked.size, Math.max(1, search.refused) - answering);
     if (room <= 0) return;
-    donors
+    const next = donors
       .filter(({ key, free, present }) => present && free > 0 && !search.tried.has(key))
       .toSorted((a, b) => b.free - a.free || (a.key < b.key ? -1 : 1))
-      .slice(0, room)
-      .forEach(({ key }) => {
-        this.#ask(now, search, key, wanted, meshId);
-      });
+      .slice(0, room);
+    const [hesitatesAt, until] = [now + hesitationMs, now + answerMs + this.#outbox.roundTripMs];
+    for (const { key: to } of next) {
+      const number = ++this.#number;
+      search.tried.add(to);
+      search.asked.set(number, { to, hesitatesAt, until });
+      this.#outbox.message(to, meshId, { kind: "space-request", number, ...wanted });
+    }
   }
 
   /** The answer to a question; false when it is none of ours or late. */
@@ -174,17 +177,6 @@ export class SpaceRequests {
     };
     this.#searches.set(key, search);
     return search;
-  }
-
-  #ask(now: Millis, search: Search, to: PeerKey, wanted: WantedSpace, meshId: Uint8Array): void {
-    this.#number++;
-    search.tried.add(to);
-    search.asked.set(this.#number, {
-      to,
-      hesitatesAt: now + hesitationMs,
-      until: now + answerMs + this.#outbox.roundTripMs,
-    });
-    this.#outbox.message(to, meshId, { kind: "space-request", number: this.#number, ...wanted });
   }
 }
 

@@ -4,23 +4,17 @@
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
-import type { Millis } from "../base/time.ts";
 import { usedByOwner } from "./allocator.ts";
-import type { AssignedAddresses } from "./assigned-addresses.ts";
 import { duplicatesIn } from "./duplicates.ts";
-import { explainAddress, explainPeer } from "./explain.ts";
+import { type ExplanationParts, explainAddress, explainPeer } from "./explain.ts";
 import type { ForeignMeshes } from "./foreign-meshes.ts";
 import type { IpamState, IpamStatus, RingPart } from "./ipam-types.ts";
-import { firstEndingAfter, sizeOf } from "./range.ts";
+import { firstEndingAfter, isWithinAny, sizeOf } from "./range.ts";
 import { usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
-export interface StatusParts {
-  /** The time of the last step. */
-  readonly now: Millis;
+export interface StatusParts extends ExplanationParts {
   readonly state: IpamState;
-  readonly replica: Replica;
-  readonly assigned: AssignedAddresses;
   readonly present: ReadonlySet<PeerKey>;
   readonly idOf: (peer: PeerKey) => HostId;
   readonly pending: IpamStatus["pending"];
@@ -29,17 +23,8 @@ export interface StatusParts {
   readonly foreignMeshes: ForeignMeshes;
 }
 
-export function statusOf({
-  now,
-  state,
-  replica,
-  assigned,
-  present,
-  idOf,
-  pending,
-  defaultSubnet,
-  foreignMeshes,
-}: StatusParts): IpamStatus {
+export function statusOf(parts: StatusParts): IpamStatus {
+  const { state, replica, assigned, present, pending, defaultSubnet, foreignMeshes } = parts;
   const genesis = replica.ring?.genesis;
   const set = replica.ring?.records.status();
   return {
@@ -50,15 +35,15 @@ export function statusOf({
     meshId: genesis?.meshId,
     ipv6Prefix: genesis?.ipv6Prefix,
     get owners() {
-      return ownersOf(replica, present, idOf);
+      return ownersOf(parts);
     },
     owned: replica.owned(),
     addressOwners: replica.ring?.addressOwners,
     ownerOf: (address) => ownerOf(replica, address),
     parts: () => ringParts(replica),
     usedAddresses: () => [...(replica.ring?.usages() ?? [])].flatMap(([, { blocks }]) => blocks.flatMap(usedIn)),
-    explainAddress: (address) => explainAddress({ now, replica, assigned }, address),
-    explainPeer: (key) => explainPeer({ now, replica, assigned }, key),
+    explainAddress: (address) => explainAddress(parts, address),
+    explainPeer: (key) => explainPeer(parts, key),
     get allocations() {
       return assigned.allocations();
     },
@@ -82,16 +67,11 @@ export function statusOf({
 }
 
 function ownerOf(replica: Replica, address: Ipv4): PeerKey | undefined {
-  for (const [key, ranges] of replica.ownership?.owned ?? [])
-    if (ranges.some(({ start, end }) => address >= start && address < end)) return key;
+  for (const [key, ranges] of replica.ownership?.owned ?? []) if (isWithinAny(ranges, address)) return key;
   return undefined;
 }
 
-function ownersOf(
-  replica: Replica,
-  present: ReadonlySet<PeerKey>,
-  idOf: (peer: PeerKey) => HostId,
-): IpamStatus["owners"] {
+function ownersOf({ replica, present, idOf }: StatusParts): IpamStatus["owners"] {
   const range = replica.ring?.genesis.range;
   if (!range) return [];
   const used = usedByOwner(replica, range);

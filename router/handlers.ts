@@ -29,7 +29,7 @@ import type { FeatureList } from "./feature-list.ts";
 import type { Features } from "./features.ts";
 import type { RouterLog } from "./log.ts";
 import { hostsHandlers } from "./map/hosts-handlers.ts";
-import { MeshMap } from "./map/mesh-map.ts";
+import { meshMap } from "./map/mesh-map.ts";
 import { assertOutsideOverlay } from "./own-traffic.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 import type { Ends } from "./shutdown.ts";
@@ -185,14 +185,14 @@ function meshMapOf(
   parts: HandlersParts,
   status: () => Promise<StatusView>,
   refusals: () => Promise<readonly Refusal[]>,
-): MeshMap {
+): ReturnType<typeof meshMap> {
   const { drive, context, features } = parts;
   const flows = cached(
     flowsFreshMs,
     () => context.clock.now(),
     () => features.flows.busiest(flowsMax),
   );
-  return new MeshMap({
+  return meshMap({
     status: () => drive.status(),
     survey: () => parts.survey(),
     feed: (input) => drive.feed(input),

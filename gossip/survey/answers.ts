@@ -11,24 +11,16 @@
 
 import type { HostId, PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
-import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto.ts";
 import { bounded, type Description, outlineOf } from "./description.ts";
 import { lookMs } from "./questions.ts";
-import type { SurveyOutput } from "./survey-types.ts";
+import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import { type Answer, boxKeyBytes, encodeDescription, encodeMessage, type Question } from "./wire.ts";
 
 const freshMs: Millis = 250;
 /** How long to wait for a description. After that the asker has repeated its question. */
 const patienceMs: Millis = 5_000;
 const questionsPerSecond = 50;
-
-interface Deps {
-  readonly crypto: Crypto;
-  readonly random: Random;
-  readonly isAdmin: (host: PeerKey) => boolean;
-}
 
 /** This host's description, encoded. */
 interface Encoded {
@@ -39,10 +31,9 @@ interface Encoded {
 }
 
 export class Answers {
-  answered = 0;
   unanswered = 0;
   readonly #self: HostId;
-  readonly #deps: Deps;
+  readonly #deps: SurveyDeps;
   #own: Encoded | undefined;
   #outline = "";
   /** Grows with each visible change. */
@@ -59,7 +50,7 @@ export class Answers {
   /** Rate limit: each question advances this time. */
   #paidUntil: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(self: HostId, deps: Deps) {
+  constructor(self: HostId, deps: SurveyDeps) {
     this.#deps = deps;
     this.#self = self;
   }
@@ -132,7 +123,6 @@ export class Answers {
     return due.map(([to, { question }]) => {
       this.#waiting.delete(to);
       this.#told.set(to, this.#edition);
-      this.answered++;
       return { kind: "unicast", to, payload: encodeMessage(this.#answerTo(to, question, own)) };
     });
   }

@@ -10,12 +10,10 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
-import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
 import { type Description, outlineOf } from "./description.ts";
-import type { SurveyOutput } from "./survey-types.ts";
+import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import { type Answer, boxKeyBytes, decodeDescription, encodeMessage, nonceBytes } from "./wire.ts";
 
 /** Asks for this long after a user looked. */
@@ -30,12 +28,6 @@ const ageMsPerHost: Millis = (2 * beatMs) / asksPerBeat;
 /** Forgets all descriptions when no user has looked for this long. */
 const keptMs: Millis = 600_000;
 const keptBytesMax = 16 * 1024 * 1024;
-
-interface Deps {
-  readonly crypto: Crypto;
-  readonly random: Random;
-  readonly roundTripMs: () => Millis;
-}
 
 interface Question {
   readonly at: Millis;
@@ -55,7 +47,7 @@ export class Questions {
   asked = 0;
   /** The latest last. */
   readonly kept = new Map<PeerKey, Kept>();
-  readonly #deps: Deps;
+  readonly #deps: SurveyDeps;
   #present: ReadonlySet<PeerKey> = new Set();
   #lookedAt: Millis = Number.NEGATIVE_INFINITY;
   #keptUntil: Millis = Number.NEGATIVE_INFINITY;
@@ -65,7 +57,7 @@ export class Questions {
   /** The last one to each host that is present. */
   #questions = new Map<PeerKey, Question>();
 
-  constructor(deps: Deps) {
+  constructor(deps: SurveyDeps) {
     this.#deps = deps;
   }
 
@@ -135,7 +127,7 @@ export class Questions {
       this.#questions.set(to, {
         at: now,
         open: { nonce, secret },
-        againAt: now + waitMs + patienceMs + this.#deps.roundTripMs(),
+        againAt: now + waitMs + patienceMs + (this.#deps.roundTripMs?.() ?? 0),
       });
       this.asked++;
       const key = crypto.x25519PublicKey(secret);

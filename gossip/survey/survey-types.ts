@@ -2,8 +2,18 @@
 
 import type { PeerKey } from "../../base/host-id.ts";
 import type { EventOutput, Wake } from "../../base/machine.ts";
+import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { Description } from "./description.ts";
+
+export interface SurveyDeps {
+  readonly crypto: Crypto;
+  readonly random: Random;
+  readonly isAdmin: (host: PeerKey) => boolean;
+  /** The time for an answer from any host; absent: negligible. */
+  readonly roundTripMs?: () => Millis;
+}
 
 export type SurveyInput =
   | Wake
@@ -29,7 +39,6 @@ export interface SurveyStatus {
   /** By host; `at` is on the machine's clock. */
   readonly descriptions: ReadonlyMap<PeerKey, { readonly at: Millis; readonly description: Description }>;
   readonly asked: number;
-  readonly answered: number;
   /** Payloads that were malformed or not asked for. */
   readonly refused: number;
   /** Questions that were dropped because of a limit. */

@@ -9,22 +9,12 @@
 
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Machine } from "../../base/machine.ts";
-import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { Answers } from "./answers.ts";
 import { Questions } from "./questions.ts";
-import type { SurveyInput, SurveyOutput, SurveyStatus } from "./survey-types.ts";
+import type { SurveyDeps, SurveyInput, SurveyOutput, SurveyStatus } from "./survey-types.ts";
 import { decodeMessage } from "./wire.ts";
-
-interface SurveyDeps {
-  readonly crypto: Crypto;
-  readonly random: Random;
-  readonly isAdmin: (host: PeerKey) => boolean;
-  /** The time for an answer from any host; absent: negligible. */
-  readonly roundTripMs?: () => Millis;
-}
 
 export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> {
   readonly #identity: Identity;
@@ -32,10 +22,10 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   readonly #answers: Answers;
   #refused = 0;
 
-  constructor({ crypto, random, isAdmin, roundTripMs = () => 0 }: SurveyDeps, identity: Identity) {
+  constructor(deps: SurveyDeps, identity: Identity) {
     this.#identity = identity;
-    this.#questions = new Questions({ crypto, random, roundTripMs });
-    this.#answers = new Answers(identity.id, { crypto, random, isAdmin });
+    this.#questions = new Questions(deps);
+    this.#answers = new Answers(identity.id, deps);
   }
 
   step(now: Millis, input: SurveyInput): readonly SurveyOutput[] {
@@ -67,8 +57,8 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
 
   status(): SurveyStatus {
     const { kept: descriptions, asked } = this.#questions;
-    const { answered, unanswered } = this.#answers;
-    return { descriptions, asked, answered, refused: this.#refused, unanswered };
+    const { unanswered } = this.#answers;
+    return { descriptions, asked, refused: this.#refused, unanswered };
   }
 
   #receive(now: Millis, source: PeerKey, payload: Uint8Array): readonly SurveyOutput[] {

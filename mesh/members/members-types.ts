@@ -5,6 +5,7 @@ import type { EventOutput, PersistOutput, Wake } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import type { Token } from "./invitation.ts";
+import type { OpenInvitation } from "./membership.ts";
 import type { Terms } from "./terms.ts";
 
 export interface MembersOptions {
@@ -116,11 +117,4 @@ export interface HostStatus extends NamedPeer {
   readonly terms: Terms;
 }
 
-export interface InvitationStatus {
-  readonly invitation: PeerKey;
-  readonly issuer: PeerKey;
-  readonly uses: number;
-  readonly used: number;
-  readonly expires: number;
-  readonly terms: Terms;
-}
+export type InvitationStatus = Omit<OpenInvitation, "key"> & { readonly invitation: PeerKey };

@@ -6,8 +6,7 @@ import { formatIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { ContainersByHost } from "../status/directory-view.ts";
-import type { Named } from "../status/peer-lookup.ts";
-import { isConnected, knownHosts } from "../status/peer-lookup.ts";
+import { isConnected, knownHosts, type Named } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn } from "../status/status-view.ts";
 

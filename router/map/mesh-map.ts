@@ -20,37 +20,26 @@ export interface MapParts {
 /** After an event, several pages often ask at the same time. */
 const freshMs: Millis = 200;
 
-export class MeshMap {
-  readonly #parts: MapParts;
-  readonly #description = new SelfDescription();
-  readonly #own: () => Promise<Description | undefined>;
-
-  constructor(parts: MapParts) {
-    this.#parts = parts;
-    this.#own = cached(
-      freshMs,
-      () => parts.now(),
-      () => this.describeSelf(),
-    );
-  }
-
-  /** Returns the current view, and keeps asking other hosts for a while. */
-  async view(): Promise<MapView> {
-    const parts = this.#parts;
-    parts.feed({ kind: "look" });
-    const own = await this.#own();
-    const { descriptions } = parts.survey();
-    return mapView(parts.status(), { time: Date.now(), now: parts.now(), own, descriptions, ...parts.known() });
-  }
-
-  /** Does not use the cache, which may lack the last change. */
-  async describe(): Promise<void> {
-    const description = await this.describeSelf().catch(() => undefined);
-    if (description !== undefined) this.#parts.feed({ kind: "description", description });
-  }
-
-  async describeSelf(): Promise<Description> {
-    const facts = await this.#parts.facts();
-    return this.#description.describe(this.#parts.status(), this.#parts.now(), facts);
-  }
+export function meshMap(parts: MapParts) {
+  const self = new SelfDescription();
+  const describeSelf = async (): Promise<Description> => {
+    const facts = await parts.facts();
+    return self.describe(parts.status(), parts.now(), facts);
+  };
+  const describeRecently = cached(freshMs, () => parts.now(), describeSelf);
+  return {
+    describeSelf,
+    /** Returns the current view, and keeps asking other hosts for a while. */
+    async view(): Promise<MapView> {
+      parts.feed({ kind: "look" });
+      const own = await describeRecently();
+      const { descriptions } = parts.survey();
+      return mapView(parts.status(), { time: Date.now(), now: parts.now(), own, descriptions, ...parts.known() });
+    },
+    /** Does not use the cache, which may lack the last change. */
+    async describe(): Promise<void> {
+      const description = await describeSelf().catch(() => undefined);
+      if (description !== undefined) parts.feed({ kind: "description", description });
+    },
+  };
 }

@@ -158,35 +158,28 @@ function peerAnswer(status: RouterStatus, about: string, key: PeerKey): ExplainV
   const found = status.ipam.explainPeer(key);
   const name = labelsIn(status);
   const foreign = status.ipam.foreignPeers.find((one) => one.key === key);
-  const peer = status.mesh.peers.get(key);
   const self = key === status.mesh.key;
   const todo = peerTodo(found, status, name);
-  const share = status.ipam.owners.find((owner) => owner.key === key)?.percent ?? 0;
-  const reachable = self || (peer?.reachable ?? false);
-  return {
-    about,
-    sentence: peerSentence(found, { name: name(key), share, reachable, otherMeshId: foreign && toHex(foreign.meshId) }),
-    attention: todo.length > 0,
-    todo,
-    address: null,
-    peer: {
-      ...namesIn(status)(key),
-      key,
-      self,
-      reachable,
-      otherMeshId: foreign ? toHex(foreign.meshId) : null,
-      ranges: found.ranges.map(rangeText),
-      addresses: found.addresses,
-      used: found.used,
-      share: share / 100,
-      disputed: found.disputed.map(({ range, claims }) => ({
-        range: rangeText(range),
-        claims: claims.map((claim) => claimView(claim, status)),
-      })),
-      records: found.records,
-      quarantined: quarantinedOf(found, status),
-    },
+  const percent = status.ipam.owners.find((owner) => owner.key === key)?.percent ?? 0;
+  const peer: PeerExplainView = {
+    ...namesIn(status)(key),
+    key,
+    self,
+    reachable: self || (status.mesh.peers.get(key)?.reachable ?? false),
+    otherMeshId: foreign ? toHex(foreign.meshId) : null,
+    ranges: found.ranges.map(rangeText),
+    addresses: found.addresses,
+    used: found.used,
+    share: percent / 100,
+    disputed: found.disputed.map(({ range, claims }) => ({
+      range: rangeText(range),
+      claims: claims.map((claim) => claimView(claim, status)),
+    })),
+    records: found.records,
+    quarantined: quarantinedOf(found, status),
   };
+  const sentence = peerSentence(peer, name(key), percent);
+  return { about, sentence, attention: todo.length > 0, todo, address: null, peer };
 }
 
 /** Invalid records and messages from the peer, on any channel. */
@@ -200,19 +193,12 @@ function quarantinedOf(found: PeerExplanation, { mesh, gossip }: RouterStatus): 
   ];
 }
 
-interface PeerFacts {
-  readonly name: string;
-  readonly share: number;
-  readonly reachable: boolean;
-  readonly otherMeshId: string | undefined;
-}
-
-function peerSentence(found: PeerExplanation, { name, share, reachable, otherMeshId }: PeerFacts): string {
-  const state = reachable ? "" : ", and is not reachable";
-  if (otherMeshId !== undefined) return `${name} belongs to another mesh, ${otherMeshId}${state}`;
-  if (found.addresses === 0 && found.disputed.length === 0) return `${name} owns no addresses${state}`;
-  const ranges = `${found.ranges.length} range${found.ranges.length === 1 ? "" : "s"}`;
-  return `${name} owns ${found.addresses} addresses in ${ranges} (${share.toFixed(1)}% of the range, ${found.used} in use)${state}`;
+function peerSentence(peer: PeerExplainView, name: string, percent: number): string {
+  const state = peer.reachable ? "" : ", and is not reachable";
+  if (peer.otherMeshId !== null) return `${name} belongs to another mesh, ${peer.otherMeshId}${state}`;
+  if (peer.addresses === 0 && peer.disputed.length === 0) return `${name} owns no addresses${state}`;
+  const ranges = `${peer.ranges.length} range${peer.ranges.length === 1 ? "" : "s"}`;
+  return `${name} owns ${peer.addresses} addresses in ${ranges} (${percent.toFixed(1)}% of the range, ${peer.used} in use)${state}`;
 }
 
 function peerTodo(found: PeerExplanation, status: RouterStatus, name: Shown): readonly string[] {

@@ -40,7 +40,7 @@ export interface Troubles {
 export function readiness(status: RouterStatus, now: Millis, { bridge, protection, policy }: Troubles): ReadyView {
   const checks: readonly Check[] = [
     datapathCheck(status, now),
-    bridgeCheck(bridge),
+    { name: "bridge", ok: bridge === undefined, detail: bridge ?? `${overlayBridge} and ${overlayTap} are up` },
     addressesCheck(status),
     peersCheck(status),
     { name: "protection", ok: protection === undefined, detail: protection ?? "all protections are in force" },
@@ -60,10 +60,6 @@ function datapathCheck({ datapath }: RouterStatus, now: Millis): Check {
   if (silentMs > answerMsMax)
     return { name, ok: false, detail: `the packet thread of process ${pid} has not answered for ${late} s` };
   return { name, ok: true, detail: `the packet thread of process ${pid} answers` };
-}
-
-function bridgeCheck(trouble: string | undefined): Check {
-  return { name: "bridge", ok: trouble === undefined, detail: trouble ?? `${overlayBridge} and ${overlayTap} are up` };
 }
 
 function addressesCheck({ ipam, mesh, members, founding }: RouterStatus): Check {

@@ -6,7 +6,7 @@ export const diagnoses = {
   // Obstacles to a launch.
   root: "doctor does not run as root, so it cannot check everything",
   configuration: "weave.conf is invalid",
-  programs: "ip, bridge or nsenter is not installed",
+  programs: "nsenter is not installed",
   tun: "/dev/net/tun is missing, or cannot be opened",
   sysctl: "/proc/sys is read-only",
   kernel: "the kernel lacks an option that weave uses",

@@ -38,10 +38,10 @@ function rights({ root }: KernelFacts): Finding {
 }
 
 function programs({ missingPrograms }: KernelFacts): Finding {
-  if (missingPrograms.length === 0) return ok("programs", "ip, bridge and nsenter are installed");
+  if (missingPrograms.length === 0) return ok("programs", "nsenter is installed");
   const names = missingPrograms.map(({ name }) => name).join(", ");
   const remedies = missingPrograms.map(({ remedy }) => remedy).join("; ");
-  return fail("programs", `not installed: ${names}`, "a router changes the host's network with them", remedies);
+  return fail("programs", `not installed: ${names}`, "a router changes the host's network with it", remedies);
 }
 
 function tun({ tunDevice }: KernelFacts): Finding {

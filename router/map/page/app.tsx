@@ -10,12 +10,12 @@ import { Hosts } from "./hosts.tsx";
 import { mesh, standing } from "./live.ts";
 import { Matrix } from "./matrix.tsx";
 import { Members } from "./members.tsx";
-import { titleOf } from "./mesh.ts";
+import { type Mesh, titleOf } from "./mesh.ts";
 import { addressOf, open, search, type View, view, views } from "./place.ts";
 import { Addresses } from "./ring.tsx";
 import { theme, themes } from "./theme.ts";
 
-const pages: Readonly<Record<View, readonly [string, ComponentType]>> = {
+const pages: Readonly<Record<View, readonly [string, ComponentType<{ readonly mesh: Mesh }>]>> = {
   graph: ["Graph", Graph],
   matrix: ["Matrix", Matrix],
   members: ["Members", Members],
@@ -50,7 +50,7 @@ export function App() {
       <Notice />
       <div class="body" data-away={standing.value.kind === "away" ? "" : undefined}>
         <Hosts />
-        <main>{mesh.value === undefined ? <p class="empty">Asking the router…</p> : <Page />}</main>
+        <main>{mesh.value === undefined ? <p class="empty">Asking the router…</p> : <Page mesh={mesh.value} />}</main>
         <HostPage />
       </div>
     </>

@@ -1,15 +1,11 @@
 /** The mesh's events of the last hour, newest first. */
 import { formatTime } from "./format.ts";
-import { mesh } from "./live.ts";
-import { titleOf } from "./mesh.ts";
-import { search } from "./place.ts";
+import { type Mesh, titleOf } from "./mesh.ts";
+import { isFound } from "./place.ts";
 import { Scroll } from "./scroll.tsx";
 
-export function Events() {
-  if (mesh.value === undefined) return null;
-  const { view, hosts } = mesh.value;
-  const wanted = search.value.trim().toLowerCase();
-  const found = view.events.filter(({ text }) => text.toLowerCase().includes(wanted));
+export function Events({ mesh: { view, hosts } }: { readonly mesh: Mesh }) {
+  const found = view.events.filter(({ text }) => isFound(text));
   return (
     <section class="events" aria-label="Events">
       <Scroll name="Events, newest first">

@@ -2,15 +2,13 @@
 import type { FlowEndView, MapFlowView } from "../../../api/mesh-map.ts";
 import { formatAge, formatBytes } from "./format.ts";
 import { mesh } from "./live.ts";
-import { titleOf } from "./mesh.ts";
-import { search } from "./place.ts";
+import { type Mesh, titleOf } from "./mesh.ts";
+import { isFound } from "./place.ts";
 import { Scroll } from "./scroll.tsx";
+import { Table } from "./table.tsx";
 
-export function Flows() {
-  if (mesh.value === undefined) return null;
-  const { view, members } = mesh.value;
-  const wanted = search.value.trim().toLowerCase();
-  const found = view.flows.filter((flow) => textOf(flow).includes(wanted));
+export function Flows({ mesh: { view, members } }: { readonly mesh: Mesh }) {
+  const found = view.flows.filter((flow) => isFound(textOf(flow)));
   return (
     <section class="flows" aria-label="Flows">
       <p>
@@ -19,24 +17,14 @@ export function Flows() {
           : "The busiest connections of this host in the last hour. The map of an admin shows those of all hosts."}
       </p>
       <Scroll name="Busiest flows">
-        <table>
-          <thead>
-            <tr>
-              <th>From</th>
-              <th>To</th>
-              <th>Protocol</th>
-              <th class="number">Sent</th>
-              <th class="number">Answered</th>
-              <th>Policy</th>
-              <th class="number">Last</th>
-            </tr>
-          </thead>
-          <tbody>
-            {found.map((flow) => (
-              <Flow key={`${flow.from.address} ${flow.to.address} ${flow.protocol} ${flow.port}`} flow={flow} />
-            ))}
-          </tbody>
-        </table>
+        <Table
+          headings={["From", "To", "Protocol", "Sent", "Answered", "Policy", "Last"]}
+          numbers={["Sent", "Answered", "Last"]}
+        >
+          {found.map((flow) => (
+            <Flow key={`${flow.from.address} ${flow.to.address} ${flow.protocol} ${flow.port}`} flow={flow} />
+          ))}
+        </Table>
       </Scroll>
       {found.length === 0 && <p class="empty">No connections.</p>}
     </section>
@@ -72,6 +60,5 @@ function textOf({ from, to, protocol, port, verdict }: MapFlowView): string {
   return [from, to]
     .flatMap(({ address, name, host }) => [address, name, host && titleOf(mesh.value?.hosts ?? new Map(), host)])
     .concat(protocol, String(port), verdict)
-    .join(" ")
-    .toLowerCase();
+    .join(" ");
 }

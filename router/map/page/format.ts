@@ -40,8 +40,8 @@ export function formatTime(ms: number): string {
 }
 
 /** `1 host`, `3 hosts`. */
-export function count(number: number, noun: string, plural: string = `${noun}s`): string {
-  return `${number.toLocaleString("en-GB")} ${number === 1 ? noun : plural}`;
+export function count(number: number, noun: string): string {
+  return `${number.toLocaleString("en-GB")} ${noun}${number === 1 ? "" : "s"}`;
 }
 
 function significant(value: number): string {

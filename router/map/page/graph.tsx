@@ -27,17 +27,14 @@ interface Pointed {
   readonly y: number;
 }
 
-export function Graph() {
+export function Graph({ mesh }: { readonly mesh: Mesh }) {
   const { frame, room } = useRoom();
   const pointed = useSignal<Pointed | undefined>(undefined);
   const zoom = useSignal(0);
-  const mesh = liveMesh.value;
   return (
     <section class="graph" aria-label="Graph">
       <div ref={frame} class="board">
-        {mesh && room.value && (
-          <Drawing mesh={mesh} room={room.value} zoom={zoomStep ** zoom.value} pointed={pointed} />
-        )}
+        {room.value && <Drawing mesh={mesh} room={room.value} zoom={zoomStep ** zoom.value} pointed={pointed} />}
       </div>
       <Tip pointed={pointed} />
       <Legend>

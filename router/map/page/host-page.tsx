@@ -14,7 +14,7 @@ import {
   tones,
   withShortIds,
 } from "./mesh.ts";
-import { PathBadge, PathFigures } from "./pair-text.tsx";
+import { Fact, PathBadge, PathFigures } from "./pair-text.tsx";
 import { addressOf, open, selected } from "./place.ts";
 import { HostTags, NetworkTags } from "./tags.tsx";
 
@@ -75,15 +75,6 @@ function About({ host, mesh }: { readonly host: MapHostView; readonly mesh: Mesh
         {host.morePaths > 0 && <li>and {host.morePaths} more, with less traffic</li>}
       </ul>
     </>
-  );
-}
-
-function Fact({ name, value }: { readonly name: string; readonly value: string }) {
-  return (
-    <div>
-      <dt>{name}</dt>
-      <dd>{value}</dd>
-    </div>
   );
 }
 

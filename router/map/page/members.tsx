@@ -3,37 +3,26 @@ import { hostLabel } from "../../../api/host-label.ts";
 import type { InvitationView, MembersView, MemberView } from "../../../api/members.ts";
 import { count, formatAge } from "./format.ts";
 import { mesh } from "./live.ts";
-import { addressOf, search } from "./place.ts";
+import type { Mesh } from "./mesh.ts";
+import { addressOf, isFound } from "./place.ts";
 import { Scroll } from "./scroll.tsx";
+import { Table } from "./table.tsx";
 
 const rowsMax = 500;
 const outdatedMs = 60_000;
 
-export function Members() {
-  const view = mesh.value?.members;
-  if (view === undefined) return null;
-  const wanted = search.value.trim().toLowerCase();
-  const found = view.members.filter(({ name, id, state }) => `${name} ${id} ${state}`.toLowerCase().includes(wanted));
+export function Members({ mesh: { members: view } }: { readonly mesh: Mesh }) {
+  const found = view.members.filter(({ name, id, state }) => isFound(`${name} ${id} ${state}`));
   return (
     <section class="members" aria-label="Members">
       <Summary view={view} />
       <Scroll name="Invitations and hosts">
         {view.invitations.length > 0 && <Invitations invitations={view.invitations} />}
-        <table>
-          <thead>
-            <tr>
-              <th>Host</th>
-              <th>State</th>
-              <th>Decision</th>
-              <th class="number">When</th>
-            </tr>
-          </thead>
-          <tbody>
-            {found.slice(0, rowsMax).map((member) => (
-              <Member key={member.key} member={member} hasPhrase={view.admission === "invitation"} />
-            ))}
-          </tbody>
-        </table>
+        <Table headings={["Host", "State", "Decision", "When"]} numbers={["When"]}>
+          {found.slice(0, rowsMax).map((member) => (
+            <Member key={member.key} member={member} hasPhrase={view.admission === "invitation"} />
+          ))}
+        </Table>
       </Scroll>
       {found.length > rowsMax && <p>And {found.length - rowsMax} more; search to find them.</p>}
     </section>
@@ -88,29 +77,19 @@ function Confined({ networks }: Pick<MemberView, "networks">) {
 /** The router knows only an invitation's public key, so the page cannot show a token. */
 function Invitations({ invitations }: { readonly invitations: readonly InvitationView[] }) {
   return (
-    <table>
-      <thead>
-        <tr>
-          <th>Invitation</th>
-          <th>For</th>
-          <th>Made by</th>
-          <th class="number">Expires</th>
+    <Table headings={["Invitation", "For", "Made by", "Expires"]} numbers={["Expires"]}>
+      {invitations.map(({ id, uses, used, networks, by, expires }) => (
+        <tr key={id}>
+          <td>
+            <code>{id}</code>
+          </td>
+          <td>
+            {uses === 1 ? "one host" : `${uses} hosts, ${used} joined`} <Confined networks={networks} />
+          </td>
+          <td>{by}</td>
+          <td class="number">in {formatAge(1_000 * expires - Date.now())}</td>
         </tr>
-      </thead>
-      <tbody>
-        {invitations.map(({ id, uses, used, networks, by, expires }) => (
-          <tr key={id}>
-            <td>
-              <code>{id}</code>
-            </td>
-            <td>
-              {uses === 1 ? "one host" : `${uses} hosts, ${used} joined`} <Confined networks={networks} />
-            </td>
-            <td>{by}</td>
-            <td class="number">in {formatAge(1_000 * expires - Date.now())}</td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
+      ))}
+    </Table>
   );
 }

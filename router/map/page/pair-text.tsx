@@ -47,16 +47,17 @@ export function PathBadge({ path }: { readonly path: MapPathView }) {
 export function PathFigures({ path }: { readonly path: MapPathView }) {
   return (
     <dl class="figures">
-      <Figure name="round trip" value={formatMicros(path.rttMicros)} />
-      <Figure name="loss" value={formatShare(lossOf(path))} />
-      <Figure name="out" value={formatRate(path.bytesOutPerSecond)} />
-      <Figure name="in" value={formatRate(path.bytesInPerSecond)} />
-      <Figure name="encrypted" value={path.encrypted ? "yes" : "no"} />
+      <Fact name="round trip" value={formatMicros(path.rttMicros)} />
+      <Fact name="loss" value={formatShare(lossOf(path))} />
+      <Fact name="out" value={formatRate(path.bytesOutPerSecond)} />
+      <Fact name="in" value={formatRate(path.bytesInPerSecond)} />
+      <Fact name="encrypted" value={path.encrypted ? "yes" : "no"} />
     </dl>
   );
 }
 
-function Figure({ name, value }: { readonly name: string; readonly value: string }) {
+/** An entry of a description list. */
+export function Fact({ name, value }: { readonly name: string; readonly value: string }) {
   return (
     <div>
       <dt>{name}</dt>

@@ -9,6 +9,11 @@ export const view = signal<View>("graph");
 export const selected = signal<string | undefined>(undefined);
 export const search = signal("");
 
+/** Whether the search text is a part of `text`, in any case. */
+export function isFound(text: string): boolean {
+  return text.toLowerCase().includes(search.value.trim().toLowerCase());
+}
+
 /** Follows the address from now on: `#matrix`, `#graph/HOST`. */
 export function beginPlace(): void {
   const read = () => {

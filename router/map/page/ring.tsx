@@ -6,10 +6,10 @@ import { type Signal, useSignal } from "@preact/signals";
 import { arc } from "d3-shape";
 import type { MapRingPartView, MapRingView } from "../../../api/mesh-map.ts";
 import { formatShare } from "./format.ts";
-import { mesh } from "./live.ts";
 import { type Mesh, rangeOf, titleOf } from "./mesh.ts";
-import { addressOf, open, search } from "./place.ts";
+import { addressOf, isFound, open } from "./place.ts";
 import { Scroll } from "./scroll.tsx";
+import { Table } from "./table.tsx";
 
 interface Drawn {
   readonly part: MapRingPartView;
@@ -21,20 +21,12 @@ interface Drawn {
   readonly hue: number;
 }
 
-export function Addresses() {
-  const known = mesh.value;
-  if (known === undefined) return null;
-  const { ring } = known.view;
-  if (ring === null) return <p class="empty">There is no ring yet: not enough hosts have met to agree on one.</p>;
-  return <Ring ring={ring} mesh={known} />;
-}
-
-function Ring({ ring, mesh }: { readonly ring: MapRingView; readonly mesh: Mesh }) {
+export function Addresses({ mesh }: { readonly mesh: Mesh }) {
   const pointed = useSignal<string | undefined>(undefined);
+  const { ring } = mesh.view;
+  if (ring === null) return <p class="empty">There is no ring yet: not enough hosts have met to agree on one.</p>;
   const parts = drawnOf(ring, mesh);
-  const shown = parts.filter(({ owner, part }) =>
-    `${owner} ${rangeOf(part)}`.toLowerCase().includes(search.value.trim().toLowerCase()),
-  );
+  const shown = parts.filter(({ owner, part }) => isFound(`${owner} ${rangeOf(part)}`));
   const size = parts.reduce((sum, part) => sum + part.size, 0);
   const used = parts.reduce((sum, { part }) => sum + part.used, 0);
   const at = parts.find(({ part }) => part.first === pointed.value);
@@ -55,32 +47,22 @@ function Ring({ ring, mesh }: { readonly ring: MapRingView; readonly mesh: Mesh 
         )}
       </svg>
       <Scroll name="Parts of the ring">
-        <table>
-          <thead>
-            <tr>
-              <th>Range</th>
-              <th>Owner</th>
-              <th class="number">In use</th>
-              <th class="number">Share</th>
+        <Table headings={["Range", "Owner", "In use", "Share"]} numbers={["In use", "Share"]}>
+          {shown.map(({ part, owner, size: length, hue }) => (
+            <tr key={part.first} class={part.disputed ? "grave" : ""}>
+              <td>
+                <code>{rangeOf(part)}</code>
+                {part.disputed && " disputed"}
+              </td>
+              <td>
+                <span class="swatch" style={{ "--hue": String(hue) }} />{" "}
+                <a href={addressOf({ host: part.owner })}>{owner}</a>
+              </td>
+              <td class="number">{part.used.toLocaleString("en-GB")}</td>
+              <td class="number">{formatShare(length / size)}</td>
             </tr>
-          </thead>
-          <tbody>
-            {shown.map(({ part, owner, size: length, hue }) => (
-              <tr key={part.first} class={part.disputed ? "grave" : ""}>
-                <td>
-                  <code>{rangeOf(part)}</code>
-                  {part.disputed && " disputed"}
-                </td>
-                <td>
-                  <span class="swatch" style={{ "--hue": String(hue) }} />{" "}
-                  <a href={addressOf({ host: part.owner })}>{owner}</a>
-                </td>
-                <td class="number">{part.used.toLocaleString("en-GB")}</td>
-                <td class="number">{formatShare(length / size)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+          ))}
+        </Table>
       </Scroll>
     </section>
   );
