@@ -170,17 +170,13 @@ export class Networks implements Feature {
       throw apiError("NETWORK_INVALID", text, { network: name });
     }
     if (name === defaultNetworkName && ipv6)
-      throw refused("create", name, "it exists. For IPv6 run weave set ipv6=true on each host");
+      throw refused(name, "it exists. For IPv6 run weave set ipv6=true on each host");
     if (name !== defaultNetworkName) await this.#deps.awaitRing(signal);
     this.#assertMayUse(name);
     return this.#inTurn(async () => {
       const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#deps.ipam());
       if (subnet !== undefined && !isSameCidr(subnet, network.subnet))
-        throw refused(
-          "create",
-          name,
-          `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`,
-        );
+        throw refused(name, `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`);
       if (this.find(name) !== undefined && !ipv6) return network;
       const { networks, removed } = this.#revised();
       const own = networks.find((one) => one.name === name) ?? {
@@ -191,11 +187,7 @@ export class Networks implements Feature {
       };
       const others = networks.filter((one) => one !== own);
       if (others.length >= declarationsMax)
-        throw refused(
-          "create",
-          name,
-          `this host knows ${declarationsMax} networks already. Remove one with weave network rm`,
-        );
+        throw refused(name, `this host knows ${declarationsMax} networks already. Remove one with weave network rm`);
       await this.#share({ networks: [...others, { ...own, ipv6 }], removed });
       return network;
     });
@@ -208,7 +200,8 @@ export class Networks implements Feature {
   async remove(name: string): Promise<void> {
     if (name === defaultNetworkName)
       throw apiError("NETWORK_REFUSED", `cannot remove the default network ${name}`, { network: name });
-    const refusal = (reason: string) => refused("remove", name, reason);
+    const refusal = (reason: string) =>
+      apiError("NETWORK_REFUSED", `cannot remove network ${name}: ${reason}`, { network: name });
     if (this.#deps.confinement() !== undefined) throw refusal("this host is confined. Run the command on another host");
     // Their records keep its subnet, which another network must not get.
     const confined = this.#confinedTo(name);
@@ -349,7 +342,7 @@ export class Networks implements Feature {
   #assertMayUse(name: string): void {
     const granted = this.#deps.confinement();
     if (granted === undefined || granted.some((one) => one.name === name)) return;
-    throw refused("use", name, confinementText(granted));
+    throw apiError("NETWORK_REFUSED", `cannot use network ${name}: ${confinementText(granted)}`, { network: name });
   }
 
   async #addDevices(number: number): Promise<void> {

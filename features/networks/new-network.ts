@@ -7,8 +7,8 @@ import { covers, joined, type Range, rangeOf } from "../../ipam-crdt/range.ts";
 import type { MeshNetworks } from "./mesh-networks.ts";
 import { chooseSubnet, type Network, numberOf, prefixLengthMax } from "./network.ts";
 
-export function refused(action: "create" | "use" | "remove", name: string, reason: string): Error {
-  return apiError("NETWORK_REFUSED", `cannot ${action} network ${name}: ${reason}`, { network: name });
+export function refused(name: string, reason: string): Error {
+  return apiError("NETWORK_REFUSED", `cannot create network ${name}: ${reason}`, { network: name });
 }
 
 /**
@@ -18,24 +18,18 @@ export function refused(action: "create" | "use" | "remove", name: string, reaso
 export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetworks, ipam: IpamStatus): Network {
   if (ipam.mode === "routed")
     throw refused(
-      "create",
       name,
       "a routed mesh (--mode routed) has only one network. Separate containers with network policies instead",
     );
   const number = numberOf(name);
   const [twin] = mesh.withNumber(number);
-  if (twin !== undefined)
-    throw refused("create", name, `it would have the same number as ${twin.name}. Choose another name`);
+  if (twin !== undefined) throw refused(name, `it would have the same number as ${twin.name}. Choose another name`);
   const range = ipam.range as Cidr;
   if (asked !== undefined) checkSubnet(name, asked, mesh, ipam);
   const taken = mesh.all.map((one) => rangeOf(one.subnet));
   const subnet = asked ?? chooseSubnet(name, range, taken, unwantedRanges(range, ipam));
   if (subnet !== undefined) return { name, number, subnet };
-  throw refused(
-    "create",
-    name,
-    `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`,
-  );
+  throw refused(name, `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`);
 }
 
 /**
@@ -49,7 +43,8 @@ export function assertUsable(
   range: Cidr | undefined,
   attached: readonly Attachment[],
 ): void {
-  const refusal = (reason: string) => refused("use", name, reason);
+  const refusal = (reason: string) =>
+    apiError("NETWORK_REFUSED", `cannot use network ${name}: ${reason}`, { network: name });
   const twin = mesh.withNumber(number).find((one) => one.name !== name && one.users.length > 0);
   if (twin !== undefined) throw refusal(`it has the same number as ${twin.name}, which is in use. Use another name`);
   if (range !== undefined && !isPartOf(range, subnet))
@@ -76,12 +71,11 @@ function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamS
   const other = mesh.overlapping(subnet);
   if (other !== undefined) {
     const reason = `${formatCidr(subnet)} overlaps ${formatCidr(other.subnet)} of network ${other.name}`;
-    throw refused("create", name, `${reason}. Choose another subnet`);
+    throw refused(name, `${reason}. Choose another subnet`);
   }
   const used = ipam.usedAddresses().find((address) => cidrContains(subnet, address));
   if (used !== undefined)
     throw refused(
-      "create",
       name,
       `${formatIpv4(used)} is in use; weave ipam ${formatIpv4(used)} shows where. Choose another subnet`,
     );
