@@ -157,7 +157,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       this.#storeCheck.wakeAt(),
       this.#spaceRequests.wakeAt(),
       this.#gracefulLeave.wakeAt(),
-      this.#mayReclaim() ? this.#reclaimAt : never,
+      this.#mayGive && this.#reconciler.foreignAllocations().length > 0 ? this.#reclaimAt : never,
     );
   }
 
@@ -304,10 +304,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (foreign.length === 0) return;
     this.#reclaimAt = now + reclaimEveryMs;
     for (const address of foreign.slice(0, reclaimsMax)) this.#allocator.reclaim(this.#moment(now), address);
-  }
-
-  #mayReclaim(): boolean {
-    return this.#mayGive && this.#reconciler.foreignAllocations().length > 0;
   }
 
   get #mayGive(): boolean {
