@@ -281,7 +281,7 @@ export const mutants: readonly Mutant[] = [
     seed: 5,
     features: true,
     file: "features/containers/directory.ts",
-    find: "this.update(Array.from(this.#deps.values.all(), ([name]) => name));",
+    find: "this.update(Array.from(deps.values.all(), ([name]) => name));",
     replace: "",
   },
   {
@@ -289,7 +289,7 @@ export const mutants: readonly Mutant[] = [
     seed: 4,
     features: true,
     file: "features/policy/mesh-objects.ts",
-    find: "policies: policies.flatMap(({ id, object }) => (object ? [] : [id])),",
+    find: "policies: idsOf(gone, policySpecs),",
     replace: "policies: [],",
   },
   {
