@@ -29,6 +29,16 @@ describe("sessions", () => {
     }
   });
 
+  it.each([0, 1])("are begun at once by the host that dialled, whose datagrams pass its NAT: server %i", (server) => {
+    const mesh = new ToyMesh(2, 1);
+    mesh.server = mesh.hosts[server];
+    mesh.startAll();
+    mesh.run(500);
+    const begins = ({ process }: ToyHost) =>
+      process!.log.flatMap((message) => (message.kind === "sessions" ? message.set : []))[0]?.sending;
+    expect(mesh.hosts.map(begins)).toEqual(mesh.hosts.map((host) => host !== mesh.server));
+  });
+
   it("are never made with a host that claims the short id of another one", () => {
     const mesh = new ToyMesh(3, 1);
     const [a, ...others] = mesh.hosts as [ToyHost, ToyHost, ToyHost];

@@ -21,6 +21,8 @@ import type { DataSuite } from "./suite.ts";
 export interface OverlayPeer extends FastPathPeer {
   /** We have a control connection to it. */
   readonly linked: boolean;
+  /** Whether we dialled that connection. Undefined: there is none. */
+  readonly outbound?: boolean | undefined;
 }
 
 export type DatapathInput =

@@ -19,7 +19,10 @@ import { isSameRefusal, noCommonSuite, type SessionRefusal } from "./session-ref
 import { encodeSettings } from "./session-settings.ts";
 import { decode, encode, type SessionMessage } from "./wire.ts";
 
-/** With a new neighbour the side with the larger key waits this long for the other side's init. */
+/**
+ * With a new neighbour the side that was dialled waits this long for the other side's init. The initiator sends the first
+ * datagram, and only the side that dialled is known to get through the other's NAT or firewall.
+ */
 const secondSideWaitMs = 1_000;
 /** Wait after an unanswered handshake, with a peer that should always have a session. */
 const retryAfterMs = 10_000;
@@ -186,7 +189,8 @@ export class SessionControl {
   #want(now: Millis, peer: ControlPeer): void {
     if (peer.sessions.own || peer.handshake.underWay || peer.handshakeAt !== never) return;
     const { all, awaited } = peer.sessions;
-    const isSecond = all.length === 0 && peer.peer.key < this.#options.identity.key;
+    const isFirst = peer.peer.outbound ?? this.#options.identity.key < peer.peer.key;
+    const isSecond = all.length === 0 && !isFirst;
     peer.plan(Math.max(isSecond ? now + secondSideWaitMs : now, awaited ? awaited.since + retryAfterMs : now));
   }
 

@@ -31,6 +31,13 @@ test("a stale neighbour keeps its way, and is not linked: a session with it wait
   expect(overlayOf(viewWith(true), unconfined)?.peers).toMatchObject([{ hops: [neighbour], linked: false }]);
 });
 
+test.each([true, false])("a neighbour's entry says whether we dialled it: %s", (outbound) => {
+  const view = viewWith(false);
+  const own = { ...view.peers.get(self)!, connections: [{ peer: neighbour, outbound, remote: "192.0.2.1" }] };
+  const linked = { ...view, peers: new Map([...view.peers, [self, own]]) };
+  expect(overlayOf(linked, unconfined, overlayOf(view, unconfined))?.peers).toMatchObject([{ outbound }]);
+});
+
 test("a peer without a datapath gets no session and no broadcast", () => {
   const { peers, routes } = viewWith(false);
   const controlOnly = { ...(peers.get(neighbour) as PeerView), isControlOnly: true };

@@ -30,6 +30,7 @@ export function overlayOf(
   const self = view.peers.get(view.self);
   if (!self || self.isControlOnly) return undefined;
   const known = new Map(before?.peers.map((peer) => [peer.key, peer]));
+  const outbound = new Map(self.connections.map((link) => [link.peer, link.outbound]));
   const hasDatapath = (key: PeerKey) => !view.peers.get(key)?.isControlOnly;
   const withDatapath = (hops: readonly PeerKey[]) => (hops.every(hasDatapath) ? hops : hops.filter(hasDatapath));
   const peers: OverlayPeer[] = [];
@@ -41,7 +42,7 @@ export function overlayOf(
     floods.set(peer.key, hopsBefore && areSameItems(hopsBefore, hops) ? hopsBefore : hops);
     if (peer.key === view.self) continue;
     const networks = confinementOf(peer.key)?.map(({ number }) => number);
-    const made = overlayPeer(peer, withDatapath(view.routes.nextHops(peer.key)), networks);
+    const made = overlayPeer(peer, withDatapath(view.routes.nextHops(peer.key)), networks, outbound.get(peer.key));
     const there = known.get(peer.key);
     peers.push(there && isSamePeer(there, made) ? there : made);
   }
@@ -98,15 +99,21 @@ function isPresent(peer: PeerView): boolean {
 }
 
 /** `routes`: the next hops by links. Frames prefer the peer itself, as soon as it answers at its address in the topology. */
-function overlayPeer(peer: PeerView, routes: readonly PeerKey[], networks?: readonly number[]): OverlayPeer {
+function overlayPeer(
+  peer: PeerView,
+  routes: readonly PeerKey[],
+  networks?: readonly number[],
+  outbound?: boolean,
+): OverlayPeer {
   const { key, id, shortId, underlay, stale } = peer;
   const isFirst = routes[0] === key;
   const hops = isFirst || underlay === undefined ? routes : [key].concat(routes); // no longer than it is
-  return { key, id, shortId, underlay, hops, linked: isFirst && !stale, networks };
+  return { key, id, shortId, underlay, hops, linked: isFirst && !stale, outbound, networks };
 }
 
 function isSamePeer(a: OverlayPeer, b: OverlayPeer): boolean {
   const isThere = a.underlay?.host === b.underlay?.host && a.underlay?.port === b.underlay?.port;
   const hasSameNetworks = a.networks?.join() === b.networks?.join();
-  return isThere && hasSameNetworks && a.shortId === b.shortId && a.linked === b.linked && areSameItems(a.hops, b.hops);
+  const hasSameLink = a.linked === b.linked && a.outbound === b.outbound;
+  return isThere && hasSameNetworks && hasSameLink && a.shortId === b.shortId && areSameItems(a.hops, b.hops);
 }

@@ -47,6 +47,8 @@ export class ToyMesh {
   /** Applies to routers that start from now on. */
   fastPath: FastPathOptions | undefined;
   isNeighbour: (a: number, b: number) => boolean = () => true;
+  /** The host that all others dialled. */
+  server: ToyHost | undefined;
   readonly #crypto: Crypto;
   readonly #encrypted: boolean;
   readonly #time = new EventQueue(1_000);
@@ -130,7 +132,10 @@ export class ToyMesh {
     const self = this.hosts.indexOf(host);
     const others = shown.filter((other) => other !== host);
     const floods = new Map([[host.identity.key, others.map((other) => other.identity.key)]]);
-    const peers = others.map((other) => this.overlayPeer(other, this.isNeighbour(self, this.hosts.indexOf(other))));
+    const peers = others.map((other) => ({
+      ...this.overlayPeer(other, this.isNeighbour(self, this.hosts.indexOf(other))),
+      outbound: this.server === other || this.server === host ? this.server === other : undefined,
+    }));
     this.step(host, { kind: "overlay", self: this.overlayPeer(host, true), peers, floods });
   }
 
