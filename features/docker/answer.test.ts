@@ -30,7 +30,7 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
         held.findIndex((one) => one.owner === owner),
         1,
       ),
-    endpoints: { all: () => [] },
+    endpoints: { all: () => [], get: () => undefined },
     containers: { stored: { hasIdleLease: () => false } },
   } as unknown as DockerOverlay;
 }
