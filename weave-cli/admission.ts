@@ -59,10 +59,14 @@ export async function awaitFounding(first: StatusView): Promise<StatusView> {
   for (let status = first; ; status = await new WeaveClient().call("GET /v1/status")) {
     const { router, ipam, targets } = status;
     if (router.admission === "invitation" || ipam.range !== null || targets.length === 0) return status;
-    const others = status.connections.filter(({ reasonCode }) => reasonCode !== "self");
+    const isOver = performance.now() > deadline;
+    // A host that dials us may still admit us, but only until the deadline: members also dial a former member's address.
+    const others = status.connections
+      .filter(({ reasonCode }) => reasonCode !== "self")
+      .filter(({ outbound, state }) => outbound || state === "established" || !isOver);
     if (others.some(({ outbound }) => outbound) && others.every(({ state }) => state === "failed"))
       throw new WeaveError("NOT_A_MEMBER", ipam.detail);
-    if (performance.now() > deadline) return status;
+    if (isOver) return status;
     await sleep(pollMs);
   }
 }
