@@ -15,7 +15,7 @@
 inline std::string portOf(const std::string &container, const std::string &name) {
   const std::string table = runDirectory() + "/endpoints/";
   dirent **entries = nullptr;
-  const int count = scandir(table.c_str(), &entries, nullptr, nullptr);
+  const int count = scandir(table.c_str(), &entries, nullptr, alphasort);
   std::string port;
   for (int at = 0; at < count; at++) {
     const std::string file = entries[at]->d_name;

@@ -215,7 +215,7 @@ describe("a member", () => {
       send(member.broadcast("values", member.value(name, utf8Encode("[]"))));
     for (const name of ["policy/shop/db", "namespace/shop"])
       send(member.broadcast("values", member.value(name, utf8Encode("{}"))));
-    send(member.broadcast("values", new Member(random, undefined).ownValue("names/0", utf8Encode("[]"))));
+    send(member.broadcast("values", new Member(random, undefined).ownValue("endpoints/0", utf8Encode("[]"))));
     expect(Array.from(victim.router.values.all(), ([name]) => name)).toEqual(namesOf(hostile));
   });
 
@@ -234,7 +234,7 @@ describe("an ejected host", () => {
   it("leaves no records, also if the router ends at once, and a member cannot bring them back", () => {
     const victim = new Victim();
     const ejected = victim.connect(other);
-    const labels = ejected.member.ownValue("containers", utf8Encode("[]"));
+    const labels = ejected.member.ownValue("endpoints/0", utf8Encode("[]"));
     ejected.send(ejected.member.broadcast("values", labels));
     victim.pass(6_000);
     const known = () => ({ peers: victim.peers, values: victim.router.status().values.records });

@@ -129,7 +129,7 @@ export class Member {
     return this.broadcast("topology", this.#peerRecord(links));
   }
 
-  /** A value below the member's own key, such as `names/0`. */
+  /** A value below the member's own key, such as `endpoints/0`. */
   ownValue(name: string, value: Uint8Array): Uint8Array {
     return this.value(`${this.#identity.key}/${name}`, value);
   }

@@ -16,6 +16,7 @@ import type { ReportView } from "../../api/report.ts";
 import type { DatapathView, StatusView } from "../../api/status.ts";
 import { SqliteStore } from "../../base/store.ts";
 import { systemRandom } from "../../crypto/primitives.ts";
+import type { RecordEntry } from "../../features/containers/record-entry.ts";
 import { decodeRecords } from "../../gossip/signed-record.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { storeIn } from "../../router/state-dir.ts";
@@ -116,18 +117,20 @@ test("a member neither names nor labels the containers of other hosts", async ()
     (await lab.ok("h1", "dig", "+short", `@${linkLocalAddress}`, ...words)).trim().split("\n");
 
   const [db, other] = [lab.address("h1c1"), lab.address("h2c1")];
-  const name = (label: string, ...addresses: string[]) => ({
-    owner: "c",
-    name: `${label}.weave.internal`,
-    network: 0,
-    addresses,
-    services: {},
-  });
-  const names = [name("thief", "192.0.2.9"), name("db", db), name("h1c1", other), name("*", "192.0.2.9")];
-  const container = { id: "c", namespace: "shop", name: "thief", labels: { app: "web" }, addresses: [other] };
+  const named = (label: string) => [{ name: `${label}.weave.internal` }];
+  const name = (label: string, address: string) =>
+    ({ kind: "name", id: "c", network: 0, addresses: [address], names: named(label) }) as const;
+  const labelled = { namespace: "shop", labels: { app: "web" } };
+  const page: readonly RecordEntry[] = [
+    { kind: "container", id: "c", name: "c", network: 0, addresses: [other], names: named("h1c1"), labelled },
+    name("thief", "192.0.2.9"),
+    name("db", db),
+    name("h1c1", other),
+    name("*", "192.0.2.9"),
+  ];
   const program = fileURLToPath(new URL("member-program.ts", import.meta.url));
-  // In this order, so the labels have arrived when the names have.
-  const values = [`containers=${JSON.stringify([container])}`, `names/0=${JSON.stringify(names)}`];
+  // One page, so the labels have arrived when the names have.
+  const values = [`endpoints/0=${JSON.stringify(page)}`];
   const member = lab.start("h3", execPath, program, "share", victim, passwordFile(lab.name), "60", ...values);
 
   // The member is connected, and its permitted values count.
