@@ -9,12 +9,12 @@ import { machine, siteAddressOf } from "../site.ts";
 /** `bridge` is the reference. `one host` and `two hosts` are on the network `weave`; `separate` is on two hosts too. */
 export type PlaceKind = "bridge" | "one host" | "two hosts" | "separate";
 
-/** What runs the containers of a lab. */
+/** The container engine of a lab: Docker or podman. */
 export interface Engine {
   readonly runtime: "docker" | "podman";
   /** Docker's major release. */
   readonly release: number;
-  /** Of dockerd. */
+  /** The flags that dockerd starts with. */
   readonly flags: readonly string[];
 }
 

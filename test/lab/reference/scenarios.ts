@@ -1,5 +1,5 @@
 /**
- * What images and Compose files rely on, as real programs see it. In each place `client` runs on the first host. `server` runs there
+ * Scenarios in which real programs report on their network. In each place `client` runs on the first host. `server` runs there
  * too, or on the second host. `near` and `far` are replicas with the name `pool`, one beside each of them.
  */
 import { fileURLToPath } from "node:url";
