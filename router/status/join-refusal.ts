@@ -5,7 +5,10 @@ import type { RouterStatus } from "./router-status.ts";
 export function joinRefusalOf({ mesh, ipam }: Pick<RouterStatus, "mesh" | "ipam">): string | undefined {
   if (ipam.range !== undefined) return undefined;
   // All hosts may have the same list of targets, which then includes this host.
-  const others = mesh.connections.filter(({ reason }) => reason?.code !== "self");
+  const others = mesh.connections
+    .filter(({ reason }) => reason?.code !== "self")
+    // Any host can begin a handshake, and members keep dialling a former member's address.
+    .filter(({ outbound, state }) => outbound || state === "established");
   if (others.some(({ state }) => state !== "failed")) return undefined;
   const refused = others.find(({ outbound }) => outbound);
   if (refused?.reason === undefined) return undefined;

@@ -69,9 +69,13 @@ test("any host removes the founder, and says that this locks no host out", async
   // The former password admits no host now, and the refused host can join without a reset.
   const late = hosts.find((host) => host !== remover && host !== other) ?? "";
   await lab.ok(late, "weave", "reset", "--force");
+  // Members still dial its address. An unfinished connection like theirs must not hide the refusal.
+  const dial = `until exec 3<>/dev/tcp/${addressOf(late)}/6783; do sleep 0.02; done; exec sleep 60`;
+  const dialler = lab.start(other, "bash", "-c", dial);
   expect(await lab.exec(late, "weave", "launch", "--password-file", passwordFile, addressOf(remover))).toMatchObject(
     failure(5, /weave join TOKEN/),
   );
+  await dialler.stop();
   await lab.ok(late, "weave", "join", token);
 });
 
