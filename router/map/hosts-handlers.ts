@@ -40,10 +40,11 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
       const hosts = drive.status().datapath.peers.map(({ key }) => key);
       const isSmall = hosts.length <= probedHostsMax;
       const since = isSmall ? parts.now() : Number.NEGATIVE_INFINITY;
-      if (isSmall) await Promise.all([awaitAnswersOrLoss(parts, hosts), probePaths(parts)]);
-      else await askHosts(parts, answersMsMax, hosts);
+      let silent: readonly PeerKey[] = [];
+      if (isSmall) [silent] = await Promise.all([awaitAnswersOrLoss(parts, hosts), probePaths(parts)]);
+      else await askHosts(parts, hosts);
       const descriptionOf = await descriptionsSince(parts, since);
-      return hostsView(drive.status(), descriptionOf, parts.containers());
+      return hostsView(drive.status(), descriptionOf, parts.containers(), silent);
     },
     "GET /v1/hosts/containers": () => {
       const [status, containers] = [drive.status(), parts.containers()];
@@ -68,7 +69,7 @@ async function descriptionsSince(parts: Parts, since: Millis): Promise<(host: Pe
 }
 
 /** Asks all hosts, and waits for the `awaited` ones. Returns those that are silent, but still count as connected. */
-async function askHosts(parts: Parts, patienceMs: Millis, awaited: readonly PeerKey[]): Promise<readonly PeerKey[]> {
+async function askHosts(parts: Parts, awaited: readonly PeerKey[]): Promise<readonly PeerKey[]> {
   const since = parts.now();
   const silent = () => {
     const [status, { descriptions }] = [parts.drive.status(), parts.survey()];
@@ -77,15 +78,20 @@ async function askHosts(parts: Parts, patienceMs: Millis, awaited: readonly Peer
     );
   };
   parts.drive.feed({ kind: "look", once: true });
-  await until(parts, patienceMs, () => silent().length === 0);
+  await until(parts, answersMsMax, () => silent().length === 0);
   return silent();
 }
 
-/** An idle mesh may not know yet that a host is dead. Waits until each of these has answered or was dropped, for about 10 s. */
-async function awaitAnswersOrLoss(parts: Parts, hosts: readonly PeerKey[]): Promise<void> {
-  const silent = await askHosts(parts, answersMsMax, hosts);
-  // A question is lost while routes change.
-  if (silent.length > 0) await askHosts(parts, lossMsMax - answersMsMax, silent);
+/**
+ * An idle mesh may not know yet that a host is dead. Waits until each of these has answered or was dropped, for about 10 s, and
+ * returns the others.
+ */
+async function awaitAnswersOrLoss(parts: Parts, hosts: readonly PeerKey[]): Promise<readonly PeerKey[]> {
+  const deadline = parts.now() + lossMsMax + parts.drive.status().mesh.roundTripMs;
+  let silent = await askHosts(parts, hosts);
+  // Questions are lost until the routes avoid a dead connection.
+  while (silent.length > 0 && parts.now() < deadline) silent = await askHosts(parts, silent);
+  return silent;
 }
 
 async function probePaths(parts: Parts): Promise<void> {

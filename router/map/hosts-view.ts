@@ -28,24 +28,28 @@ export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["
   return (peer) => pathTo(datapathPeerView(peer, datapath, { now: datapath.asOf, mtu: 0, fastPath: null }, named));
 }
 
+/** `silent`: hosts that did not answer. Only its neighbours know that a router has ended: they keep its links while packets pass. */
 export function hostsView(
   status: RouterStatus,
   descriptionOf: (host: PeerKey) => Description | undefined,
   containers: ContainersByHost,
+  silent: readonly PeerKey[],
 ): readonly HostView[] {
   const peers = new Map(status.datapath.peers.map((peer) => [peer.key, peer]));
   const pathOf = pathsIn(status);
   return listedHosts(status).map(([key, named]) => {
     const peer = peers.get(key);
     const measured = peer && pathOf(peer);
-    const connected = isConnected(status, key);
+    const connected = isConnected(status, key) && !silent.includes(key);
     const hasPath = measured !== undefined && measured.path !== "idle" && measured.path !== "unreachable";
     // A relay that was not measured does not prove that the host runs.
     const works = hasPath && (connected || measured.rttMicros !== null);
     const said = connected ? descriptionOf(key) : undefined;
     return {
       ...named,
-      ...(works ? measured : { path: withoutPath(status, key, measured), via: null, rttMicros: null }),
+      ...(works
+        ? measured
+        : { path: connected ? withoutPath(status, key, measured) : "down", via: null, rttMicros: null }),
       encrypted: works ? status.datapath.encrypted && peer?.path.kind !== "fast" : null,
       connected,
       address: said?.address ? formatIpv4(said.address) : null,
@@ -58,7 +62,6 @@ export function hostsView(
 
 function withoutPath(status: RouterStatus, key: PeerKey, measured: HostPath | undefined): HostView["path"] {
   if (key === status.mesh.key) return "self";
-  if (!isConnected(status, key)) return "down";
   if (status.mesh.peers.get(key)?.isControlOnly) return "controller";
   return measured?.path ?? "idle";
 }

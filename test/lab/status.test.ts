@@ -30,6 +30,12 @@ test("ps --all has the containers of all hosts", async () => {
     expect(text).toMatch(new RegExp(`c1 +${name} +weave +${lab.address(`${name}c1`)} `));
 });
 
+test("a killed router is reported also by a host that is not its neighbour", async () => {
+  await lab.lab("kill", "h3");
+  expect(await status("h2")).toMatch(/\nh3 +\? +direct .*! no connection to the router of h3\./s);
+  await lab.lab("start", "h3");
+});
+
 test("a link that fails without traffic is shown as relayed", async () => {
   await lab.lab("cut", "h2", "h3");
   await expect.poll(() => status("h2"), patient).toMatch(/^h3 .* relayed via h1 +yes +[\d.]+ms/m);
