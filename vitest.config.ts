@@ -46,7 +46,8 @@ const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/*
 });
 // The limits end a test that hangs. A busy machine may take ten times as long as an idle one.
 const unit = { setupFiles: ["test/fast-check.ts"], testTimeout: 120_000, hookTimeout: 120_000, maxWorkers: 2 };
-const labTimes = { testTimeout: 300_000, hookTimeout: 300_000 };
+// The reports have no diffs, so an assertion's message must have room for what a command printed.
+const lab = { testTimeout: 300_000, hookTimeout: 300_000, chaiConfig: { truncateThreshold: 800 } };
 
 export default defineConfig({
   test: {
@@ -64,23 +65,23 @@ export default defineConfig({
       },
       { test: { ...unit, name: "unit-slow", include: unitSlow } },
       // Real namespaces and processes, which mostly wait for each other: three files at a time.
-      { test: { ...labTimes, name: "lab", include: labs, exclude, maxWorkers: 3 } },
+      { test: { ...lab, name: "lab", include: labs, exclude, maxWorkers: 3 } },
       {
         test: {
-          ...labTimes,
+          ...lab,
           name: "lab-slow",
           include: [allLabs],
           exclude: [...exclude, ...labs, ...labsAlone, ...skipped],
           maxWorkers: 3,
         },
       },
-      { test: { ...labTimes, name: "lab-alone", include: labsAlone, exclude: skipped, fileParallelism: false } },
+      { test: { ...lab, name: "lab-alone", include: labsAlone, exclude: skipped, fileParallelism: false } },
       // The installed package: `./test/run --package`.
-      { test: { ...labTimes, name: "package", include: [packages], exclude, fileParallelism: false } },
+      { test: { ...lab, name: "package", include: [packages], exclude, fileParallelism: false } },
       // A whole Kubernetes: `./test/run --kubernetes`.
-      { test: { ...labTimes, name: "kubernetes", include: [cluster], exclude, fileParallelism: false } },
+      { test: { ...lab, name: "kubernetes", include: [cluster], exclude, fileParallelism: false } },
       // Upstream's tests on such clusters: `./test/run --conformance`.
-      { test: { ...labTimes, name: "conformance", include: [conformance], exclude, fileParallelism: false } },
+      { test: { ...lab, name: "conformance", include: [conformance], exclude, fileParallelism: false } },
     ],
   },
 });

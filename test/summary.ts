@@ -25,8 +25,8 @@ interface Report {
 
 function sayFailed(what: string, message = ""): void {
   const lines = stripVTControlCharacters(message).split("\n");
-  const reason = lines.filter((line) => line.trim() !== "" && !/node_modules|node:internal/.test(line)).slice(0, 4);
-  console.log([`FAILED ${what}`, ...reason.map((line) => line.trim().slice(0, 200))].join("\n  "));
+  const reason = lines.filter((line) => line.trim() !== "" && !/node_modules|node:internal/.test(line)).slice(0, 16);
+  console.log([`FAILED ${what}`, ...reason.map((line) => line.trim().slice(0, 1_000))].join("\n  "));
 }
 
 let passed = 0;

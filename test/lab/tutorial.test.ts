@@ -54,8 +54,8 @@ test("every command does what the text says", async () => {
       missing = notPrinted(shown, result.stdout, meanings);
       return shown === "" ? result.status === 0 : missing.length === 0;
     };
-    await until(isDone, { what: commands, timeoutMs: 15_000, everyMs: 500 }).catch(() => {
-      throw new Error(`${commands}printed\n${printed}and not\n${missing.join("\n")}`);
+    await until(isDone, { what: commands, timeoutMs: 15_000, everyMs: 500 }).catch((cause: unknown) => {
+      throw new Error(`${commands}did not print\n${missing.join("\n")}\nbut\n${printed}`, { cause });
     });
     if (commands.includes("weave join")) await expectNoTokenInCommandLines();
   }
