@@ -58,7 +58,7 @@ export interface EntranceGuard {
   readonly origins: Readonly<Record<string, readonly string[]>>;
   /** The addresses, of both families, at which the host is a gateway. Its clients reach its other addresses and networks too. */
   readonly gateways: readonly BridgeAddress[];
-  /** A Kubernetes node's gateways serve the whole mesh. Others serve only the host's own containers. */
+  /** The whole mesh reaches a Kubernetes node itself. Every gateway forwards only for its host's own containers. */
   readonly isNode: boolean;
   /** The IPv4 destinations of this host's routes, and the part of them that may connect to containers. */
   readonly announced: readonly Interval[];
@@ -106,8 +106,9 @@ const isNotOn = (addresses: readonly BridgeAddress[]) =>
   bridgesOf(addresses).map((bridge) => match("iifname", "!=", bridge));
 const hasPrivateGateway = ({ gateways, isNode }: EntranceGuard) => gateways.length > 0 && !isNode;
 
-function gatewayClientRules({ gateways, isNode }: EntranceGuard): readonly Rule[] {
-  const isClient = isNode ? [] : [match("meta mark &", "==", ownContainerMark)];
+const isOwnContainer = match("meta mark &", "==", ownContainerMark);
+
+function gatewayClientRules({ gateways }: EntranceGuard, isClient: Rule): readonly Rule[] {
   return bridgesOf(gateways).map((bridge) => [match("iifname", "==", bridge), ...isClient, accept]);
 }
 
@@ -151,7 +152,7 @@ function arrivingRules(guard: EntranceGuard): readonly Rule[] {
 function markingChains(guard: EntranceGuard): readonly ChainSpec[] {
   const ofOwnContainer = [fromMesh, match("meta priority", "==", priorityFor(ownContainerMark))];
   const rules = [
-    ...(hasPrivateGateway(guard) ? [[...ofOwnContainer, addToMark(ownContainerMark)]] : []),
+    ...(guard.gateways.length > 0 ? [[...ofOwnContainer, addToMark(ownContainerMark)]] : []),
     // The packet came by its plugin's interface.
     ...Array.from(Map.groupBy(guard.delegated, protocolOf), ([protocol, addresses]) => [
       isOutside,
@@ -202,9 +203,9 @@ function leavingRules(guard: EntranceGuard): readonly Rule[] {
     [match("oifname", "==", anyBridge), accept],
     [isReply, accept],
     ...guard.hidden.map((address) => [...wasTo(address), ...refuse]),
-    ...gatewayClientRules(guard),
-    // Not the ports that are published only at 127.0.0.1 or in the LAN.
-    ...guard.exposed.map(({ bridge, address }) => [
+    ...gatewayClientRules(guard, [isOwnContainer]),
+    // Not the ports that are published only at 127.0.0.1 or in the LAN, and not ClusterIPs, which each pod's own node translates.
+    ...[...guard.exposed, ...(guard.isNode ? guard.gateways : [])].map(({ bridge, address }) => [
       match("iifname", "==", bridge),
       isTranslated,
       ...wasTo(address),
@@ -240,7 +241,7 @@ function deliveredRules(guard: EntranceGuard): readonly Rule[] {
     ...guard.twoWay.map((network) => [isOutside, match("ip saddr", "==", network), accept]),
     ...guard.ranges.map((range) => [isTo(range), ...refuse]),
     [isOutside, accept],
-    ...gatewayClientRules(guard),
+    ...gatewayClientRules(guard, guard.isNode ? [] : [isOwnContainer]),
     refuse,
   ];
 }
@@ -305,7 +306,7 @@ export function entranceRules(guard: EntranceGuard): readonly TableSpec[] {
   const mark = [addToMark(ownContainerMark), assign("meta priority", priorityFor(ownContainerMark))];
   const marking = chain("input", 0, [[match("iifname", "==", `${namePrefix}*`), ...mark]]);
   return [
-    { ...markingTable, chains: hasPrivateGateway(guard) ? [marking] : [] },
+    { ...markingTable, chains: guard.gateways.length > 0 ? [marking] : [] },
     { ...entrancesTable, sets: [setOf(openedSet, guard.opened)], chains },
   ];
 }

@@ -301,7 +301,7 @@ describe("a mesh", () => {
     expect((await sendAs("65534")).stderr).toContain("Operation not permitted");
   });
 
-  test("a gateway serves only its host's containers, except on a Kubernetes node", async () => {
+  test("a gateway serves only its host's containers, but the whole mesh reaches a Kubernetes node itself", async () => {
     await lab.ok("h1", "sysctl", "-w", "net.ipv6.conf.all.forwarding=1");
     await lab.ok("h1", "ip", "address", "add", "fd77::1/64", "dev", "eth0", "nodad");
     const own = await lab.hostAddress("h1");
@@ -341,7 +341,10 @@ describe("a mesh", () => {
     expect(await reachedBy("h2c2")).toEqual(["group6", "own"]);
     await lab.ok("h1", "weave", "hide");
     await lab.client("h1").call("PUT /v1/policy/kubernetes", { namespaces: [], pods: [], policies: [] });
-    await expect.poll(() => reachedBy("h2c2"), { timeout: 30_000, interval: 500 }).toEqual(Object.keys(served));
+    const ofNode = Object.keys(served).filter((name) => !name.startsWith("neighbour"));
+    await expect.poll(() => reachedBy("h2c2"), { timeout: 30_000, interval: 500 }).toEqual(ofNode);
+    expect(await reachedBy("h3c2")).toEqual(ofNode);
+    expect(await reachedBy("h1c2")).toEqual(Object.keys(served));
   });
 
   test("another program removes the guard, and the router restores it", async () => {
@@ -359,6 +362,19 @@ describe("a routed mesh", () => {
     await carrierBecomes(lab, ["h1", "h2"], "route");
     const attack = { ...(await byContainer(lab, "h2")), nextHop: await macOf(lab, "h2", "weave") };
     expect(await arrivals(lab, "container", attack)).toEqual([]);
+  });
+
+  test("a Kubernetes node does not forward from another host to its other networks", async () => {
+    await lab.client("h1").call("PUT /v1/policy/kubernetes", { namespaces: [], pods: [], policies: [] });
+    const seen = `set seen { type inet_service; flags dynamic; }
+      chain a { type filter hook prerouting priority -400; udp dport 7000 add @seen { udp dport }; }
+      chain b { type filter hook postrouting priority 0; udp dport 7000 add @seen { udp sport }; }`;
+    await lab.ok("h1", "nft", `table inet t { ${seen}; }`);
+    // Root on h2 changes the destination behind its own guard.
+    const rule = "udp dport 7000 udp sport set 7001 ip daddr set 172.17.0.2";
+    await lab.ok("h2", "nft", `table ip t { chain c { type filter hook postrouting priority 500; ${rule}; }; }`);
+    await lab.ok("h2c1", "python3", "-c", sendToEach, lab.address("h1c1"));
+    await expect.poll(() => lab.ok("h1", "nft", "list set inet t seen")).toContain("{ 7000 }");
   });
 
   test("no hostile frame enters by: Docker's bridge", async () => {

@@ -5,7 +5,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { cniCaller } from "./cni-calls.ts";
 import { iptablesRules, nftablesRules, podPort, type Service } from "./kube-proxy-rules.ts";
@@ -46,6 +46,8 @@ async function pod(node: string, name: string): Promise<Pod> {
 
 let near: Pod;
 let far: Pod;
+/** The address on the mesh of the node of `far`. */
+let farNode: string;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "weave-services-"));
@@ -53,9 +55,12 @@ beforeAll(async () => {
     // As a cluster of both families needs it.
     await lab.ok(node, "sysctl", "-qw", "net.ipv6.conf.all.forwarding=1");
     await lab.ok(node, "weave", "setup-cni", "--bin-dir", join(folder, node), "--conf-dir", join(folder, `${node}.d`));
+    await lab.client(node).call("PUT /v1/policy/kubernetes", { namespaces: [], pods: [], policies: [] });
   }
   await lab.ok("h3", "weave", "stop");
+  lab.start("h3", "python3", "-c", server);
   [near, far] = [await pod("h1", "near"), await pod("h2", "far")];
+  farNode = (await lab.client("h2").call("POST /v1/gateway")).addresses[0]?.split("/")[0] ?? "";
 });
 
 afterAll(async () => {
@@ -95,6 +100,8 @@ describe.each(modes)("kube-proxy's rules by %s", (mode, rulesOf, command) => {
     { name: "near", clusterAddress: "10.96.0.1", nodePort: 30001, endpoint: near.address, isLocal: false },
     { name: "far", clusterAddress: "10.96.0.2", nodePort: 30002, endpoint: far.address, isLocal: false },
     { name: "kept", clusterAddress: "10.96.0.3", nodePort: 30003, endpoint: far.address, isLocal: true },
+    // As the API server's, or that of a pod in its node's network.
+    { name: "outside", clusterAddress: "10.96.0.4", nodePort: 30004, endpoint: outside, isLocal: false },
   ];
   const seenBy = async (from: (...words: string[]) => Promise<{ stdout: string }>, place: string) =>
     (await from("curl", "-sS", "--max-time", "5", `http://${place}/`)).stdout;
@@ -121,6 +128,28 @@ describe.each(modes)("kube-proxy's rules by %s", (mode, rulesOf, command) => {
 
   test("a pod reaches itself by its service", async () => {
     expect(await seenBy(fromPod, "10.96.0.1")).not.toMatch(new RegExp(`^(${near.address})?$`));
+  });
+
+  test("a pod reaches a service outside the mesh by its own node, and by the port of another one", async () => {
+    expect(await seenBy(fromPod, "10.96.0.4")).toBe("10.99.0.1");
+    expect(await seenBy(fromPod, `${farNode}:30004`)).toBe("10.99.0.2");
+  });
+
+  test("another node does not forward a pod's packets to its LAN, also not for a service's address", async () => {
+    expect(await seenBy(fromPod, `${outside}:${podPort}`)).toBe("10.99.0.1");
+    // Otherwise the pod's own node translates the frames that its bridge passes on.
+    const untracked = "type filter hook prerouting priority raw; ip daddr 10.96.0.4 notrack";
+    await lab.ok("h1", "nft", `table ip untracked { chain arriving { ${untracked}; }; }`);
+    onTestFinished(async () => void (await lab.ok("h1", "nft", "delete table ip untracked")));
+    for (const [address, port] of [
+      [outside, podPort],
+      ["10.96.0.4", 80],
+    ] as const) {
+      await fromPod("ip", "route", "add", address, "via", farNode);
+      const { stderr } = await fromPod("curl", "-sS", "--max-time", "1", `http://${address}:${port}/`);
+      await fromPod("ip", "route", "del", address);
+      expect(stderr).toMatch(/timed out|timeout/i);
+    }
   });
 
   test("the world reaches a pod by the port of any node, and is seen with another address than its own", async () => {
