@@ -480,7 +480,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/hosts:
     get:
-      summary: List the hosts with the path to each. Asks the hosts and probes the paths, for up to 10 s
+      summary: List the hosts with the path to each. Asks the hosts and probes the paths, for up to 12 s
       responses:
         "200":
           description: Success

@@ -222,7 +222,7 @@ export const routes = {
     errors: ["PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "GET /v1/hosts": {
-    summary: "List the hosts with the path to each. Asks the hosts and probes the paths, for up to 10 s",
+    summary: "List the hosts with the path to each. Asks the hosts and probes the paths, for up to 12 s",
     answer: v.array(HostView),
   },
   "GET /v1/hosts/containers": {

@@ -83,11 +83,12 @@ async function askHosts(parts: Parts, awaited: readonly PeerKey[]): Promise<read
 }
 
 /**
- * An idle mesh may not know yet that a host is dead. Waits until each of these has answered or was dropped, for about 10 s, and
+ * An idle mesh may not know yet that a host is dead. Waits until each of these has answered or was dropped, for about 12 s, and
  * returns the others.
  */
 async function awaitAnswersOrLoss(parts: Parts, hosts: readonly PeerKey[]): Promise<readonly PeerKey[]> {
-  const deadline = parts.now() + lossMsMax + parts.drive.status().mesh.roundTripMs;
+  // The last question must follow the loss, or a host that others still reach would count as silent.
+  const deadline = parts.now() + lossMsMax + answersMsMax + parts.drive.status().mesh.roundTripMs;
   let silent = await askHosts(parts, hosts);
   // Questions are lost until the routes avoid a dead connection.
   while (silent.length > 0 && parts.now() < deadline) silent = await askHosts(parts, silent);

@@ -1,6 +1,6 @@
 /** `weave status`, `ps --all` and `host rm` with a server and hosts behind NATs. No container sends a packet, so all pairs are idle. */
 
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { Summary } from "../../weave-cli/hosts-text.ts";
 import { meshLab } from "./mesh-lab.ts";
@@ -75,4 +75,15 @@ test("a dead host is listed until it is removed, and its name never means its re
   const { hosts } = await lab.json<Summary>("h1", "status");
   expect(hosts.map((host) => host.id)).not.toContain(id);
   expect(hosts.filter(({ name }) => name === "h3")).toMatchObject([{ connected: true }]);
+});
+
+describe("without NATs", () => {
+  const full = meshLab({ hosts: 3, containers: 0 });
+
+  test("the first status after a cut has the answer of the host behind it", async () => {
+    const address = await full.hostAddress("h2");
+    await full.lab("cut", "h1", "h2");
+    const { hosts } = await full.json<Summary>("h1", "status");
+    expect(hosts.find(({ name }) => name === "h2")).toMatchObject({ address, path: "relayed", connected: true });
+  });
 });
