@@ -5,6 +5,7 @@ import { linkLocalOfMac } from "../base/ipv6.ts";
 import { type AttachRequest, detachContainers, reconcileAttachments } from "./attach.ts";
 import { hostInterfaceName, isWaiting, listPorts } from "./attachment.ts";
 import { ensureBridge, overlayBridge } from "./bridge.ts";
+import { kernelOf } from "./kernel/reconciler.ts";
 import { getLink } from "./netlink/link.ts";
 import { run } from "./run.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
@@ -18,6 +19,7 @@ async function hostWithBridge(): Promise<ScratchNamespace> {
   try {
     await ensureBridge({ name: overlayBridge, mac: bridgeMac, mtu: 1400, gsoMaxSize: 62_400 }, host.path);
     await restorePorts(new Map(), host.path);
+    await kernelOf(host.path).gate.open();
     return host;
   } catch (error) {
     await host[Symbol.asyncDispose]();
@@ -112,6 +114,7 @@ test("a router that comes back finds what is attached, and removes what an inter
   // And an attach of the half-made one works, without a router in between too.
   await host.run("ip", "link", "add", half, "type", "veth", "peer", "name", "ethwe", "netns", b.path);
   await attachOn(host, requestFor(b, 2));
+  await kernelOf(host.path).gate.open();
   expect((await ping(a, "10.32.0.2")).status).toBe(0);
 });
 

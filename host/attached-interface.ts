@@ -26,7 +26,7 @@ export async function interfacesIn<Found extends Attachment>(
 ): Promise<readonly InterfaceIn<Found>[]> {
   const found: InterfaceIn<Found>[] = [];
   for (const inside of await listLinks("veth", netns)) {
-    const [name] = (await namesOf(inside.parent?.isInOtherNamespace ? [inside.parent.index] : [])).values();
+    const [name] = (await namesOf(inside.parent?.netns !== undefined ? [inside.parent.index] : [])).values();
     const attachment = attached.find(({ hostInterface }) => hostInterface === name);
     const port = attachment && (await getLink(attachment.hostInterface));
     if (port && arePair(port, inside)) found.push({ attachment, name: inside.name });

@@ -48,6 +48,20 @@ export interface Attachment {
   readonly usesRoutes?: boolean | undefined;
   /** The inner end is in the host's namespace: its runtime has not taken it into the container yet, or has brought it back. */
   readonly waits?: boolean | undefined;
+  /** The kernel refused the gate's programs on its port (gate.ts). */
+  readonly isUngated?: boolean | undefined;
+  /** The same in all attachments of a container. */
+  readonly wayOut?: WayOut | undefined;
+  /** Docker may still give the container a way out, so new ports are held. */
+  readonly awaitsWayOut?: boolean | undefined;
+}
+
+/** The interface on `wayOutBridge` that Docker gives a container of ours. */
+export interface WayOut {
+  readonly port: string;
+  readonly mac: string;
+  /** In both families, without prefix lengths. Empty until Docker has reported them. */
+  readonly addresses: readonly string[];
 }
 
 /** The prefix of the names of host-side veths. */
@@ -103,5 +117,5 @@ export async function listPorts(netns?: string): Promise<readonly Link[]> {
 
 /** As `Attachment.waits`. */
 export function isWaiting(port: Link): boolean {
-  return port.parent?.isInOtherNamespace === false;
+  return port.parent !== undefined && port.parent.netns === undefined;
 }

@@ -6,6 +6,7 @@
  * (gateway.ts). All functions are idempotent.
  */
 import { familyOf } from "../base/ip.ts";
+import { gateDevice } from "./gate.ts";
 import { listAddresses } from "./netlink/address.ts";
 import { addLink, deleteLink, getLink, getLinkOfKind, type Link, setLink } from "./netlink/link.ts";
 import { replaceMacEntries } from "./netlink/neighbour.ts";
@@ -35,6 +36,9 @@ export const linkLocalRoute: Route = {
  * programs add theirs to bridged packets: kube-proxy 0xc000, Calico 0xffff0000, the CNI plugin portmap 0x2000.
  */
 export const sleeveMark = 0x40;
+
+/** All rules have accepted the frame, so the gate lets it leave the bridge (gate.ts). No other program sees this bit. */
+export const acceptedMark = 0x20;
 
 /**
  * The packet priority that stands for a bit of the mark. In the hook `prerouting`, at -150, wg-quick overwrites the whole mark of all UDP.
@@ -80,6 +84,7 @@ export async function ensureBridge(options: BridgeOptions, netns?: string): Prom
   if (carriesIpv6(mtu)) await setLink(name, { withoutLinkLocal: true }, netns);
   // Before it comes up: ignore router advertisements from containers.
   if (carriesIpv6(mtu)) await writeSysctls({ [`net/ipv6/conf/${name}/accept_ra`]: "0" }, netns);
+  await gateDevice(name, "bridge", netns);
   await setLink(name, { isUp: true }, netns);
   return (await getLink(name, netns)) as Link;
 }

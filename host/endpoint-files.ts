@@ -32,6 +32,9 @@ export const AttachmentSchema = v.object({
   masquerade: flag,
   usesRoutes: flag,
   waits: flag,
+  isUngated: flag,
+  wayOut: v.optional(v.object({ port: v.string(), mac: v.string(), addresses: v.array(v.string()) })),
+  awaitsWayOut: flag,
 });
 
 /** For programs beside the router. Without a router some of these may be gone. */

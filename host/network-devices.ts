@@ -19,6 +19,9 @@ export const separateBridgePrefix = "weavenet";
 /** For rules on IP packets: matches the bridges of all networks. Their ports `weave-*` have no IP stack. */
 export const anyBridge = `${overlayBridge}*`;
 
+/** Docker gives the containers of all our networks a second interface on this bridge, as their way out. */
+export const wayOutBridge = "docker_gwbridge";
+
 /** The tunnels of a routed mesh between segments. */
 export const tunnelDevices = { ipip: "weave-rt-ipip", vxlan: "weave-rt-vxlan" } as const;
 

@@ -21,8 +21,8 @@ export function missingProtections(): readonly string[] {
   return Array.from(failures, ([protection, reason]) => `this host lacks ${protection}: ${reason}`);
 }
 
-/** @throws HOST_NOT_PROTECTED */
-export function assertProtected(): void {
-  if (failures.size === 0) return;
+/** @throws HOST_NOT_PROTECTED if a protection is missing that is not `except` */
+export function assertProtected(except?: string): void {
+  if ([...failures.keys()].every((protection) => protection === except)) return;
   throw hostError("HOST_NOT_PROTECTED", `cannot attach a container, because ${missingProtections().join("; ")}`);
 }

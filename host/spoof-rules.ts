@@ -28,6 +28,7 @@ import {
 } from "./nftables/rules.ts";
 import type { Selector } from "./nftables/selectors.ts";
 import type { Hook } from "./nftables/transaction.ts";
+import { type WayOutPorts, wayOutFrames, wayOutPackets } from "./way-out-rules.ts";
 
 export const spoofTable = { family: "bridge", name: "weave" } as const;
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
@@ -88,7 +89,7 @@ const dhcpv6Client = 546;
 const errors4 = ["destination-unreachable", "source-quench", "redirect", "time-exceeded", "parameter-problem"] as const;
 const errors6 = ["destination-unreachable", "packet-too-big", "time-exceeded", "parameter-problem"] as const;
 
-const chains: Readonly<Record<string, readonly Rule[]>> = {
+const chains = {
   arriving: [
     [fromOverlay, goto("remote")],
     [
@@ -213,7 +214,7 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
     // This source passes the reverse-path filter, so a broadcast would reach the UDP services of a host without an address.
     [match("ip saddr", "==", "0.0.0.0"), match("meta l4proto", "!=", "igmp"), drop],
   ],
-};
+} satisfies Record<string, readonly Rule[]>;
 const arriving: Hook = { type: "filter", hook: "prerouting", priority: -300 };
 const hooks: Readonly<Record<string, Hook>> = {
   arriving,
@@ -251,15 +252,30 @@ const dnsRules: readonly Rule[] = [
   [drop],
 ];
 
-const spoofChains = chainsFrom(chains, hooks);
-const portChains = chainsFrom({ dns: dnsRules, ports: portRules }, { ports: arriving });
-
 /** `elementsOf`: the elements of each set of identities. */
-export function spoofTables(elementsOf: (set: keyof typeof identitySets) => readonly Element[]): readonly TableSpec[] {
+export function spoofTables(
+  elementsOf: (set: keyof typeof identitySets) => readonly Element[],
+  wayOuts: WayOutPorts,
+): readonly TableSpec[] {
   const identities = Object.values(identitySets).map((one) => ({ ...one, elements: elementsOf(one.name) }));
-  const sets = [...identities, storms, ...Object.values(refusedMaps)];
+  const [frames, packets] = [wayOutFrames(wayOuts, "checked"), wayOutPackets(wayOuts)];
+  const frameRules = {
+    ...chains,
+    arriving: [...chains.arriving, ...frames.arriving],
+    returning: [...chains.returning, ...frames.between],
+  };
+  const packetRules = { dns: dnsRules, ports: [...packets.arriving, ...portRules] };
   return [
-    { ...portTable, sets: [dnsClients], chains: portChains },
-    { ...spoofTable, sets, counters: ["spoofed", "stormed"], chains: spoofChains },
+    {
+      ...portTable,
+      sets: [dnsClients, ...packets.sets],
+      chains: [...chainsFrom(packetRules, { ports: arriving }), ...packets.chains],
+    },
+    {
+      ...spoofTable,
+      sets: [...identities, storms, ...Object.values(refusedMaps), ...frames.sets],
+      counters: ["spoofed", "stormed"],
+      chains: [...chainsFrom(frameRules, hooks), ...frames.chains],
+    },
   ];
 }

@@ -24,6 +24,7 @@ async function hostWithBridge(): Promise<ScratchNamespace> {
   await ensureBridge({ name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 }, host.path);
   await closeWithoutAddress(overlayBridge, host.path);
   await restorePorts(new Map(), host.path);
+  await kernelOf(host.path).gate.open();
   return host;
 }
 
@@ -79,6 +80,8 @@ test("what a router advertisement left on a port before is taken away at launch"
   await using a = await scratchNamespace("a");
   const { mac, hostInterface } = await attach(a, host, 1);
   await host.run("nft", "flush", "ruleset");
+  // As on a kernel that refuses the gate's programs.
+  await host.run("tc", "qdisc", "delete", "dev", hostInterface, "clsact");
   for (const setting of ["disable_ipv6=0", "accept_ra=2"])
     await host.run("sysctl", "-w", `net.ipv6.conf.${hostInterface}.${setting}`);
   await host.run("ip", "addr", "add", "fe80::1/64", "dev", hostInterface, "nodad");

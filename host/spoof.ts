@@ -16,15 +16,17 @@
  * weave` drops those packets. Bridged ones come there as the bridge's.
  */
 
-import { formatIpv4, type Ipv4 } from "../base/address.ts";
-import { type IpFamily, parseIp } from "../base/ip.ts";
+import { formatIpv4, type Ipv4, parseIpv4 } from "../base/address.ts";
+import { familyOf, type IpFamily, parseIp } from "../base/ip.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
 import { getOrCreate } from "../base/maps.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
+import type { Attachment, WayOut } from "./attachment.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { listCounters, listElements } from "./nftables/listing.ts";
 import type { Element, Value } from "./nftables/rules.ts";
 import { type identitySets, refusedMaps, spoofTable, spoofTables } from "./spoof-rules.ts";
+import type { WayOutPorts } from "./way-out-rules.ts";
 
 /** The source addresses that a port may use. */
 export interface PortIdentity {
@@ -40,13 +42,20 @@ export interface PortIdentity {
 type PortElements = Readonly<Record<keyof typeof identitySets, readonly Element[]>>;
 
 const portsByNetns = new Map<string, Map<string, PortElements>>();
+const wayOutsByNetns = new Map<string, WayOutPorts>();
+const elementsByWayOut = new WeakMap<WayOut, PortElements>();
 
 function portsIn(netns = ""): Map<string, PortElements> {
   return getOrCreate(portsByNetns, netns, () => new Map<string, PortElements>());
 }
 
 /** Allows these ports and no others. For a router that starts. @throws HOST_NFTABLES_REFUSED */
-export function restorePorts(identities: ReadonlyMap<string, PortIdentity>, netns?: string): Promise<void> {
+export function restorePorts(
+  identities: ReadonlyMap<string, PortIdentity>,
+  netns?: string,
+  wayOuts: readonly WayOut[] = [],
+): Promise<void> {
+  wayOutsByNetns.set(netns ?? "", { ours: wayOuts, foreign: [] });
   const ports = portsIn(netns);
   ports.clear();
   for (const [port, identity] of identities) ports.set(port, elementsOf(port, identity));
@@ -65,15 +74,39 @@ export async function forgetPorts(ports: readonly string[], netns?: string): Pro
   if (known.length > 0) await declare(netns);
 }
 
+/** From now on these are the ports of Docker's bridge. A way out without addresses stays shut. @throws HOST_NFTABLES_REFUSED */
+export async function guardWayOuts(ports: WayOutPorts): Promise<void> {
+  wayOutsByNetns.set("", ports);
+  await declare(undefined);
+  await kernelOf().gate.update(ports.ours.flatMap(({ port, addresses }) => (addresses.length > 0 ? port : [])));
+}
+
+/** Each once, because the attachments of a container share theirs. */
+export function wayOutsOf(attached: readonly Attachment[]): readonly WayOut[] {
+  const all = attached.flatMap(({ wayOut }) => wayOut ?? []);
+  return [...Map.groupBy(all, ({ port }) => port).values()].map(
+    (same) => same.find(({ addresses }) => addresses.length > 0) ?? (same[0] as WayOut),
+  );
+}
+
 /** Whether the port may send something. */
 export function isPortAllowed(port: string, netns?: string): boolean {
   return portsIn(netns).has(port);
 }
 
 function declare(netns: string | undefined): Promise<void> {
-  const ports = [...portsIn(netns).values()];
-  const tables = spoofTables((set) => ports.flatMap((port) => port[set]));
+  const wayOuts = wayOutsByNetns.get(netns ?? "") ?? { ours: [], foreign: [] };
+  const open = wayOuts.ours.filter(({ addresses }) => addresses.length > 0);
+  const ports = [...portsIn(netns).values(), ...open.map(elementsOfWayOut)];
+  const tables = spoofTables((set) => ports.flatMap((port) => port[set]), wayOuts);
   return kernelOf(netns).set("anti-spoofing", { protection: "the anti-spoofing rules", tables });
+}
+
+function elementsOfWayOut(wayOut: WayOut): PortElements {
+  const { port, mac, addresses } = wayOut;
+  const ipv6 = addresses.filter((one) => familyOf(one) === "IPv6");
+  const ipv4 = addresses.flatMap((one) => parseIpv4(one) ?? []);
+  return getOrCreate(elementsByWayOut, wayOut, () => elementsOf(port, { mac, addresses: ipv4, ipv6, allowed: [] }));
 }
 
 const linkLocal6 = { from: "fe80::", to: "febf:ffff:ffff:ffff:ffff:ffff:ffff:ffff" };

@@ -47,6 +47,7 @@ import { meshContextOf } from "./feature-context.ts";
 import { FeatureList } from "./feature-list.ts";
 import { featuresOf } from "./features.ts";
 import { FullDisk } from "./full-disk.ts";
+import { gateFeature } from "./gate.ts";
 import { apiHandlers } from "./handlers.ts";
 import { keepHeapSmall } from "./heap.ts";
 import type { RouterLog } from "./log.ts";
@@ -243,6 +244,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     path.hostNetwork,
     underlayOf({ targets, peers: () => core.peerAddresses(), changed: path.useUnderlay }),
     ...(portMapping ? [portMapping] : []),
+    // After all that declares rules.
+    gateFeature(context, () => features.policy.rewrite()),
     addresses,
     disk,
     new TokenFile({ config, paths, isMember: () => core.isMember(key), request, report }),

@@ -45,12 +45,13 @@ import {
   usesLegacyTables,
   withdrawForwarding,
 } from "../host/firewall.ts";
+import { gateDevice } from "../host/gate.ts";
 import { removeAllLinks } from "../host/kernel/links.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { removeAllRouting } from "../host/kernel/routing.ts";
 import { removeAllTables } from "../host/kernel/tables.ts";
-import { deleteLink, getLink, setLink } from "../host/netlink/link.ts";
-import { bridgeOf, defaultNetwork, tapOf } from "../host/network-devices.ts";
+import { deleteLink, getLink, listLinks, setLink } from "../host/netlink/link.ts";
+import { bridgeOf, defaultNetwork, tapOf, wayOutBridge } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { ensureTap, overlayTap } from "../host/tap.ts";
 import type { RouterLog } from "./log.ts";
@@ -99,8 +100,9 @@ export async function bringUpNetwork(options: {
 }
 
 /** Isolated from the VXLAN port, which learns nothing: so every remote MAC is behind this one (decision 0006). */
-function joinBridge(network: number): Promise<void> {
-  return addBridgePort(bridgeOf(network), tapOf(network), { isolated: true, learning: true });
+async function joinBridge(network: number): Promise<void> {
+  await gateDevice(tapOf(network), "port");
+  await addBridgePort(bridgeOf(network), tapOf(network), { isolated: true, learning: true });
 }
 
 /** Bridge and TAP device of a separate network (network-ports.ts). */
@@ -216,6 +218,8 @@ export class HostNetwork {
 export async function takeDownNetwork({ endpoints, values }: RunPaths): Promise<void> {
   await releaseLanPorts();
   await removeAttachments();
+  for (const { name, master } of await listLinks())
+    if ([name, master].includes(wayOutBridge)) await gateDevice(name, "none");
   for (const folder of [endpoints, values]) rmSync(folder, { recursive: true, force: true });
   for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeAllRouting();

@@ -8,11 +8,12 @@
 
 import type { Endpoint } from "../../base/address.ts";
 import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
-import { overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
+import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
 import { type ChainSpec, chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { defaultNetwork, separateBridgePrefix, tapOf } from "../../host/network-devices.ts";
 import {
   accept,
+  addToMark,
   assign,
   counter,
   counterNamed,
@@ -183,6 +184,7 @@ export function steeringRules(networks: readonly SteeredNetwork[]): TableSpec {
     assign("meta mark", { select: "@ll,112,32" }),
   ];
   const flips = [
+    [match("ether type", "!=", flipEtherType), accept],
     [...flipFrom("02:00:00:00:00:01"), update(live.name, "meta mark", counter), drop],
     [...flipFrom("02:00:00:00:00:02"), remove(live.name, "meta mark"), drop],
     [drop],
@@ -200,6 +202,8 @@ const familiesOf = (devices: SteeredNetwork) => ipFamilies.filter((family) => de
 function steeringChain(devices: SteeredNetwork): ChainSpec {
   const { network } = devices;
   const rules = [
+    // The gate comes after this chain, and drops a frame from the bridge that lacks the mark.
+    [match("meta mark &", "!=", acceptedMark), network === defaultNetwork ? goto("flips") : accept],
     // Only the sleeve teaches a host where a MAC is. A host that missed a container's first broadcast would flood its frames for ever.
     [match("meta protocol", "==", "arp"), accept],
     [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
@@ -212,7 +216,7 @@ function steeringChain(devices: SteeredNetwork): ChainSpec {
       assign("meta priority", steeredPriority),
       forwardTo(devices[family]),
     ]),
-    ...(network === defaultNetwork ? [[match("ether type", "==", flipEtherType), goto("flips")]] : []),
+    [addToMark(acceptedMark)],
   ];
   return { name: `leaving${suffixOf(network)}`, hook: { ...filter("egress", 0), device: tapOf(network) }, rules };
 }

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
+import { acceptedMark, addBridgePort, ensureBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { everythingChanged } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
@@ -39,11 +39,12 @@ async function ground(label: string): Promise<ScratchNamespace> {
   return host;
 }
 
-/** Sends one frame into a device by a packet socket of root's; `sent` or the error's name. */
-async function sendFrame(host: ScratchNamespace, device: string, hex: string): Promise<string> {
+/** Sends one frame into a device by a packet socket of root's, with a mark; `sent` or the error's name. */
+async function sendFrame(host: ScratchNamespace, device: string, hex: string, mark = 0): Promise<string> {
   const program = `
 import socket, errno
 s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
+s.setsockopt(socket.SOL_SOCKET, socket.SO_MARK, ${mark})
 try:
     s.sendto(bytes.fromhex("${hex}"), ("${device}", 0))
     print("sent")
@@ -164,14 +165,16 @@ test("frames take the device only between a flip that renews and one that ends, 
   await ipBatch(["neigh add 10.99.0.2 lladdr 02:00:00:00:00:99 dev u0"], path);
   await ensureFastPath(settings, path);
   await changeFastPathEntries(noFastPathEntries, entries, path);
-  const reach = async () => {
+  const reach = async (mark = acceptedMark) => {
     const before = await sentPackets(host, "weave-vxlan");
-    await sendFrame(host, "weave-tap", frameTo(remote));
+    await sendFrame(host, "weave-tap", frameTo(remote), mark);
     return (await sentPackets(host, "weave-vxlan")) - before;
   };
   expect(await reach()).toBe(0);
   // The rules take the flip, which its sender sees.
   expect(await sendFrame(host, "weave-tap", flip("renew"))).toBe("ENOBUFS");
+  // A frame that the rules have not accepted is left to the gate.
+  expect(await reach(0)).toBe(0);
   expect(await reach()).toBe(1);
   expect((await countSteered(path)).get(7)?.packets).toBeGreaterThanOrEqual(1);
   const onUnderlay = await sentPackets(host, "u0");

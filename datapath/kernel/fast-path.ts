@@ -18,6 +18,7 @@
 import type { Endpoint } from "../../base/address.ts";
 import { type IpFamily, ipFamilies } from "../../base/ip.ts";
 import { hostError } from "../../host/error.ts";
+import { gateDevice } from "../../host/gate.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { optionText } from "../../host/kernel/options.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
@@ -259,6 +260,7 @@ async function ensureDevice(
   if (found === undefined) await addLink(name, { kind: "vxlan", options }, netns);
   await setLink(name, { mtu, alias: aliasOf(mode) }, netns);
   await switchOffIpv6([name], netns);
+  await gateDevice(name, "receivingPort", netns);
   await setLink(name, { master: bridgeOf(network) }, netns);
   await setLink(name, { port: receivingPort, isUp: true }, netns);
 }

@@ -11,6 +11,7 @@
  */
 import { type Cidr, formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { gateDevice } from "../../host/gate.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { mainTableRule } from "../../host/kernel/routing-rules.ts";
 import type { ChainSpec } from "../../host/kernel/state.ts";
@@ -121,6 +122,7 @@ export async function ensureRouted({ mac, consent, range }: RoutedSettings, netn
     { master: "", hasArp: true, alias: aliasPrefix + consent, ...(found?.mac !== mac && { mac }) },
     netns,
   );
+  await gateDevice(overlayTap, "none", netns);
   const to = formatCidr(range);
   await kernelOf(netns).set("routed network", {
     claims: { ruleTables: [mainTable, routeTable] },

@@ -128,8 +128,10 @@ export class Attacher {
     const undo = await writer.enforce(row, changes, signal);
     try {
       const request = { ...extras, ...placed, netns, mtu, gateway };
-      const { hostMac } = await this.#inKernel(() => attachContainer(request, attached));
-      writer.table.change(port, { hostMac, isNew: undefined });
+      const { hostMac, isUngated = existing?.isUngated } = await this.#inKernel(() =>
+        attachContainer(request, attached),
+      );
+      writer.table.change(port, { hostMac, isUngated, isNew: undefined });
       return writer.table.get(port) as EndpointRow;
     } catch (error) {
       undo();

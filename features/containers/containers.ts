@@ -5,6 +5,7 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
+import type { WayOut } from "../../host/attachment.ts";
 import { type Container, resolveContainer } from "../../host/container.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
@@ -197,9 +198,15 @@ export class Containers implements Feature {
     );
   }
 
-  /** Docker starts the container of this closed port before it reports its labels. */
-  holdRoutes(port: string): Promise<void> {
-    return this.#described.holdRoutes(port);
+  /** All features' rules for the way out are in force when it returns. A missing row is not an error. @throws as `RowWriter.enforce` */
+  noteWayOut({ containerId, hostInterface }: EndpointRow, wayOut: WayOut | undefined): Promise<void> {
+    return this.#attacher.inTurn(containerId, async () => {
+      const row = this.#table.get(hostInterface);
+      if (row === undefined) return;
+      // Without addresses the port is shut, so there are no rules to wait for.
+      if (wayOut?.addresses.length) await this.#writer.enforce(row, { wayOut });
+      else this.#table.change(hostInterface, { wayOut });
+    });
   }
 
   /**
@@ -292,5 +299,5 @@ export class Containers implements Feature {
 
 /** The fields of a row that a runtime may change without new rules. */
 export type RuntimeFacts = Partial<
-  Pick<EndpointRow, "isUnhealthy" | "waits" | "sandbox" | "rank" | "priority" | "hasMulticast">
+  Pick<EndpointRow, "isUnhealthy" | "waits" | "sandbox" | "rank" | "priority" | "hasMulticast" | "awaitsWayOut">
 >;

@@ -42,14 +42,6 @@ export class DescribedInterfaces {
     this.#names = names;
   }
 
-  /** For a container that Docker starts although its labels are unknown: it may be any of those that have routes. */
-  holdRoutes(port: string): Promise<void> {
-    const routes = this.#stored
-      .existing()
-      .flatMap(({ description }) => (description && settingsIn(description).routes) ?? []);
-    return this.#changeClosed(port, { heldRoutes: [...new Set(routes.flatMap(destinationsOf))] });
-  }
-
   /**
    * Call it in the turns of the container and of the owner. Without `netns` the container does not run yet: its runtime then adds the
    * routes. `changes` are those of `weave attach`.
@@ -64,10 +56,6 @@ export class DescribedInterfaces {
       const state = before.isPending ? "is cut off from the mesh" : "does not have all of its settings";
       if (changes === undefined)
         this.#report(before, `container ${container.name} ${state}: ${(error as Error).message}`);
-      // `holdRoutes` blocked the routes of all stored descriptions, because this container could have been any of them.
-      // It has no stored description, so it is none of them, and the other containers must not stay blocked.
-      if (this.#stored.get(container.id)?.description === undefined)
-        await this.#changeClosed(before.hostInterface, { heldRoutes: undefined });
       throw error;
     }
   }
@@ -86,7 +74,6 @@ export class DescribedInterfaces {
     // Also if the rest fails, these packets then end at the closed port, and do not take another way.
     if (isRunning && before.isPending) {
       const isOnWeave = await this.#route(before, container, destinations);
-      await this.#changeClosed(port, { heldRoutes: undefined });
       if (hasRoutes && !isOnWeave) throw routesNeedDefaultNetwork(container.name);
     }
     const aliases = this.#names.ofTexts(names, "settings");
@@ -122,7 +109,7 @@ export class DescribedInterfaces {
   async #open({ hostInterface: port, isPending }: EndpointRow, aliases: EndpointRow["names"]): Promise<EndpointRow> {
     const { table, record } = this.#writer;
     const names = withNames(table.get(port) as EndpointRow, "settings", aliases);
-    table.change(port, { names, isPending: undefined, heldRoutes: undefined });
+    table.change(port, { names, isPending: undefined });
     const row = table.get(port) as EndpointRow;
     await record.publish(idOf(row));
     if (isPending) await this.#writer.reconcileClosedPorts();
@@ -145,7 +132,7 @@ export class DescribedInterfaces {
     return all.some(({ attachment }) => attachment.network === defaultNetwork);
   }
 
-  async #changeClosed(port: string, changes: Pick<EndpointRow, "heldRoutes" | "isPending">): Promise<void> {
+  async #changeClosed(port: string, changes: Pick<EndpointRow, "isPending">): Promise<void> {
     const before = this.#writer.table.get(port);
     this.#writer.table.change(port, changes);
     if (this.#writer.table.get(port) !== before) await this.#writer.reconcileClosedPorts();

@@ -32,8 +32,6 @@ export interface EndpointRow extends Attachment, ContainerFacts {
   readonly nameInside?: string | undefined;
   /** Docker's container sends its multicast through this interface. */
   readonly hasMulticast?: boolean | undefined;
-  /** See `closed-ports.ts`. */
-  readonly heldRoutes?: readonly string[] | undefined;
   /** A sentence about settings that are not in force. */
   readonly trouble?: string | undefined;
 }
@@ -70,7 +68,6 @@ export const RowSchema: v.GenericSchema<unknown, EndpointRow> = v.object({
   names: v.array(RowNameSchema),
   nameInside: v.optional(v.string()),
   hasMulticast: v.optional(v.boolean()),
-  heldRoutes: v.optional(texts),
   trouble: v.optional(v.string()),
 });
 

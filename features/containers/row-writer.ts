@@ -52,7 +52,7 @@ export class RowWriter {
     }
   }
 
-  /** Call it after a change of `isPending` or `heldRoutes`. In force when it returns. */
+  /** Call it after a change of `isPending`. In force when it returns. */
   reconcileClosedPorts(): Promise<void> {
     return this.#deps.kernel.set("closed ports", closedPortsState(this.table.all()));
   }

@@ -133,6 +133,11 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   overlay.containers.note(attachment.hostInterface, { hasMulticast });
   const destinations = await openIfKnown(container, attachment, overlay);
   const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
+  // Docker may give the container its way out as soon as it has this answer.
+  overlay.containers.note(attachment.hostInterface, { awaitsWayOut: true });
+  const shared = siblings().find(({ wayOut }) => wayOut?.addresses.length)?.wayOut;
+  if (shared !== undefined) await overlay.containers.noteWayOut(attachment, shared);
+  await overlay.holdNewPorts();
   return {
     // With a gateway, Docker does not connect the container to its own bridge.
     ...(throughHost.length < destinations.length && { Gateway: linkLocalAddress }),
@@ -166,7 +171,6 @@ async function openIfKnown(
         "DOCKER_ENDPOINT_UNKNOWN",
         "Docker did not report the container's labels in time. Start it again",
       );
-    await overlay.containers.holdRoutes(attachment.hostInterface);
     return [];
   }
   const { destinations, hasRoutes } = await overlay.containers.describe(ownerBy(attachment), container);

@@ -33,8 +33,11 @@ import { DockerNetworkKeeper } from "./network.ts";
 import { DockerNetworkNames, type DockerOverlay } from "./network-names.ts";
 import { reconcileMulticast, reconcileRoutes } from "./network-routes.ts";
 import { DockerResolvers } from "./resolvers.ts";
+import { WayOutPorts } from "./way-out-ports.ts";
 
-type Deps = Pick<FeatureContext, "store" | "settings" | "allowForwarding" | "event"> & { readonly names: MeshNames };
+type Deps = Pick<FeatureContext, "store" | "settings" | "allowForwarding" | "event" | "kernel"> & {
+  readonly names: MeshNames;
+};
 
 /** `weave launch` waits for the network. Without Docker a check costs one system call. */
 const reconcileEveryMs: Millis = 1_000;
@@ -65,6 +68,7 @@ export class HostDocker {
   /** Both are undefined if this host runs no DNS server. */
   readonly #domain: string | undefined;
   readonly #resolvers: DockerResolvers | undefined;
+  readonly #wayOuts: WayOutPorts;
   readonly #network = new DockerNetworkKeeper();
   readonly #inTurn = oneAtATime();
   readonly #byContainer = queuesByName();
@@ -86,9 +90,11 @@ export class HostDocker {
       ...overlay,
       dockerNetworks: new DockerNetworkNames(deps.store),
       isDockerUp: () => this.#unsubscribe !== undefined,
+      holdNewPorts: () => this.#wayOuts.hold(),
       latest: { ipv6: new Map() },
     };
     this.#deps = deps;
+    this.#wayOuts = new WayOutPorts(overlay, deps.kernel);
     this.#socket = socket;
     this.#domain = deps.names.servedDomain();
     this.#resolvers =
@@ -96,6 +102,7 @@ export class HostDocker {
   }
 
   async begin(): Promise<void> {
+    await this.#wayOuts.begin();
     if (this.#domain !== undefined && (await this.#needsRedirection(this.overlay.endpoints.all())))
       this.#usedAt = performance.now();
     else await removeDockerDns();
@@ -124,6 +131,7 @@ export class HostDocker {
 
   close(): void {
     this.#isClosed = true;
+    this.#wayOuts.close();
     this.#unsubscribe?.();
   }
 
@@ -271,6 +279,11 @@ export class HostDocker {
         if (!(await this.#describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
       });
       await Promise.all([...applied, this.#resolvers?.update(container)]);
+      // Docker has finished with these endpoints, so a way out exists now or will not come.
+      const awaiting = rows.filter(({ attachment }) => attachment.awaitsWayOut);
+      if (awaiting.length > 0) await this.#wayOuts.reconcile();
+      for (const { attachment } of awaiting)
+        this.overlay.containers.note(attachment.hostInterface, { awaitsWayOut: undefined });
     });
   }
 

@@ -14,6 +14,8 @@ import { dockerError } from "./error.ts";
 export interface DockerOverlay extends Overlay {
   /** Docker has finished its start: its API has answered. */
   isDockerUp(): boolean;
+  /** In force when it returns, if a row `awaitsWayOut`. */
+  holdNewPorts(): Promise<void>;
   readonly dockerNetworks: DockerNetworkNames;
   /** Docker's requests for IPv6 do not name the IPv4 pool or address that they follow. `ipv6`: the last address of each pool. */
   readonly latest: {

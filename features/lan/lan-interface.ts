@@ -5,6 +5,7 @@
 
 import { readFile } from "node:fs/promises";
 import { ipFamilies } from "../../base/ip.ts";
+import { gateDevice } from "../../host/gate.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
@@ -37,7 +38,7 @@ export async function refusalOf(link: Link): Promise<string | undefined> {
   // For a veth, `parent` is the other end.
   const others = [...(await linkSummaries()).values()].filter((other) => other.kind !== "veth");
   const upper = (await Promise.all(others.map((other) => getLink(other.name)))).find(
-    (other) => other?.parent?.index === link.index && !other.parent.isInOtherNamespace,
+    (other) => other?.parent?.index === link.index && other.parent.netns === undefined,
   );
   if (upper !== undefined) return `it carries the interface ${upper.name}. Use an interface that the host does not use`;
   const address = (await listAddresses(name)).find((one) => !one.address.startsWith("fe80:"))?.address;
@@ -88,7 +89,9 @@ export async function joinBridge(port: string, bridge: string, tap: string): Pro
     for (const bytes of [mtu + 1, mtu]) await setLink(bridge, { mtu: bytes });
     await setLink(tap, { mtu: lanMtu });
   }
+  await gateDevice(port, "port");
   await setLink(port, { master: bridge });
+  await kernelOf().gate.update();
 }
 
 /** No error if the interface is gone. */
@@ -105,6 +108,7 @@ export async function releaseInterface(name: string): Promise<void> {
   const [, state, ipv6 = "1", alias = ""] = aliasPattern.exec(link?.alias ?? "") ?? [];
   if (link !== undefined && state !== undefined) {
     if (ourNames.test(link.master ?? "")) await leaveBridge(name);
+    await gateDevice(name, "none");
     // The host may have begun to use the interface.
     const isUnused = state === "down" && (await refusalOf(link)) === undefined;
     if ((await readSysctl(ipv6Setting(name))) !== undefined) await writeSysctls({ [ipv6Setting(name)]: ipv6 });

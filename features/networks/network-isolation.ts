@@ -6,14 +6,12 @@
 
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { type ChainSpec, type KernelState, setOf } from "../../host/kernel/state.ts";
-import { anyBridge, bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
+import { anyBridge, bridgeOf, defaultNetwork, wayOutBridge } from "../../host/network-devices.ts";
 import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 
 const table: Table = { family: "inet", name: "weave_networks" };
 const same: NamedSet = { name: "same", key: ["ifname", "ifname"] };
-/** Docker gives the containers of all our networks a second interface on this bridge, as their way out. */
-const dockersGateway = "docker_gwbridge";
 
 /**
  * Containers on the bridges of Docker and podman can forge any source address, and the server would send its answer to that address.
@@ -33,8 +31,8 @@ export function isolationState(networks: readonly number[], hasDocker: boolean):
     [match(["iifname", "oifname"], "==", set(same.name)), accept],
     [...between(anyBridge, anyBridge), drop],
     ...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []),
-    [...between(anyBridge, dockersGateway), drop],
-    [...between(dockersGateway, anyBridge), drop],
+    [...between(anyBridge, wayOutBridge), drop],
+    [...between(wayOutBridge, anyBridge), drop],
   ];
   const pairs = networks.map((network) => [bridgeOf(network), bridgeOf(network)]);
   const chains: readonly ChainSpec[] = [

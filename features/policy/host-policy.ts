@@ -20,6 +20,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
+import { forgetConnections } from "../../host/tracked-connections.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { ownAddresses } from "../../host/underlay-devices.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
@@ -46,7 +47,6 @@ import {
   policyStatusView,
   policyVerdictView,
 } from "./policy-view.ts";
-import { forgetConnections } from "./tracked-connections.ts";
 import { type Judgement, judgementOn, relationOf, type Service } from "./verdict.ts";
 
 export interface PolicyDeps extends FeatureContext {
@@ -159,10 +159,15 @@ export class HostPolicy {
     }
   }
 
-  async #restore(changed: KernelChanges): Promise<void> {
-    if (!changed.table(policyTable.name)) return;
+  /** Writes all rules again. In force when it returns. @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING */
+  async rewrite(): Promise<void> {
     await this.#kernel.enforcement.doubt();
     await this.#reconcile();
+  }
+
+  async #restore(changed: KernelChanges): Promise<void> {
+    if (!changed.table(policyTable.name)) return;
+    await this.rewrite();
     if (this.#isFiltering) this.#deps.event(event("warn", "kernel-restored", { owner: this.name }));
   }
 
@@ -287,7 +292,7 @@ export class HostPolicy {
     for (const row of this.#deps.endpoints.all()) {
       const texts = judgedAddresses(row);
       const tag = this.isOfKubernetes ? (row.pod ?? this.#handedIn.podWith(texts)) : uidOf(this.#deps.self, idOf(row));
-      if (tag !== undefined) here.set(tag, here.get(tag)?.concat(texts) ?? texts);
+      if (tag !== undefined) here.set(tag, here.has(tag) ? [...new Set(here.get(tag)).union(new Set(texts))] : texts);
     }
     this.#objects.place(here);
     this.#objects.setPodRanges(rangesOf(this.#deps.ipam()));

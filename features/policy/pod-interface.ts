@@ -13,5 +13,9 @@ const formatted = new WeakMap<Attachment, readonly string[]>();
  * not identify the container as a peer (`Pod.peerAddresses`).
  */
 export function judgedAddresses(row: Attachment): readonly string[] {
-  return getOrCreate(formatted, row, () => [...addressesOn(row), linkLocalOfMac(row.mac)]);
+  return getOrCreate(formatted, row, () => [
+    ...addressesOn(row),
+    linkLocalOfMac(row.mac),
+    ...(row.wayOut?.addresses ?? []),
+  ]);
 }

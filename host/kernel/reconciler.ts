@@ -13,6 +13,7 @@ import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { recordProtection } from "../protections.ts";
 import { sharedTurns } from "../turns.ts";
+import { type GateDeps, GateKeeper } from "./gate-keeper.ts";
 import { Routing } from "./routing.ts";
 import type { Kernel, KernelState, TableSpec } from "./state.ts";
 import { reconcileSysctls } from "./sysctls.ts";
@@ -35,6 +36,7 @@ export function kernelOf(netns?: string): Reconciler {
 }
 
 export class Reconciler implements Kernel {
+  readonly gate: GateKeeper;
   readonly #netns: string | undefined;
   readonly #owners = new Map<string, Owner>();
   #report: (event: EventOutput) => void = () => {};
@@ -44,6 +46,7 @@ export class Reconciler implements Kernel {
 
   constructor(netns: string | undefined) {
     this.#netns = netns;
+    this.gate = new GateKeeper(netns);
   }
 
   /** From now on it restores and retries. Only in the process's own namespace. @throws HOST_REQUIREMENT_MISSING */
@@ -56,6 +59,22 @@ export class Reconciler implements Kernel {
       if (!(await reconcileSysctls(report))) throw new Error("the kernel refuses a setting");
     });
     setInterval(announceUnknownChanges, unannouncedEveryMs).unref();
+  }
+
+  /** Opens the gate, now and after each flush. Call it when all owners have declared their state. Never throws: it retries. */
+  async keepGate({ restore, judged }: GateDeps): Promise<void> {
+    const restoreAll = async () => {
+      await this.#restore?.();
+      await restore();
+    };
+    let isOpen = false;
+    const reconcile = sharedTurns(async () => {
+      isOpen = false;
+      await this.gate.reconcile({ restore: restoreAll, judged });
+      isOpen = true;
+    });
+    this.watch(({ ownTables }) => (ownTables || !isOpen ? reconcile() : undefined));
+    await reconcile().catch(announceUnknownChanges);
   }
 
   /** Stops restoring. The kernel keeps its state. */

@@ -10,6 +10,7 @@ import { hasTable, listChains, listSets, listTables } from "../nftables/listing.
 import type { Element } from "../nftables/rules.ts";
 import { type Table, Transaction } from "../nftables/transaction.ts";
 import type { SetSpec, TableSpec } from "./state.ts";
+import { isOwnTable } from "./watch.ts";
 
 export const tableId = ({ family, name }: Table): string => `${family} ${name}`;
 
@@ -53,9 +54,13 @@ async function namesIn(table: Table, netns: string | undefined): Promise<Names> 
   return { chains, sets: (await listSets(table, netns)).filter(({ name }) => !name.startsWith("__")) };
 }
 
-/** The transaction that leads from `present` to `wanted`. Without `present` it replaces the table. Pure. */
-export function tableChanges(present: TableSpec | Names | undefined, wanted: TableSpec): Transaction {
-  const to = new Transaction(wanted.family, wanted.name);
+/** The transaction that leads from `present` to `wanted`. Without `present` it replaces the table. `generation`: as for `Transaction`. Pure. */
+export function tableChanges(
+  present: TableSpec | Names | undefined,
+  wanted: TableSpec,
+  generation?: number,
+): Transaction {
+  const to = new Transaction(wanted.family, wanted.name, generation);
   const isKnown = present !== undefined && "family" in present;
   if (present === undefined) to.deleteTable();
   if (!isKnown) to.addTable();
@@ -123,5 +128,5 @@ export async function removeTable(table: Table, netns?: string): Promise<void> {
 
 /** Removes the tables that have our names, also those of an earlier router. @throws HOST_NFTABLES_REFUSED */
 export async function removeAllTables(netns?: string): Promise<void> {
-  for (const table of await listTables(netns)) if (/^weave(_|$)/.test(table.name)) await removeTable(table, netns);
+  for (const table of await listTables(netns)) if (isOwnTable(table.name)) await removeTable(table, netns);
 }

@@ -11,7 +11,7 @@ const setUp = `
   import { Transaction } from "${new URL("../nftables/transaction.ts", import.meta.url).pathname}";
   const watch = watchKernel();
   await linkSummaries();
-  const takeFrom = (one) => { const { table, allTables, settings, ...rest } = one.take(); return { ...rest, policy: table("weave_policy") }; };
+  const takeFrom = (one) => { const { table, allTables, ownTables, settings, ...rest } = one.take(); return { ...rest, policy: table("weave_policy") }; };
   const addChains = (from, to) => {
     const transaction = new Transaction("inet", "weave_policy");
     for (let at = from; at < to; at++) transaction.addChain("ours" + at);

@@ -25,6 +25,8 @@ export interface KernelChanges {
   readonly settings: boolean;
   /** Messages were lost, so any table may have changed. */
   readonly allTables: boolean;
+  /** Another program changed an nftables table of ours. */
+  readonly ownTables: boolean;
   /** Whether another program changed an nftables table with this name. */
   table(name: string): boolean;
 }
@@ -93,6 +95,8 @@ export function announceUnknownChanges(): void {
   announce(bits.interfaces | bits.devices | bits.routes | bits.rules, []);
 }
 
+export const isOwnTable = (name: string): boolean => /^weave(_|$)/.test(name);
+
 /** For a retry, which must repeat all work. */
 export const everythingChanged: KernelChanges = changesOf(~0, new Set());
 
@@ -144,6 +148,7 @@ function changesOf(changed: number, tables: ReadonlySet<string>): KernelChanges 
     host: has("host"),
     settings: has("settings"),
     allTables: has("allTables"),
+    ownTables: has("allTables") || [...tables].some(isOwnTable),
     table: (name) => has("allTables") || tables.has(name),
   };
 }

@@ -17,11 +17,14 @@
  *   route DESTINATION GATEWAY|- PROTOCOL METRIC MTU       any number; 0: none
  *
  * The order matters: addresses are announced when the bridge lets frames through.
- * The answer is `N done MAC-OF-THE-OUTER-END`, or `N failed STEP: REASON`: the caller undoes the partial attach.
+ * The answer is `N done MAC-OF-THE-OUTER-END [ungated]`, or `N failed STEP: REASON`: the caller undoes the partial attach.
  * An attach that takes longer than `kSecondsMax` ends without one.
  *
  * To remove an interface: `id N`, `remove`, `outside NAME`. The answer is `N done removed`, or `N done absent` when there was
  * none.
+ *
+ * To give an interface the programs of the gate: `id N`, `gate`, `outside NAME`, `ingress PROGRAM`, `egress PROGRAM`, with the names of
+ * `Programs` or `none`. The answer is `N done gated`, or `N done ungated` if the kernel refused one.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -47,8 +50,10 @@
 namespace {
 
 using weave::ChecksumGuard;
+using weave::Direction;
 using weave::Message;
 using weave::Netlink;
+using weave::TrafficProgram;
 
 constexpr int kForwardingMsMax = 500;
 constexpr unsigned kSecondsMax = 9;
@@ -189,10 +194,49 @@ void configureOutside(Netlink &host, const Words &words, unsigned outside, unsig
   check("configure the port", host.send(port));
 }
 
-/** False if the kernel cannot run the guard, or if the guard would take the place that the plugin `bandwidth` needs. */
-bool guardChecksums(Netlink &host, const Words &words, unsigned outside, const ChecksumGuard &guard) {
-  if (words.count("shaped") > 0) return guard.attachByTcx(outside);
-  return (words.count("chained") > 0 && guard.attachByTcx(outside)) || guard.attachByFilter(host, outside);
+struct Programs {
+  const TrafficProgram entrance{"weave_entrance", weave::entranceInstructions()};
+  const TrafficProgram exit{"weave_exit", weave::exitInstructions(false)};
+  const TrafficProgram containerExit{"weave_exit", weave::exitInstructions(true)};
+
+  /** Loaded when it is first needed, because that reads all types of the kernel. Call it before a fork, so that it stays. */
+  static const TrafficProgram &containerEntrance() {
+    static const ChecksumGuard guard;
+    return guard;
+  }
+};
+
+struct Guarded {
+  bool hasChecksumGuard, hasGate;
+};
+
+/** A program is missing if the kernel cannot run it, or if it would take the place that the plugin `bandwidth` needs. */
+Guarded guardContainer(Netlink &host, const Words &words, unsigned outside, const Programs &programs) {
+  const auto add = [&](const TrafficProgram &program, Direction direction) {
+    if (words.count("shaped") > 0) return program.attachByTcx(outside, direction);
+    return (words.count("chained") > 0 && program.attachByTcx(outside, direction)) ||
+           program.attachByFilter(host, outside, direction);
+  };
+  const bool hasChecksumGuard = add(Programs::containerEntrance(), Direction::ingress);
+  const bool hasEntrance = hasChecksumGuard || add(programs.entrance, Direction::ingress);
+  return {hasChecksumGuard, add(programs.containerExit, Direction::egress) && hasEntrance};
+}
+
+void gate(const Words &words, const Programs &programs) {
+  Netlink host;
+  const std::string device = wordOf(words, "outside");
+  const unsigned index = if_nametoindex(device.c_str());
+  const auto put = [&](const std::string &name, Direction direction) {
+    const auto add = [&](const TrafficProgram &program) { return program.attachByFilter(host, index, direction); };
+    if (name == "containerEntrance") return add(Programs::containerEntrance()) || add(programs.entrance);
+    if (name == "containerExit") return add(programs.containerExit);
+    if (name != "none") return add(name == "exit" ? programs.exit : programs.entrance);
+    TrafficProgram::removeFilter(host, index, direction);
+    return true;
+  };
+  const bool hasIngress = put(wordOf(words, "ingress"), Direction::ingress);
+  const bool hasEgress = put(wordOf(words, "egress"), Direction::egress);
+  answer((hasIngress && hasEgress) || if_nametoindex(device.c_str()) == 0 ? "done gated" : "done ungated");
 }
 
 /** For a port without the guard: the inner end then writes each checksum before the host reads the frame. This is slower. */
@@ -274,14 +318,14 @@ void awaitForwarding(Netlink &host, unsigned outside) {
   }
 }
 
-void answerDone(Netlink &host, unsigned outside) {
+void answerDone(Netlink &host, unsigned outside, const Guarded &guarded) {
   const LinkView port(host, outside);
   const rtattr *address = port.attribute(IFLA_ADDRESS);
   const unsigned char none[6] = {};
   const auto *byte = address == nullptr ? none : static_cast<const unsigned char *>(RTA_DATA(address));
   char text[32];
   snprintf(text, sizeof text, "%02x:%02x:%02x:%02x:%02x:%02x", byte[0], byte[1], byte[2], byte[3], byte[4], byte[5]);
-  answer("done " + std::string(text));
+  answer("done " + std::string(text) + (guarded.hasGate ? "" : " ungated"));
 }
 
 void remove(const Words &words) {
@@ -292,7 +336,7 @@ void remove(const Words &words) {
   answer(error == 0 ? "done removed" : "done absent");
 }
 
-void attach(const Words &words, const ChecksumGuard &guard) {
+void attach(const Words &words, const Programs &programs) {
   Netlink host;
   const int netns = open(wordOf(words, "netns").c_str(), O_RDONLY | O_CLOEXEC);
   check("open " + wordOf(words, "netns"), netns < 0 ? errno : 0);
@@ -302,21 +346,21 @@ void attach(const Words &words, const ChecksumGuard &guard) {
   const bool isNew = words.count("make") > 0;
   if (isNew) makePair(host, words, netns);
   const unsigned outside = if_nametoindex(wordOf(words, "outside").c_str());
-  const bool isUnguarded = isNew && !guardChecksums(host, words, outside, guard);
+  const Guarded guarded = isNew ? guardContainer(host, words, outside, programs) : Guarded{true, true};
   if (isNew) configureOutside(host, words, outside, bridge, gso);
   pinMac(host, words, outside);
   if (words.count("waits") > 0) {
-    if (isUnguarded) endChecksumOffload(wordOf(words, "inside"));
+    if (!guarded.hasChecksumGuard) endChecksumOffload(wordOf(words, "inside"));
     Message waiting(RTM_NEWLINK, 0, linkOf(if_nametoindex(wordOf(words, "inside").c_str())));
     check("set the largest super-frame", host.send(waiting.add(IFLA_GSO_MAX_SIZE, gso)));
-    return answerDone(host, outside);
+    return answerDone(host, outside, guarded);
   }
 
   // From here on we are in the container's namespace; `host` stays where it was opened.
   check("enter " + wordOf(words, "netns"), setns(netns, CLONE_NEWNET) == 0 ? 0 : errno);
   Netlink container;
   const unsigned inside = if_nametoindex(wordOf(words, "inside").c_str());
-  if (isUnguarded) endChecksumOffload(wordOf(words, "inside"));
+  if (!guarded.hasChecksumGuard) endChecksumOffload(wordOf(words, "inside"));
   const auto each = [&](const char *name, auto work) {
     const auto [from, to] = words.equal_range(name);
     for (auto word = from; word != to; ++word) work(word->second);
@@ -334,14 +378,14 @@ void attach(const Words &words, const ChecksumGuard &guard) {
   check("announce", container.send(same.add(IFLA_ADDRESS, mac.bytes, sizeof mac.bytes)));
   // Added last, so that a program that waits for this route finds everything else in place.
   addRoute(container, "224.0.0.0/4 - 3 0 0", inside, NLM_F_REPLACE);
-  answerDone(host, outside);
+  answerDone(host, outside, guarded);
 }
 
 }  // namespace
 
 int main() {
   signal(SIGCHLD, SIG_IGN);
-  const ChecksumGuard guard;
+  const Programs programs;
   std::string input;
   Words words;
   char chunk[65536];
@@ -356,13 +400,16 @@ int main() {
         continue;
       }
       id = wordOf(words, "id");
+      if (words.count("make") > 0 || wordOf(words, "ingress") == "containerEntrance") Programs::containerEntrance();
       const pid_t child = fork();
       if (child == 0) {
         alarm(kSecondsMax);
         if (words.count("remove") > 0)
           remove(words);
+        else if (words.count("gate") > 0)
+          gate(words, programs);
         else
-          attach(words, guard);
+          attach(words, programs);
         return 0;
       }
       if (child < 0) answer("failed fork: " + std::string(strerror(errno)));

@@ -11,7 +11,7 @@
 
 #include "addon.h"
 #include "bpf_assembler.h"
-#include "ingress_program.h"
+#include "traffic_program.h"
 
 namespace weave {
 namespace {
@@ -45,7 +45,7 @@ std::vector<bpf_insn> redirectInstructions() {
 
 // openInjector(): the descriptor of a TAP device with that program, or a negative errno. The device ends with the descriptor.
 napi_value openInjector(napi_env env, napi_callback_info) {
-  static const IngressProgram program("weave_probe", redirectInstructions());
+  static const TrafficProgram program("weave_probe", redirectInstructions());
   const int tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
   if (tap < 0) return integer(env, -errno);
   ifreq request{};
@@ -54,7 +54,7 @@ napi_value openInjector(napi_env env, napi_callback_info) {
   if (ioctl(tap, TUNSETIFF, &request) != 0) return integer(env, closeWith(tap, errno));
   const unsigned index = if_nametoindex(request.ifr_name);
   Netlink netlink;
-  if (!program.attachByFilter(netlink, index) && !program.attachByTcx(index)) return integer(env, closeWith(tap, ENOTSUP));
+  if (!program.attachByFilter(netlink, index, Direction::ingress) && !program.attachByTcx(index, Direction::ingress)) return integer(env, closeWith(tap, ENOTSUP));
   // Too small for IPv6, so that the device gets no address.
   constexpr uint32_t mtu = 1000;
   Message up(RTM_NEWLINK, 0, ifinfomsg{AF_UNSPEC, 0, 0, static_cast<int>(index), IFF_UP, IFF_UP});

@@ -47,8 +47,8 @@ export interface Link extends Omit<LinkSummary, "masterIndex"> {
   readonly alias: string | undefined;
   /** The name of its bridge or bond. */
   readonly master: string | undefined;
-  /** The link that this one is built on. For a veth it is the other end. */
-  readonly parent: { readonly index: number; readonly isInOtherNamespace: boolean } | undefined;
+  /** The link that this one is built on. For a veth it is the other end. `netns`: a number for its namespace, if that is another one. */
+  readonly parent: { readonly index: number; readonly netns: number | undefined } | undefined;
   readonly options: LinkOptions;
   readonly port: PortOptions;
 }
@@ -198,7 +198,6 @@ async function linksIn(messages: readonly Message[], netns: string | undefined):
     const info = attributes.nested(IFLA.LINKINFO);
     const isPort = info?.text(IFLA_INFO.SLAVE_KIND) === "bridge";
     const parent = attributes.hostU32(IFLA.LINK);
-    const isInOtherNamespace = attributes.bytes(IFLA.LINK_NETNSID) !== undefined;
     return {
       ...summary,
       isEthernet: message.body.readUInt16LE(2) === ARPHRD_ETHER,
@@ -207,7 +206,7 @@ async function linksIn(messages: readonly Message[], netns: string | undefined):
       gsoMaxSize: attributes.hostU32(IFLA.GSO_MAX_SIZE) ?? 0,
       alias: attributes.text(IFLA.IFALIAS),
       master: masters.get(masterIndex),
-      parent: parent ? { index: parent, isInOtherNamespace } : undefined,
+      parent: parent ? { index: parent, netns: attributes.hostU32(IFLA.LINK_NETNSID) } : undefined,
       options: readOptions(info?.nested(IFLA_INFO.DATA), summary.kind),
       port: isPort ? readOptions(info.nested(IFLA_INFO.SLAVE_DATA), "port") : {},
     };

@@ -1,5 +1,6 @@
 /** Neighbours (ip-neighbour(8)), and the forwarding and multicast databases of bridges and VXLAN devices (bridge(8)). */
 import { indexesOf, namesOf } from "./link.ts";
+import type { MessageWriter } from "./message.ts";
 import {
   AF_BRIDGE,
   attributesOf,
@@ -17,7 +18,7 @@ import {
 
 const RTM = { NEWNEIGH: 28, DELNEIGH: 29, GETNEIGH: 30, GETMDB: 86 };
 const NDA = { DST: 1, LLADDR: 2, MASTER: 9 };
-const NTF = { SELF: 2, MASTER: 4, EXT_LEARNED: 0x10, STICKY: 0x40 };
+const NTF = { USE: 1, SELF: 2, MASTER: 4, EXT_LEARNED: 0x10, STICKY: 0x40 };
 const NUD = { REACHABLE: 2, NOARP: 0x40, PERMANENT: 0x80 };
 const MDBA_MDB = 1;
 const ndmsgBytes = 12;
@@ -78,6 +79,24 @@ async function change(
     };
   });
   await send(requests, netns);
+}
+
+/** Makes the kernel forget the MACs of these addresses, and ask for them now. @throws HOST_NETLINK_REFUSED */
+export async function resolveNeighbours(device: string, addresses: readonly string[]): Promise<void> {
+  const index = (await indexesOf([device]))(device);
+  const requests = addresses.map(encodeIp).flatMap(({ family, bytes }): readonly Request[] => {
+    const common = {
+      what: `ask for a neighbour on ${device}`,
+      header: struct(ndmsgBytes, [family], { 4: index, 8: NTF.USE << 16 }),
+      attributes: (to: MessageWriter) => to.bytes(NDA.DST, bytes),
+      tolerated: ["ENODEV", "ENOENT"],
+    };
+    return [
+      { ...common, type: RTM.DELNEIGH },
+      { ...common, type: RTM.NEWNEIGH, flags: NLM_F_CREATE },
+    ];
+  });
+  await send(requests);
 }
 
 export interface ForwardingEntry {

@@ -101,6 +101,11 @@ class RuleCompiler {
       this.#select("meta mark");
       this.#put({ name: "bitwise", sreg: first, dreg: first, len: xor.length, mask: xor.map((byte) => ~byte), xor });
       this.#put(assignments["meta mark"].store);
+    } else if ("labelConnection" in statement) {
+      const data = new Uint8Array(registerBytes);
+      data[statement.labelConnection >> 3] = 1 << (statement.labelConnection & 7);
+      this.#put({ name: "immediate", dreg: first, data });
+      this.#put({ name: "ct", key: trackedKeys.labels, sreg: first });
     } else if ("change" in statement) {
       const { key, data, each } = statement;
       // Check the headers before loading anything, because the check uses a register.

@@ -97,6 +97,12 @@ export async function listed(question: Question, netns?: string): Promise<readon
   throw refusal(first.errno, "cannot list nftables");
 }
 
+/** The number of the present rules, which each transaction of any program raises. @throws HOST_NFTABLES_REFUSED */
+export async function generation(): Promise<number | undefined> {
+  const [getGeneration, id] = [16, 1];
+  return (await listed({ type: getGeneration, family: 0, isOne: true }))?.[0]?.attributes.number(id);
+}
+
 function refusal(errno: number, what: string, remedy = ""): Error {
   const { name, text } = describeErrno(errno);
   return hostError("HOST_NFTABLES_REFUSED", `${what}: ${text} (${name})${remedy}`, { errno: name });

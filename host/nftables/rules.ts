@@ -64,6 +64,7 @@ export type Statement =
   | { readonly log: { readonly prefix: string; readonly group: number; readonly snaplen: number } }
   | { readonly assign: Assignable; readonly source: Source }
   | { readonly addToMark: number }
+  | { readonly labelConnection: number }
   | {
       readonly change: "add" | "update" | "delete";
       readonly set: string;
@@ -147,6 +148,9 @@ export const log = (prefix: string, group: number, snaplen: number): Statement =
 export const assign = (what: Assignable, source: Source): Statement => ({ assign: what, source });
 /** Sets these bits of the packet's mark, and keeps those of other programs. */
 export const addToMark = (bits: number): Statement => ({ addToMark: bits });
+
+/** Sets one of the 128 labels of the packet's connection (`ct label set`). */
+export const labelConnection = (label: number): Statement => ({ labelConnection: label });
 
 /** Adds an element or renews its timeout; `each`: a counter or a limit that each element has. */
 export const update = (name: string, key: Selection, each?: Statement): Statement => ({

@@ -35,6 +35,7 @@ export const trackedKeys = {
   state: 0,
   status: 2,
   protoSrc: 11,
+  labels: 13,
   zone: 17,
   ip: 19,
   ipDestination: 20,

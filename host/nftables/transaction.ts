@@ -43,6 +43,8 @@ const messages = {
 } as const;
 const batchBegin = 16;
 const batchEnd = 17;
+/** NFNL_BATCH_GENID */
+const batchGeneration = 1;
 /** NLM_F_* */
 const request = 1;
 const acknowledge = 4;
@@ -86,9 +88,11 @@ export class Transaction {
   #anonymous = 0;
   #bytes: Buffer | undefined;
 
-  constructor(family: Family, table: string) {
+  /** With `generation` the kernel refuses it if any rule has changed since then. */
+  constructor(family: Family, table: string, generation?: number) {
     this.table = { family, name: table };
     this.#to.begin(batchBegin, request, 0, subsystem);
+    if (generation !== undefined) this.#to.u32(batchGeneration, generation);
   }
 
   /** A description of each message, for errors. */

@@ -274,6 +274,7 @@ export class FeatureRouter {
         host: is,
         settings: false,
         rules: false,
+        ownTables: false,
         allTables: false,
         table: () => false,
       };

@@ -1,10 +1,7 @@
-/**
- * Ends connections that the kernel tracks when an address gets a new owner. Otherwise a sender that was allowed to
- * reach the old owner could continue to send to the new one.
- */
-import { hostError } from "../../host/error.ts";
-import { type Message, MessageWriter } from "../../host/netlink/message.ts";
-import { decodeIp, encodeIp, requestsPerWrite } from "../../host/netlink/rtnetlink.ts";
+/** Ends connections that the kernel tracks. Their next packets count as new, so the rules judge them again. */
+import { hostError } from "./error.ts";
+import { type Message, MessageWriter } from "./netlink/message.ts";
+import { decodeIp, encodeIp, requestsPerWrite } from "./netlink/rtnetlink.ts";
 import {
   type Answer,
   describeErrno,
@@ -13,18 +10,19 @@ import {
   NLM_F_ACK,
   NLM_F_DUMP,
   NLM_F_REQUEST,
-} from "../../host/netlink/socket.ts";
-import { sharedTurns } from "../../host/turns.ts";
+} from "./netlink/socket.ts";
+import { sharedTurns } from "./turns.ts";
 
 /** IPCTNL_MSG_CT_* of linux/netfilter/nfnetlink_conntrack.h, with their subsystem. */
 const [CT_GET, CT_DELETE] = [0x101, 0x102];
-const CTA = { TUPLE_ORIG: 1, TUPLE_REPLY: 2, TUPLE_IP: 1, IP_V4_SRC: 1, IP_V6_SRC: 3 };
+const CTA = { TUPLE_ORIG: 1, TUPLE_REPLY: 2, TUPLE_IP: 1, IP_V4_SRC: 1, IP_V6_SRC: 3, LABELS: 22 };
 
 const socket = new NetlinkSocket(NETLINK_NETFILTER);
 const waiting = new Set<string>();
 
 /**
- * Deletes the tracked connections that an address began or answered.
+ * Deletes the tracked connections that an address began or answered, when it gets a new owner. Otherwise a sender that was allowed to
+ * reach the old owner could continue to send to the new one.
  * @throws HOST_NETLINK_REFUSED
  */
 export function forgetConnections(address: string): Promise<void> {
@@ -37,17 +35,31 @@ const forgetWaiting = sharedTurns(async () => {
   const wanted = Array.from(waiting, (address) => encodeIp(address).bytes);
   const addresses = new Set(wanted.map(decodeIp));
   waiting.clear();
+  await forget((connection) => sendersOf(connection).some((sender) => addresses.has(sender)), wanted);
+});
+
+/**
+ * Deletes the connections without this label that one of these addresses began or answered.
+ * @throws HOST_NETLINK_REFUSED
+ */
+export function forgetUnlabelled(label: number, isMeant: (address: string) => boolean): Promise<void> {
+  const hasLabel = ({ attributes }: Message) => (attributes.bytes(CTA.LABELS)?.[label >> 3] ?? 0) & (1 << (label & 7));
+  return forget((connection) => !hasLabel(connection) && sendersOf(connection).some(isMeant));
+}
+
+/** `wanted`: each connection that is meant contains one of these bytes. The addon then leaves the others out. */
+async function forget(isMeant: (connection: Message) => boolean, wanted?: readonly Buffer[]): Promise<void> {
   const question = new MessageWriter();
   question.begin(CT_GET, NLM_F_REQUEST | NLM_F_DUMP, 0);
   const listed = accepted(await socket.exchange(question.end(), undefined, wanted));
-  const found = listed.filter((connection) => sendersOf(connection).some((sender) => addresses.has(sender)));
+  const found = listed.filter(isMeant);
   for (let at = 0; at < found.length; at += requestsPerWrite) {
     const deletions = new MessageWriter();
     for (const { body } of found.slice(at, at + requestsPerWrite))
       deletions.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body);
     accepted(await socket.exchange(deletions.end()));
   }
-});
+}
 
 function sendersOf({ attributes }: Message): readonly string[] {
   return [CTA.TUPLE_ORIG, CTA.TUPLE_REPLY].flatMap((direction) => {

@@ -1,7 +1,7 @@
 /** The kernel forgets the connections of an address, and no others. Needs root. */
 import { expect, test } from "vitest";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
-import { scratchProgram } from "../../host/scratch-program.ts";
+import { scratchNamespace } from "./scratch-namespace.ts";
+import { scratchProgram } from "./scratch-program.ts";
 
 const setUp = `
   import { createSocket } from "node:dgram";

@@ -1,4 +1,4 @@
-/** Loads a BPF program, and attaches it to the ingress of interfaces. */
+/** Loads a BPF program for traffic control, and attaches it to the ingress or the egress of interfaces. */
 #pragma once
 
 #include <arpa/inet.h>
@@ -14,11 +14,13 @@
 
 namespace weave {
 
+enum class Direction { ingress, egress };
+
 /** The loaded program. An interface keeps it until the interface is deleted. */
-class IngressProgram {
+class TrafficProgram {
  public:
   /** If the kernel refuses the program, both ways to attach it fail. */
-  IngressProgram(const char *name, const std::vector<bpf_insn> &instructions) : name_(name) {
+  TrafficProgram(const char *name, const std::vector<bpf_insn> &instructions) : name_(name) {
     bpf_attr request;
     memset(&request, 0, sizeof request);
     request.prog_type = BPF_PROG_TYPE_SCHED_CLS;
@@ -31,17 +33,18 @@ class IngressProgram {
   }
 
   /** Since Linux 6.6. It leaves the ingress queueing discipline to other programs, but deleting the interface takes longer. */
-  bool attachByTcx(unsigned interface) const {
-    constexpr uint32_t tcxIngress = 46;  // BPF_TCX_INGRESS, which the headers of Debian 12 lack.
+  bool attachByTcx(unsigned interface, Direction direction) const {
+    constexpr uint32_t tcxIngress = 46, tcxEgress = 47;  // BPF_TCX_*, which the headers of Debian 12 lack.
     bpf_attr request;
     memset(&request, 0, sizeof request);
     request.target_fd = interface;
     request.attach_bpf_fd = program_;
-    request.attach_type = tcxIngress;
+    request.attach_type = direction == Direction::ingress ? tcxIngress : tcxEgress;
     return program_ >= 0 && syscall(SYS_bpf, BPF_PROG_ATTACH, &request, sizeof request) == 0;
   }
 
-  bool attachByFilter(Netlink &netlink, unsigned interface) const {
+  /** Replaces our earlier filter at this place, without a moment in which there is none. */
+  bool attachByFilter(Netlink &netlink, unsigned interface, Direction direction) const {
     if (program_ < 0) return false;
     tcmsg body{};
     body.tcm_ifindex = static_cast<int>(interface);
@@ -49,11 +52,7 @@ class IngressProgram {
     body.tcm_parent = TC_H_CLSACT;
     Message discipline(RTM_NEWQDISC, NLM_F_CREATE, body);
     if (netlink.send(discipline.add(TCA_KIND, std::string("clsact"))) != 0) return false;
-    constexpr uint32_t firstPriority = 1 << 16;
-    body.tcm_handle = 1;
-    body.tcm_parent = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS);
-    body.tcm_info = TC_H_MAKE(firstPriority, htons(ETH_P_ALL));
-    Message filter(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_REPLACE, body);
+    Message filter(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_REPLACE, filterAt(interface, direction));
     filter.add(TCA_KIND, std::string("bpf")).nest(TCA_OPTIONS, [&](Message &options) {
       options.add(TCA_BPF_FD, static_cast<uint32_t>(program_)).add(TCA_BPF_NAME, std::string(name_));
       options.add(TCA_BPF_FLAGS, static_cast<uint32_t>(TCA_BPF_FLAG_ACT_DIRECT));
@@ -61,7 +60,24 @@ class IngressProgram {
     return netlink.send(filter) == 0;
   }
 
+  /** The interface may have no filter of ours. */
+  static void removeFilter(Netlink &netlink, unsigned interface, Direction direction) {
+    Message filter(RTM_DELTFILTER, 0, filterAt(interface, direction));
+    netlink.send(filter.add(TCA_KIND, std::string("bpf")));
+  }
+
  private:
+  /** The handle differs from those of other programs' filters, which count from 1. */
+  static tcmsg filterAt(unsigned interface, Direction direction) {
+    constexpr uint32_t firstPriority = 1 << 16, handle = 6783;
+    tcmsg body{};
+    body.tcm_ifindex = static_cast<int>(interface);
+    body.tcm_handle = handle;
+    body.tcm_parent = TC_H_MAKE(TC_H_CLSACT, direction == Direction::ingress ? TC_H_MIN_INGRESS : TC_H_MIN_EGRESS);
+    body.tcm_info = TC_H_MAKE(firstPriority, htons(ETH_P_ALL));
+    return body;
+  }
+
   const char *name_;
   int program_ = -1;
 };

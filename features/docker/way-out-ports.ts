@@ -1,0 +1,221 @@
+/**
+ * Finds the ports that Docker gives our containers on docker_gwbridge, and has them guarded (decision 0118). Docker creates such a port
+ * without a call to its plugin, after `Join`. So new ports are held while a row `awaitsWayOut`.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { type Fields, fieldsAt, isFields, textAt } from "../../base/fields.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { ipOf, parsePrefix } from "../../base/ip.ts";
+import type { Millis } from "../../base/time.ts";
+import { namePrefix, type WayOut } from "../../host/attachment.ts";
+import { pinForwardingEntries } from "../../host/bridge.ts";
+import { readDocker } from "../../host/docker.ts";
+import { gateDevice } from "../../host/gate.ts";
+import type { Kernel } from "../../host/kernel/state.ts";
+import { linkSummaries } from "../../host/kernel/watch.ts";
+import { getLink, type Link, namesOf } from "../../host/netlink/link.ts";
+import type { LinkSummary } from "../../host/netlink/link-message.ts";
+import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
+import { wayOutBridge } from "../../host/network-devices.ts";
+import { guardWayOuts, wayOutsOf } from "../../host/spoof.ts";
+import { forgetConnections } from "../../host/tracked-connections.ts";
+import { sharedTurns } from "../../host/turns.ts";
+import { heldPortsTable } from "../../host/way-out-rules.ts";
+import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { Overlay } from "../containers/overlay.ts";
+
+/** A container starts some 50 ms after its port appears. The kernel's notices would come too late. */
+const pollMs: Millis = 10;
+/** A Docker that starts does not answer. */
+const answerMsMax: Millis = 1_000;
+
+export class WayOutPorts {
+  /** In force when it returns. @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED, HOST_COMMAND_FAILED */
+  readonly reconcile = sharedTurns(() => this.#reconcile());
+  /** The same, only for the hold. It does not wait for Docker. */
+  readonly hold = sharedTurns(() => this.#hold());
+  readonly #overlay: Overlay;
+  readonly #kernel: Kernel;
+  /** The ports that have the gate's programs and their rules, by name. Undefined: a foreign port. */
+  #guarded = new Map<string, WayOut | undefined>();
+  /** The ports that have the programs of a container's port. */
+  readonly #shut = new Set<string>();
+  #gatedBridge: number | undefined;
+  /** The hold in force, as JSON. */
+  #held = "";
+  #isPolling = false;
+  #isClosed = false;
+
+  constructor(overlay: Overlay, kernel: Kernel) {
+    this.#overlay = overlay;
+    this.#kernel = kernel;
+  }
+
+  async begin(): Promise<void> {
+    this.#kernel.watch(({ interfaces }) => (interfaces ? this.reconcile() : undefined), pollMs);
+    this.#overlay.endpoints.watch(({ put, removed }) => {
+      if ([...put, ...removed].some(({ sandbox }) => sandbox !== undefined)) void this.#poll();
+    });
+    await this.reconcile().catch(() => ignoreError("way-out-is-retried"));
+    void this.#poll();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Reconciles once, and then for as long as a port may come or is still shut. */
+  async #poll(): Promise<void> {
+    const isDue = () => this.#rows().some((row) => row.awaitsWayOut || isIncomplete(row));
+    const run = () =>
+      this.reconcile().catch(() => {
+        ignoreError("way-out-is-retried");
+        return sleep(answerMsMax, undefined, { ref: false });
+      });
+    if (this.#isPolling) return run();
+    this.#isPolling = true;
+    for (let rounds = 0; !this.#isClosed && (rounds === 0 || isDue()); rounds++) {
+      // New ports of other bridges must not wait for Docker's answer.
+      const holding = setInterval(() => this.hold().catch(() => ignoreError("way-out-is-retried")), pollMs).unref();
+      await run();
+      await sleep(rounds < 1_000 ? pollMs : answerMsMax, undefined, { ref: false });
+      clearInterval(holding);
+    }
+    this.#isPolling = false;
+  }
+
+  #rows(): readonly EndpointRow[] {
+    return this.#overlay.endpoints.all().filter(({ sandbox }) => sandbox !== undefined);
+  }
+
+  async #reconcile(): Promise<void> {
+    if (this.#isClosed) return;
+    // Before the ports are read: a container that awaits none has its port by then.
+    const isAwaited = () => this.#rows().some(({ awaitsWayOut }) => awaitsWayOut);
+    const wasAwaited = isAwaited();
+    const { bridge, ports } = await portsOfBridge();
+    if (bridge !== undefined && bridge !== this.#gatedBridge) await gateDevice(wayOutBridge, "sharedBridge");
+    this.#gatedBridge = bridge;
+    for (const row of this.#rows()) {
+      if (row.wayOut === undefined || ports.includes(row.wayOut.port)) continue;
+      await this.#note(row, undefined);
+      // Docker gives the addresses to the next container at once.
+      for (const address of row.wayOut.addresses)
+        forgetConnections(address).catch(() => ignoreError("way-out-is-gone"));
+    }
+    const taken = new Set(wayOutsOf(this.#rows()).map(({ port }) => port));
+    const unknown = ports.filter((port) => !taken.has(port) && !this.#isForeign(port));
+    await this.#identify(unknown);
+    const ours = wayOutsOf(this.#rows());
+    const isOurs = new Set(ours.map(({ port }) => port));
+    const mayBeOurs = wasAwaited || isAwaited();
+    const foreign = ports.filter((port) => !isOurs.has(port) && (this.#isForeign(port) || !mayBeOurs));
+    await this.#guard(ours, foreign);
+    await this.hold();
+  }
+
+  #isForeign(port: string): boolean {
+    return this.#guarded.has(port) && this.#guarded.get(port) === undefined;
+  }
+
+  /** Notes the ways out among these ports in their rows, and completes those that lack addresses. */
+  async #identify(unknown: readonly string[]): Promise<void> {
+    const without = unknown.length === 0 ? [] : this.#rows().filter(({ wayOut }) => wayOut === undefined);
+    const links =
+      without.length === 0 ? [] : (await Promise.all(unknown.map((port) => getLink(port)))).flatMap((one) => one ?? []);
+    // The kernel knows whose a port is once Docker has moved both interfaces into the container.
+    for (const row of links.some((one) => netnsOf(one) !== undefined) ? without : []) {
+      const netns = netnsOf(await getLink(row.hostInterface));
+      const link = links.find((one) => netns !== undefined && netnsOf(one) === netns);
+      if (link !== undefined) await this.#note(row, { port: link.name, mac: link.mac, addresses: [] });
+    }
+    const outside = links.filter((one) => netnsOf(one) === undefined);
+    if (outside.length === 0 && !this.#rows().some(isIncomplete)) return;
+    const listed = await readDocker(`/networks/${wayOutBridge}`, answerMsMax);
+    const endpoints = fieldsAt(isFields(listed) ? listed : {}, "Containers");
+    const portsByMac = new Map(
+      await Promise.all(outside.map(async (one) => [await peerMacOf(one), one.name] as const)),
+    );
+    for (const row of this.#rows().filter(({ isPending, wayOut }) => !isPending && !wayOut?.addresses.length)) {
+      const endpoint = fieldsAt(endpoints, idOf(row));
+      const mac = textAt(endpoint, "MacAddress");
+      const port = row.wayOut?.port ?? portsByMac.get(mac);
+      if (port !== undefined && mac !== undefined)
+        await this.#note(row, { port, mac, addresses: addressesOf(endpoint) });
+    }
+  }
+
+  /** The container's policies hold for the addresses when it returns. */
+  async #note(row: EndpointRow, wayOut: WayOut | undefined): Promise<void> {
+    if (wayOut !== undefined) await this.#shutPort(wayOut.port);
+    await this.#overlay.containers.noteWayOut(row, wayOut);
+  }
+
+  async #shutPort(port: string): Promise<void> {
+    if (!this.#shut.has(port)) await gateDevice(port, "container");
+    this.#shut.add(port);
+  }
+
+  async #guard(ours: readonly WayOut[], foreign: readonly string[]): Promise<void> {
+    const guarded = new Map([
+      ...ours.map((one) => [one.port, one] as const),
+      ...foreign.map((port) => [port, undefined] as const),
+    ]);
+    if (isDeepStrictEqual(guarded, this.#guarded)) return;
+    const fresh = ours.filter((one) => !isDeepStrictEqual(one, this.#guarded.get(one.port)));
+    for (const { port } of fresh) await this.#shutPort(port);
+    for (const port of foreign) if (!this.#isForeign(port)) await gateDevice(port, "foreignPort");
+    for (const port of this.#shut) if (guarded.get(port) === undefined) this.#shut.delete(port);
+    const opened = fresh.filter(({ addresses }) => addresses.length > 0);
+    await Promise.all([guardWayOuts({ ours, foreign }), pinForwardingEntries(opened)]);
+    this.#guarded = guarded;
+    await this.hold();
+    // The hold dropped the container's announcement, and perhaps its question for the gateway. Its kernel would ask again in a second.
+    await resolveNeighbours(
+      wayOutBridge,
+      opened.flatMap(({ addresses }) => addresses),
+    );
+  }
+
+  async #hold(): Promise<void> {
+    const isHolding = this.#rows().some(({ awaitsWayOut }) => awaitsWayOut);
+    const { others } = isHolding ? await portsOfBridge() : { others: undefined };
+    const table = heldPortsTable(others && [...others, ...this.#guarded.keys()], performance.now());
+    const held = isHolding ? JSON.stringify(table) : "none";
+    if (held === this.#held || this.#isClosed) return;
+    this.#held = "";
+    await this.#kernel.set("held ports", { tables: [table] });
+    this.#held = held;
+  }
+}
+
+/** Its way out is shut, because Docker has not reported the addresses. */
+const isIncomplete = ({ wayOut, isPending }: EndpointRow) => !isPending && wayOut?.addresses.length === 0;
+
+/** `others`: the ports of other bridges that the hold would catch. */
+async function portsOfBridge() {
+  const links = [...(await linkSummaries()).values()];
+  const bridge = links.find(({ name }) => name === wayOutBridge)?.index;
+  const isHeld = ({ name }: LinkSummary) => name.startsWith("veth") && !name.startsWith(namePrefix);
+  const names = (isMeant: (link: LinkSummary) => boolean) => links.filter(isMeant).map(({ name }) => name);
+  return {
+    bridge,
+    ports: names(({ masterIndex, kind }) => masterIndex === bridge && kind === "veth"),
+    others: names((link) => isHeld(link) && link.masterIndex !== 0 && link.masterIndex !== bridge),
+  };
+}
+
+/** Identifies the namespace of a veth's other end. Undefined: it is the host's. */
+const netnsOf = (link: Link | undefined) => link?.parent?.netns;
+
+async function peerMacOf({ parent }: Link): Promise<string | undefined> {
+  const [name] = (await namesOf([parent?.index ?? 0])).values();
+  return name && (await getLink(name))?.mac;
+}
+
+function addressesOf(endpoint: Fields): readonly string[] {
+  return ["IPv4Address", "IPv6Address"]
+    .flatMap((key) => parsePrefix(textAt(endpoint, key) ?? "") ?? [])
+    .map((one) => ipOf(one));
+}

@@ -1,0 +1,35 @@
+/**
+ * The gate: BPF programs on our bridges and their ports, which drop each frame that the rules have not marked (decision 0117). So if
+ * another program deletes the rules, no frame passes. `native/gate_programs.h` has the programs, and `kernel/gate-keeper.ts` the rules.
+ */
+import { carryOutAttach } from "./attach-program.ts";
+
+/** The programs at the ingress and the egress of a device, as `native/attach.cc` names them. */
+const roles = {
+  /** For a bridge, the ingress is the way to the host, and the egress is the way from it. */
+  bridge: ["exit", "entrance"],
+  /** A port that leads to other hosts or to a LAN. */
+  port: ["entrance", "exit"],
+  /** A VXLAN device. Frames reach it only by the steering, which checks the mark itself. */
+  receivingPort: ["entrance", "none"],
+  container: ["containerEntrance", "containerExit"],
+  /** Docker's bridge and the ports of other containers on it. These exits stop only the frames of our containers. */
+  sharedBridge: ["exit", "none"],
+  foreignPort: ["none", "exit"],
+  none: ["none", "none"],
+} as const;
+
+/** The devices of this process's namespace on which the kernel refused a program. */
+const ungated = new Set<string>();
+
+/** Gives a device the programs of its role, in place of earlier ones. The device may be gone. @throws HOST_COMMAND_FAILED */
+export async function gateDevice(name: string, role: keyof typeof roles, netns?: string): Promise<void> {
+  const [ingress, egress] = roles[role];
+  const answer = await carryOutAttach(["gate", `outside ${name}`, `ingress ${ingress}`, `egress ${egress}`], netns);
+  if (answer === "ungated" && netns === undefined) ungated.add(name);
+  else ungated.delete(name);
+}
+
+export function ungatedDevices(): readonly string[] {
+  return [...ungated];
+}

@@ -1,0 +1,165 @@
+/**
+ * Keeps the rules that open the gate (gate.ts): they mark each frame that all other rules have accepted. After another program has
+ * deleted rules, they come back last. Before that, the connections that the kernel began to track without rules are ended: it takes
+ * two dropped packets in opposite directions for a connection, and the rules would accept the rest of it.
+ */
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { namePrefix } from "../attachment.ts";
+import { acceptedMark, overlayBridge } from "../bridge.ts";
+import { networkOfBridge, separateBridgePrefix, wayOutBridge } from "../network-devices.ts";
+import { commit, generation } from "../nftables/kernel.ts";
+import { hasTable } from "../nftables/listing.ts";
+import { accept, addToMark, labelConnection, match, type NamedSet, set } from "../nftables/rules.ts";
+import { assertProtected, recordProtection } from "../protections.ts";
+import { forgetUnlabelled } from "../tracked-connections.ts";
+import { oneAtATime } from "../turns.ts";
+import { type ChainSpec, setOf, type TableSpec } from "./state.ts";
+import { tableChanges } from "./tables.ts";
+import { type KernelWatch, linkSummaries, watchKernel } from "./watch.ts";
+
+export interface GateDeps {
+  /** Resolves when all other rules are in force. */
+  restore(): Promise<void>;
+  /** Returns a function that tells whether the rules judge the connections of an address. */
+  judged(): (address: string) => boolean;
+}
+
+const name = "weave_gate";
+const protection = "the rules that open its ports";
+/** One of the kernel's 128 labels for connections. Administrators count theirs from 0. */
+const judgedLabel = 103;
+/** Ports whose names we did not choose: LAN ports, and those of our containers on Docker's bridge. */
+const borrowed: NamedSet = { name: "borrowed", key: "ifname" };
+/** After all other programs, which may overwrite the mark. */
+const lastPriority = 0x7fff_fffe;
+
+/**
+ * Labels the connections that the rules have judged. A connection that began while no rule asked for labels has no room for one, and
+ * never gets it. It also marks frames again: br_netfilter runs this hook after those of the bridge, and other programs may set the mark in it.
+ */
+function labelling(hasLabels: boolean): TableSpec {
+  const marks = [overlayBridge, `${separateBridgePrefix}*`, wayOutBridge].map((bridge) => [
+    match("oifname", "==", bridge),
+    addToMark(acceptedMark),
+    accept,
+  ]);
+  const rules = [...(hasLabels ? [[labelConnection(judgedLabel)]] : []), ...marks];
+  return {
+    family: "inet",
+    name,
+    chains: [{ name: "postrouting", hook: { type: "filter", hook: "postrouting", priority: lastPriority }, rules }],
+  };
+}
+
+/** The frames of other bridges keep their marks. */
+function marking(borrowedPorts: readonly string[]): TableSpec {
+  const chain = (hook: "input" | "postrouting", port: "iifname" | "oifname"): ChainSpec => ({
+    name: hook,
+    hook: { type: "filter", hook, priority: lastPriority },
+    rules: [`${namePrefix}*`, "weave-*", set(borrowed.name)].map((ports) => [
+      match(port, "==", ports),
+      addToMark(acceptedMark),
+      accept,
+    ]),
+  });
+  const chains = [chain("input", "iifname"), chain("postrouting", "oifname")];
+  return { family: "bridge", name, sets: [setOf(borrowed, borrowedPorts)], chains };
+}
+
+export class GateKeeper {
+  /** Why connections that began without rules may have survived. */
+  trouble: string | undefined;
+  readonly #netns: string | undefined;
+  #watch: KernelWatch | undefined;
+  readonly #inTurn = oneAtATime();
+  #wayOuts: readonly string[] = [];
+  /** The marking table as we wrote it last. */
+  #written: TableSpec | undefined;
+
+  constructor(netns: string | undefined) {
+    this.#netns = netns;
+  }
+
+  /** Opens the gate without a check of other rules. For a namespace that no router keeps. */
+  open(): Promise<void> {
+    return this.#inTurn(async () => {
+      this.#written = await this.#marking();
+      await commit(tableChanges(undefined, this.#written), this.#netns);
+    });
+  }
+
+  /**
+   * Opens the gate when all other rules are in force, or leaves it open. Call it at the launch, and after each foreign change of our
+   * tables. Only in the process's own namespace.
+   * @throws HOST_NOT_PROTECTED, and the errors of `restore`. The gate then stays as it is
+   */
+  async reconcile(deps: GateDeps): Promise<void> {
+    this.#watch ??= watchKernel();
+    try {
+      while (!(await this.#attempt(deps, this.#watch)));
+      recordProtection(protection, undefined);
+    } catch (error) {
+      recordProtection(protection, "they wait for its other rules, so no packet of a container passes");
+      throw error;
+    }
+  }
+
+  /** False: another program has changed our tables meanwhile. */
+  async #attempt(deps: GateDeps, watch: KernelWatch): Promise<boolean> {
+    watch.take();
+    const isShut = !(await hasTable(marking([])));
+    if (isShut) await deps.restore();
+    if (isShut) assertProtected(protection);
+    if (isShut) this.trouble = await forgetUnlabelled(judgedLabel, deps.judged()).then(() => undefined, messageOf);
+    // On a kernel without labels, all connections count as unjudged.
+    const isWritten = await writeUnlessChanged(labelling(true), watch).catch(() =>
+      writeUnlessChanged(labelling(false), watch),
+    );
+    if (!isWritten) return false;
+    return this.#inTurn(async () => {
+      const table = await this.#marking();
+      if (!(await writeUnlessChanged(table, watch))) return false;
+      this.#written = table;
+      return true;
+    });
+  }
+
+  /** Call it after a LAN port has joined its bridge, and with new `wayOuts`. It does not open a gate that is shut. */
+  update(wayOuts = this.#wayOuts): Promise<void> {
+    this.#wayOuts = wayOuts;
+    return this.#inTurn(async () => {
+      const [known, table] = [this.#written, await this.#marking()];
+      if (known === undefined) return;
+      this.#written = table;
+      // The kernel refuses it if the table is gone. The watch then writes all of it.
+      await commit(tableChanges(known, table), this.#netns).catch(() => ignoreError("kernel-state-is-retried"));
+    });
+  }
+
+  async #marking(): Promise<TableSpec> {
+    const links = await linkSummaries(this.#netns);
+    const isBorrowed = (port: string, bridge = "") =>
+      networkOfBridge(bridge) !== undefined && !port.startsWith(namePrefix) && !port.startsWith("weave-");
+    const lanPorts = [...links.values()].filter((one) => isBorrowed(one.name, links.get(one.masterIndex)?.name));
+    return marking([...lanPorts.map((one) => one.name), ...this.#wayOuts]);
+  }
+}
+
+const messageOf = ({ message }: Error) => message;
+
+/**
+ * Replaces a table, unless another program has changed one of ours since the last `take`. A restart of nftables flushes twice, so this
+ * must be one step: the kernel refuses a transaction for an older generation of the rules.
+ */
+async function writeUnlessChanged(table: TableSpec, watch: KernelWatch): Promise<boolean> {
+  for (;;) {
+    const seen = await generation();
+    if (watch.take().ownTables) return false;
+    try {
+      await commit(tableChanges(undefined, table, seen));
+      return true;
+    } catch (error) {
+      if ((await generation()) === seen) throw error;
+    }
+  }
+}

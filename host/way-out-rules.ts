@@ -1,0 +1,155 @@
+/**
+ * The rules for Docker's bridge `docker_gwbridge`, on which each container of ours has a port, its *way out* (decision 0118). They are part
+ * of the anti-spoofing tables (spoof-rules.ts). A way out leads to the host and nowhere else. *Foreign* ports belong to other containers,
+ * such as Swarm's. Only known ports are restricted: an address in these sets may be another container's by now, if no router runs.
+ */
+import { familyOf, type IpFamily } from "../base/ip.ts";
+import { namePrefix, type WayOut } from "./attachment.ts";
+import { type ChainSpec, type SetSpec, setOf, type TableSpec } from "./kernel/state.ts";
+import { wayOutBridge } from "./network-devices.ts";
+import { accept, counterNamed, drop, goto, match, type NamedSet, type Rule, set } from "./nftables/rules.ts";
+
+export interface WayOutPorts {
+  readonly ours: readonly WayOut[];
+  readonly foreign: readonly string[];
+}
+
+/** The part of a table. `arriving` belongs to its chain in the hook `prerouting`, and `between` to that for frames from port to port. */
+interface Part {
+  readonly sets: readonly SetSpec[];
+  readonly chains: readonly ChainSpec[];
+  readonly arriving: readonly Rule[];
+  readonly between: readonly Rule[];
+}
+
+const nothing: Part = { sets: [], chains: [], arriving: [], between: [] };
+const ports: NamedSet = { name: "way_outs", key: "ifname" };
+const foreignPorts: NamedSet = { name: "foreign", key: "ifname" };
+const macs: NamedSet = { name: "way_out_macs", key: "ether_addr" };
+const addresses = {
+  IPv4: { name: "way_outs4", key: "ipv4_addr" },
+  IPv6: { name: "way_outs6", key: "ipv6_addr" },
+} as const satisfies Record<IpFamily, NamedSet>;
+const [ours4, ours6] = [set(addresses.IPv4.name), set(addresses.IPv6.name)];
+
+function commonSets(ours: readonly WayOut[]): readonly SetSpec[] {
+  const all = Object.groupBy(
+    ours.flatMap((one) => one.addresses),
+    familyOf,
+  );
+  return [
+    setOf(
+      ports,
+      ours.map(({ port }) => port),
+    ),
+    setOf(addresses.IPv4, all.IPv4 ?? []),
+    setOf(addresses.IPv6, all.IPv6 ?? []),
+  ];
+}
+
+/** For the family `bridge`. `checked`: the chain that lets a port send only with its own addresses. */
+export function wayOutFrames({ ours, foreign }: WayOutPorts, checked: string): Part {
+  if (ours.length === 0) return nothing;
+  const forged = [
+    match("ether saddr", "==", set(macs.name)),
+    match("arp saddr ether", "==", set(macs.name)),
+    match("arp saddr ip", "==", ours4),
+    match("ip saddr", "==", ours4),
+    match("ip6 saddr", "==", ours6),
+    // A VLAN tag would hide the addresses.
+    match("ether type", "!=", ["ip", "ip6", "arp"]),
+  ];
+  const toForeign = match("oifname", "==", set(foreignPorts.name));
+  // The host may have learned a forged MAC while there were no rules.
+  const misled = [match("ip daddr", "==", ours4), match("ip6 daddr", "==", ours6)];
+  const chains: readonly ChainSpec[] = [
+    {
+      name: "foreign",
+      rules: [
+        ...forged.map((claim) => [claim, counterNamed("spoofed"), drop]),
+        [match("icmpv6 type", "==", "nd-neighbor-advert"), match("@th,64,128", "==", ours6), drop],
+      ],
+    },
+    {
+      name: "sent",
+      hook: { type: "filter", hook: "output", priority: -300 },
+      rules: misled.map((destination) => [toForeign, destination, drop]),
+    },
+  ];
+  const macsOfOurs = ours.map(({ mac }) => mac);
+  return {
+    sets: [...commonSets(ours), setOf(foreignPorts, foreign), setOf(macs, macsOfOurs)],
+    chains,
+    arriving: [
+      [match("iifname", "==", set(ports.name)), goto(checked)],
+      [match("iifname", "==", set(foreignPorts.name)), goto("foreign")],
+    ],
+    // A frame that was for the host is on its way to a published port: br_netfilter bridges it after the translation.
+    between: (["iifname", "oifname"] as const).map((port) => [
+      match(port, "==", set(ports.name)),
+      match("meta pkttype", "!=", "host"),
+      drop,
+    ]),
+  };
+}
+
+/** For the family `inet`. The rules of `arriving` come before connection tracking. */
+export function wayOutPackets({ ours }: WayOutPorts): Omit<Part, "between"> {
+  if (ours.length === 0) return nothing;
+  const forwarded: readonly Rule[] = [
+    [match("oifname", "!=", wayOutBridge), accept],
+    [match("ct state", "==", ["established", "related"]), accept],
+    // To a published port.
+    [match("ct status", "==", "dnat"), accept],
+    ...[match("ip daddr", "==", ours4), match("ip6 daddr", "==", ours6)].map((destination) => [destination, drop]),
+    ...[match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [source, drop]),
+  ];
+  const fromElsewhere = [wayOutBridge, "lo"].map((name) => match("iifname", "!=", name));
+  return {
+    sets: commonSets(ours),
+    chains: [{ name: "way_outs", hook: { type: "filter", hook: "forward", priority: -40 }, rules: forwarded }],
+    arriving: [
+      [match("iifname", "==", "veth*"), match("iifname", "==", set(ports.name)), drop],
+      ...[match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [
+        ...fromElsewhere,
+        source,
+        drop,
+      ]),
+    ],
+  };
+}
+
+/** A router that ends while it holds ports must not hold them for ever. */
+const holdMs = 30_000;
+const frameKinds = ["host", "broadcast", "multicast", "other"];
+
+/**
+ * Holds each veth port that is not in `known`. The rules cannot ask for a port's bridge without a further option of the kernel, so
+ * the router lists new ports of other bridges at once. Write it again at least every 10 seconds. `known` undefined: it holds none.
+ */
+export function heldPortsTable(known: readonly string[] | undefined, nowMs: number): TableSpec {
+  const held: NamedSet = { name: "held", key: "pkt_type", flags: ["timeout"] };
+  const isHeld = (port: "iifname" | "oifname"): Rule => [
+    match(port, "!=", `${namePrefix}*`),
+    match(port, "==", "veth*"),
+    match(port, "!=", set("known")),
+    match("meta pkttype", "==", set(held.name)),
+    drop,
+  ];
+  const chain = (hook: "prerouting" | "postrouting", rule: Rule): ChainSpec => ({
+    name: hook,
+    hook: { type: "filter", hook, priority: -320 },
+    rules: [rule],
+  });
+  return {
+    family: "bridge",
+    name: "weave_held",
+    sets: [
+      setOf({ name: "known", key: "ifname" }, known ?? []),
+      { ...held, elements: frameKinds.map((key) => ({ key, timeoutMs: holdMs })) },
+    ],
+    chains:
+      known === undefined ? [] : [chain("prerouting", isHeld("iifname")), chain("postrouting", isHeld("oifname"))],
+    revision: Math.floor((3 * nowMs) / holdMs),
+  };
+}

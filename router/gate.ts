@@ -1,0 +1,43 @@
+/** Opens the gate (host/gate.ts) when the router's rules are in force, and warns where the kernel cannot shut it. */
+import { linkLocalIpv6 } from "../base/ip.ts";
+import { addressesOn } from "../features/containers/endpoint-row.ts";
+import type { Feature, FeatureContext } from "../features/feature.ts";
+import { isAllowed } from "../host/allowed-address.ts";
+import { ungatedDevices } from "../host/gate.ts";
+import { kernelOf } from "../host/kernel/reconciler.ts";
+import { rangesOf } from "../ipam-crdt/range.ts";
+
+const namesMax = 3;
+
+/** `restorePolicies`: writes the only rules that the reconciler does not keep. */
+export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies: () => Promise<void>): Feature {
+  const kernel = kernelOf();
+  const judged = () => {
+    const rows = endpoints.all();
+    const own = new Set(rows.flatMap((row) => [...addressesOn(row), ...(row.wayOut?.addresses ?? [])]));
+    // A container that routes may use all addresses, but the host's own connections are not its.
+    const floating = rows.flatMap(({ allowed = [] }) => allowed).filter((one) => !one.endsWith("/0"));
+    const networks = [...rangesOf(ipam()), linkLocalIpv6, ...floating];
+    return (address: string) => own.has(address) || isAllowed(networks, address);
+  };
+  return {
+    name: "gate",
+    begin: () => kernel.keepGate({ restore: restorePolicies, judged }),
+    warnings() {
+      const ports = endpoints.all().flatMap(({ isUngated, hostInterface }) => (isUngated ? hostInterface : []));
+      const devices = [...ungatedDevices(), ...ports];
+      const shown = devices.slice(0, namesMax).join(", ") + (devices.length > namesMax ? " and others" : "");
+      const flush = "if another program deletes weave's rules";
+      return [
+        ...(devices.length === 0
+          ? []
+          : [
+              `${flush}, forbidden packets pass ${shown} until they are restored, because the kernel refuses a BPF program there. It needs CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS, and Linux 6.6 beside the CNI plugin bandwidth`,
+            ]),
+        ...(kernel.gate.trouble === undefined
+          ? []
+          : [`${flush}, forbidden connections may survive: ${kernel.gate.trouble}`]),
+      ];
+    },
+  };
+}
