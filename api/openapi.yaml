@@ -2605,9 +2605,9 @@ components:
         trouble: {anyOf: [{type: string}, {type: "null"}]}
         source: {enum: [kubernetes, mesh], type: string, description: Where labels and policies come from.}
         exempt:
-          anyOf: [{enum: [itself, own-host], type: string}, {type: "null"}]
-          description: "Allowed whatever policies say: a pod connects to itself or its host, or a Kubernetes node to one of its
-            pods."
+          anyOf: [{enum: [itself, own-network, own-host], type: string}, {type: "null"}]
+          description: "Allowed whatever policies say: a pod connects to itself, by a network of its runtime's own, or in
+            Kubernetes with its node."
         from:
           type: object
           properties:
@@ -2634,7 +2634,16 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
-            here: {type: boolean, description: The pod is on this host.}
+            here:
+              type: boolean
+              description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
+            ownNetworks:
+              type: array
+              items: {type: string}
+              description: Its networks of Docker's or podman's own, which policies do not cover.
+            floating:
+              type: boolean
+              description: Other containers or machines may have the address too. The answer holds while the pod has it.
           required: [address, pod, isolatedBy, here]
         to:
           type: object
@@ -2662,8 +2671,31 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
-            here: {type: boolean, description: The pod is on this host.}
+            here:
+              type: boolean
+              description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
+            ownNetworks:
+              type: array
+              items: {type: string}
+              description: Its networks of Docker's or podman's own, which policies do not cover.
+            floating:
+              type: boolean
+              description: Other containers or machines may have the address too. The answer holds while the pod has it.
           required: [address, pod, isolatedBy, here]
+        published:
+          type: array
+          items:
+            type: object
+            properties:
+              protocol: {enum: [TCP, UDP, SCTP], type: string}
+              hostPort: {type: integer}
+              pod: {type: string}
+              port: {type: integer, description: "The container's port, which its ingress rules name."}
+              proxy:
+                anyOf: [{type: string}, {type: "null"}]
+                description: "The address from which docker-proxy connects; null: it is not involved."
+            required: [protocol, hostPort, pod, port, proxy]
+          description: "The ports in question that this host publishes for containers; absent: none."
         openings:
           type: array
           items:
@@ -2721,6 +2753,18 @@ components:
           required: [egress, ingress]
           description: "New connections that policies refused on this host; null: unknown."
         policies: {type: array, items: {$ref: "#/components/schemas/PolicyView"}}
+        uncovered:
+          type: array
+          items:
+            type: object
+            properties:
+              pod: {type: string}
+              ownNetworks:
+                type: array
+                items: {type: string}
+                description: Its networks of Docker's or podman's own, which policies do not cover.
+            required: [pod, ownNetworks]
+          description: "The selected containers of this host that are on other networks too; absent: none."
       required: [state, trouble, dropped, policies]
     PolicyVerdictRequest:
       type: object
@@ -2749,9 +2793,9 @@ components:
         trouble: {anyOf: [{type: string}, {type: "null"}]}
         source: {enum: [kubernetes, mesh], type: string, description: Where labels and policies come from.}
         exempt:
-          anyOf: [{enum: [itself, own-host], type: string}, {type: "null"}]
-          description: "Allowed whatever policies say: a pod connects to itself or its host, or a Kubernetes node to one of its
-            pods."
+          anyOf: [{enum: [itself, own-network, own-host], type: string}, {type: "null"}]
+          description: "Allowed whatever policies say: a pod connects to itself, by a network of its runtime's own, or in
+            Kubernetes with its node."
         from:
           type: object
           properties:
@@ -2778,7 +2822,16 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
-            here: {type: boolean, description: The pod is on this host.}
+            here:
+              type: boolean
+              description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
+            ownNetworks:
+              type: array
+              items: {type: string}
+              description: Its networks of Docker's or podman's own, which policies do not cover.
+            floating:
+              type: boolean
+              description: Other containers or machines may have the address too. The answer holds while the pod has it.
           required: [address, pod, isolatedBy, here]
         to:
           type: object
@@ -2806,8 +2859,31 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
-            here: {type: boolean, description: The pod is on this host.}
+            here:
+              type: boolean
+              description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
+            ownNetworks:
+              type: array
+              items: {type: string}
+              description: Its networks of Docker's or podman's own, which policies do not cover.
+            floating:
+              type: boolean
+              description: Other containers or machines may have the address too. The answer holds while the pod has it.
           required: [address, pod, isolatedBy, here]
+        published:
+          type: array
+          items:
+            type: object
+            properties:
+              protocol: {enum: [TCP, UDP, SCTP], type: string}
+              hostPort: {type: integer}
+              pod: {type: string}
+              port: {type: integer, description: "The container's port, which its ingress rules name."}
+              proxy:
+                anyOf: [{type: string}, {type: "null"}]
+                description: "The address from which docker-proxy connects; null: it is not involved."
+            required: [protocol, hostPort, pod, port, proxy]
+          description: "The ports in question that this host publishes for containers; absent: none."
         egressRule:
           anyOf: [{type: string}, {type: "null"}]
           description: The rule that allows it at the source, as `namespace/name egress 1`.

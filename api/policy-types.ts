@@ -20,6 +20,18 @@ export interface PodObject {
   readonly addresses: readonly string[];
   /** Only the named ports. */
   readonly ports: readonly NamedPort[];
+  /** This and the next two only without Kubernetes. Addresses that it may use and its host does not own, such as floating ones. */
+  readonly unprovenAddresses?: readonly string[];
+  readonly ownNetworks?: readonly OwnNetwork[];
+  /** The DNS servers that Docker's resolver asks from inside the container. */
+  readonly resolvers?: readonly string[];
+}
+
+/** A network of Docker's or podman's own that a container is on too. Policies do not cover it. */
+export interface OwnNetwork {
+  readonly name: string;
+  /** The container's packets for addresses outside the mesh can leave by it. */
+  readonly isWayOut: boolean;
 }
 
 /** An absent field stays as it is. */

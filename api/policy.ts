@@ -7,6 +7,10 @@ const protocol = v.picklist(["TCP", "UDP", "SCTP"]);
 const tier = v.picklist(["Admin", "Baseline"]);
 const action = v.picklist(["Accept", "Deny", "Pass"]);
 const ruleName = v.optional(about(v.string(), "The rule's name in the policy."));
+const ownNetworks = about(
+  v.array(v.string()),
+  "Its networks of Docker's or podman's own, which policies do not cover.",
+);
 const policyNamespace = about(v.string(), "Empty for a ClusterNetworkPolicy.");
 
 export type PolicyStateView = Json<typeof PolicyStateView>;
@@ -47,6 +51,12 @@ export const PolicyStatusView = v.object({
     "New connections that policies refused on this host; null: unknown.",
   ),
   policies: v.array(PolicyView),
+  uncovered: v.optional(
+    about(
+      v.array(v.object({ pod: v.string(), ownNetworks })),
+      "The selected containers of this host that are on other networks too; absent: none.",
+    ),
+  ),
 });
 
 export type PolicyEndView = Json<typeof PolicyEndView>;
@@ -70,7 +80,11 @@ const PolicyEndView = v.object({
       "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port: all that match the other end.",
     ),
   ),
-  here: about(v.boolean(), "The pod is on this host."),
+  here: about(v.boolean(), "The pod is on this host. Outside Kubernetes also: the address is this host's."),
+  ownNetworks: v.optional(ownNetworks),
+  floating: v.optional(
+    about(v.boolean(), "Other containers or machines may have the address too. The answer holds while the pod has it."),
+  ),
 });
 
 export type PolicyRelationView = Json<typeof PolicyRelationView>;
@@ -78,11 +92,28 @@ const PolicyRelationView = v.object({
   ...PolicyStateView.entries,
   source: about(v.picklist(["kubernetes", "mesh"]), "Where labels and policies come from."),
   exempt: about(
-    v.nullable(v.picklist(["itself", "own-host"])),
-    "Allowed whatever policies say: a pod connects to itself or its host, or a Kubernetes node to one of its pods.",
+    v.nullable(v.picklist(["itself", "own-network", "own-host"])),
+    "Allowed whatever policies say: a pod connects to itself, by a network of its runtime's own, or in Kubernetes with its node.",
   ),
   from: PolicyEndView,
   to: PolicyEndView,
+  published: v.optional(
+    about(
+      v.array(
+        v.object({
+          protocol,
+          hostPort: integer,
+          pod: v.string(),
+          port: about(integer, "The container's port, which its ingress rules name."),
+          proxy: about(
+            v.nullable(v.string()),
+            "The address from which docker-proxy connects; null: it is not involved.",
+          ),
+        }),
+      ),
+      "The ports in question that this host publishes for containers; absent: none.",
+    ),
+  ),
 });
 
 export type PolicyPassView = Json<typeof PolicyPassView>;

@@ -43,18 +43,27 @@ export async function inspectPod(id: string): Promise<{ readonly name: string; r
   return { name: stdout.split(" ")[0] || id, isHealthy: checked.every((line) => /^\S+ Up .*\(healthy\)$/.test(line)) };
 }
 
-/** By a running container's id, one of its networks on which podman's own DNS server answers. */
-export async function networksWithPodmansDns(): Promise<ReadonlyMap<string, string>> {
-  const format = '--format={{if and .DNSEnabled (eq .Driver "bridge")}}{{.Name}}{{end}}';
-  const networks = (await run("podman", ["network", "ls", format])).stdout.split("\n").filter(Boolean);
-  if (networks.length === 0) return new Map();
-  const { stdout } = await run("podman", ["ps", "--no-trunc", "--format={{.ID}},{{.Networks}}"]);
-  const containers = stdout.split("\n").map((line) => line.split(","));
-  return new Map(
-    containers.flatMap(([id = "", ...own]) =>
-      own.filter((one) => networks.includes(one)).map((one) => [id, one] as const),
-    ),
-  );
+/** A network of another driver than weave. */
+export interface PodmansNetwork {
+  readonly name: string;
+  readonly isInternal: boolean;
+  /** podman's own DNS server answers on it. */
+  readonly hasDns: boolean;
+}
+
+/** By a running container's id. */
+export async function podmansOwnNetworks(): Promise<ReadonlyMap<string, readonly PodmansNetwork[]>> {
+  const rowsOf = async (...words: string[]) =>
+    (await run("podman", words)).stdout.split("\n").flatMap((line) => (line === "" ? [] : [line.split(",")]));
+  const networks = (await rowsOf("network", "ls", "--format={{.Name}},{{.Driver}},{{.Internal}},{{.DNSEnabled}}"))
+    .filter(([, driver]) => !driver?.startsWith("weave"))
+    .map(([name = "", driver, internal, dns]) => ({
+      name,
+      isInternal: internal === "true",
+      hasDns: dns === "true" && driver === "bridge",
+    }));
+  const containers = await rowsOf("ps", "--no-trunc", "--format={{.ID}},{{.Networks}}");
+  return new Map(containers.map(([id = "", ...own]) => [id, networks.filter(({ name }) => own.includes(name))]));
 }
 
 /** Reports the events from `sinceMs` on, a Unix time, and returns a function that ends this. `onEnd` is called in either case. */

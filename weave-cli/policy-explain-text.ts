@@ -6,7 +6,7 @@ import type {
   PolicyRelationView,
   PolicyVerdictView,
 } from "../api/policy.ts";
-import { stateNotes } from "./policy-text.ts";
+import { ownNetworkNotes, stateNotes } from "./policy-text.ts";
 import { table } from "./render.ts";
 
 /**
@@ -52,9 +52,10 @@ function clusterRuleText({ tier, rule, name }: NonNullable<PolicyEndView["cluste
 export function openingsText(view: PolicyOpeningsView): string {
   const { openings, exempt, from, to } = view;
   const isAny = openings.length > 0;
-  const isAll =
+  const isFree =
     exempt !== null ||
     [from, to].every(({ isolatedBy, clusterRules = [] }) => isolatedBy.length + clusterRules.length === 0);
+  const isAll = isFree && view.published === undefined;
   const policiesText = (end: PolicyEndView) =>
     [isolationText(end), ...(end.clusterRules ?? []).map((one) => `${one.action} by ${clusterRuleText(one)}`)].join(
       "; ",
@@ -92,12 +93,14 @@ function rulesText({ egressRule, ingressRule }: PolicyOpeningView): string {
 
 const exemptions = {
   itself: ", because policies do not apply to a connection to itself",
+  "own-network": ", because its packets leave by a network that policies do not cover",
   "own-host": ", because policies do not apply to this direction between a host and its own containers",
 };
 
 function sentence({ exempt, from, to }: PolicyRelationView, isAllowed: boolean, ports: string): string {
   const place = ({ pod, address }: PolicyEndView) => (pod === null ? address : `${pod} (${address})`);
-  const reason = exempt === null ? "" : exemptions[exempt];
+  const hasOtherWay = !isAllowed && [from, to].some(({ ownNetworks }) => ownNetworks);
+  const reason = exempt !== null ? exemptions[exempt] : hasOtherWay ? " by weave's networks" : "";
   return `${place(from)} may ${isAllowed ? "" : "not "}connect to ${place(to)} on ${ports}${reason}`;
 }
 
@@ -117,7 +120,22 @@ function endsText({ from, to }: PolicyRelationView, egress: string, ingress: str
 }
 
 function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] {
-  return [...stateNotes(view), ...outsiderNotes(view, isAllowed)];
+  const ends = [view.from, view.to];
+  const floating = ends
+    .filter((end) => end.floating)
+    .map(
+      ({ address, pod }) => `  ! ${address} can move. This holds while ${pod} has it, and no podSelector matches it`,
+    );
+  const published = (view.published ?? []).map(
+    ({ protocol, hostPort, pod, port, proxy }) =>
+      `  ! ${protocol} port ${hostPort} is published: it leads to port ${port} of ${pod}${proxy === null ? "" : `, which sees docker-proxy at ${proxy} as the client`}`,
+  );
+  return [
+    ...stateNotes(view),
+    ...new Set(ends.flatMap(ownNetworkNotes)),
+    ...floating,
+    ...(published.length > 0 ? published : outsiderNotes(view, isAllowed)),
+  ];
 }
 
 /** Hints about addresses without labels, whose host or containers the router does not know. */
@@ -141,6 +159,9 @@ function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: bool
       ? [
           `  ! no podSelector matches ${outsider.address}. For a host, use an ipBlock with this address. To label a container: weave attach --label KEY=VALUE CONTAINER`,
         ]
+      : []),
+    ...(source === "mesh" && isAllowed && to.pod === null && !to.here
+      ? [`  ! if ${to.address} is another host that publishes the port, run this command there too`]
       : []),
     ...(source === "kubernetes" && to.pod === null
       ? [`  ! if ${to.address} is a Service, use the address of one of its pods: policies apply there`]

@@ -1,5 +1,5 @@
 /** `weave policy ls` and `show` as text. Pure functions of the API's answers. */
-import type { PolicyStateView, PolicyStatusView, PolicyView } from "../api/policy.ts";
+import type { PolicyEndView, PolicyStateView, PolicyStatusView, PolicyView } from "../api/policy.ts";
 import { policyIdOf } from "../api/policy-types.ts";
 import { labelled, table } from "./render.ts";
 
@@ -45,7 +45,14 @@ export function policiesText(status: PolicyStatusView): string {
     [["POLICY", "ISOLATES", "SELECTS HERE", "ALLOWED"], ...rows],
   ].flatMap((lines) => (lines.length > 1 ? [table(lines)] : []));
   const counts = `refused on this host: ${countText(dropped.egress)} connections from containers, ${countText(dropped.ingress)} to containers`;
-  return [tables.length === 0 ? "no policies" : [...tables, counts].join("\n\n"), ...stateNotes(status)].join("\n");
+  const notes = [...stateNotes(status), ...(status.uncovered ?? []).flatMap(ownNetworkNotes)];
+  return [tables.length === 0 ? "no policies" : [...tables, counts].join("\n\n"), ...notes].join("\n");
+}
+
+export function ownNetworkNotes({ pod, ownNetworks = [] }: Pick<PolicyEndView, "pod" | "ownNetworks">): string[] {
+  return ownNetworks.map(
+    (name) => `  ! ${pod} is also on its runtime's own network ${name}, which stays outside all policies`,
+  );
 }
 
 function totalOf({ rules }: PolicyView, of = "Accept"): number | null {

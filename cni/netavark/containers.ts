@@ -11,7 +11,13 @@ import type { Overlay } from "../../features/containers/overlay.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
 import type { Task } from "../../host/periodic.ts";
-import { inspectPod, networksWithPodmansDns, type PodmanEvent, watchPodman } from "../../host/podman.ts";
+import {
+  inspectPod,
+  type PodmanEvent,
+  type PodmansNetwork,
+  podmansOwnNetworks,
+  watchPodman,
+} from "../../host/podman.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
 import { atMost, queuesByName, sharedTurns } from "../../host/turns.ts";
 import { StoppedContainers } from "./stopped.ts";
@@ -64,7 +70,7 @@ export class PodmanContainers {
   readonly name = "podman";
   readonly tasks: readonly Task[] = [
     { everyMs: pollEveryMs, run: () => this.#reconcileStopped() },
-    { everyMs: pollEveryMs, run: () => this.#readPodmansDns() },
+    { everyMs: pollEveryMs, run: () => this.#readOwnNetworks() },
   ];
   readonly #deps: Deps;
   readonly #stopped: StoppedContainers;
@@ -73,8 +79,22 @@ export class PodmanContainers {
     if (this.#isClosed || this.#deps.overlay.containers.stored.withNames("podman").length === 0) return;
     await this.#stopped.reconcile().catch(() => ignoreError("podman-is-asked-again"));
   });
-  /** As `networksWithPodmansDns` last returned it. */
-  #withPodmansDns: ReadonlyMap<string, string> = new Map();
+  /** As `podmansOwnNetworks` last returned it. */
+  #ownNetworks: ReadonlyMap<string, readonly PodmansNetwork[]> = new Map();
+  /** Also polled, because podman does not call the plugin when it connects a container to another driver's network. */
+  readonly #readOwnNetworks = sharedTurns(async () => {
+    const { endpoints, containers } = this.#deps.overlay;
+    const rows = endpoints
+      .all()
+      .filter(({ tag, description }) => tag === podmanTag || description?.runtime === "podman");
+    if (this.#isClosed || rows.length === 0) return;
+    this.#ownNetworks = await podmansOwnNetworks().catch(() => this.#ownNetworks);
+    for (const { containerId, hostInterface } of rows) {
+      const networks = this.#ownNetworks.get(containerId);
+      const ownNetworks = networks?.map(({ name, isInternal }) => ({ name, isWayOut: !isInternal }));
+      if (ownNetworks !== undefined) containers.note(hostInterface, { ownNetworks });
+    }
+  });
   readonly #byContainer = queuesByName();
   readonly #limited = atMost(readsAtOnce);
   readonly #watched = new Map<string, Watched>();
@@ -108,16 +128,10 @@ export class PodmanContainers {
     return [...troubles, this.#eventsTrouble, ...this.#twoServersWarnings()].filter((trouble) => trouble !== undefined);
   }
 
-  /** Polled, because podman does not call the plugin when it connects a container to another driver's network. */
-  async #readPodmansDns(): Promise<void> {
-    if (!this.#deps.overlay.endpoints.all().some(({ tag }) => tag === podmanTag)) return;
-    this.#withPodmansDns = await networksWithPodmansDns().catch(() => this.#withPodmansDns);
-  }
-
   /** podman lists the servers of a container's networks in random order, and neither knows the other's names (decision 0116). */
   #twoServersWarnings(): ReadonlySet<string> {
     const warnings = this.#deps.overlay.endpoints.all().flatMap(({ containerId: id, tag, names, description }) => {
-      const network = this.#withPodmansDns.get(id);
+      const network = this.#ownNetworks.get(id)?.findLast(({ hasDns }) => hasDns)?.name;
       // A network with --disable-dns gives neither names nor a server.
       if (network === undefined || tag !== podmanTag || !names.some(({ source }) => source === "runtime")) return [];
       return `the container ${description?.name ?? id.slice(0, 12)} may miss the mesh's names, or take them for those of podman's network ${network}, because podman orders its two DNS servers at random. Create ${network} again with -d weave, or with --disable-dns if it publishes ports`;
@@ -187,6 +201,8 @@ export class PodmanContainers {
       { id, runtime: "podman" },
       networks.filter(({ names }) => names.length > 0),
     );
+    if (attachments.some(({ ownNetworks }) => ownNetworks === undefined))
+      void this.#readOwnNetworks().catch(() => ignoreError("podman-is-asked-again"));
     return true;
   }
 

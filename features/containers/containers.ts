@@ -299,5 +299,17 @@ export class Containers implements Feature {
 
 /** The fields of a row that a runtime may change without new rules. */
 export type RuntimeFacts = Partial<
-  Pick<EndpointRow, "isUnhealthy" | "waits" | "sandbox" | "rank" | "priority" | "hasMulticast" | "awaitsWayOut">
+  Pick<
+    EndpointRow,
+    | "isUnhealthy"
+    | "waits"
+    | "sandbox"
+    | "rank"
+    | "priority"
+    | "hasMulticast"
+    | "awaitsWayOut"
+    | "ownNetworks"
+    | "resolvers"
+    | "published"
+  >
 >;

@@ -1,7 +1,9 @@
 /** A row of the endpoint table: one interface of a container, and all that this host knows about the container. */
 import * as v from "valibot";
-import type { Labels } from "../../api/policy-types.ts";
+import type { Labels, OwnNetwork, Protocol } from "../../api/policy-types.ts";
 import { formatIpv4 } from "../../base/address.ts";
+import { linkLocalOfMac } from "../../base/ipv6.ts";
+import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { AttachmentSchema } from "../../host/endpoint-files.ts";
 import type { Description } from "./descriptions.ts";
@@ -34,6 +36,20 @@ export interface EndpointRow extends Attachment, ContainerFacts {
   readonly hasMulticast?: boolean | undefined;
   /** A sentence about settings that are not in force. */
   readonly trouble?: string | undefined;
+  /** This and the next two are as the container's runtime last reported them. */
+  readonly ownNetworks?: readonly OwnNetwork[] | undefined;
+  /** As `PodObject.resolvers`. */
+  readonly resolvers?: readonly string[] | undefined;
+  readonly published?: readonly PublishedPort[] | undefined;
+}
+
+/** Docker's `-p HOST_ADDRESS:HOST_PORT:PORT`. */
+export interface PublishedPort {
+  readonly protocol: Protocol;
+  /** `0.0.0.0` or `::`: all addresses of that family. */
+  readonly hostAddress: string;
+  readonly hostPort: number;
+  readonly port: number;
 }
 
 export interface RowName {
@@ -69,6 +85,18 @@ export const RowSchema: v.GenericSchema<unknown, EndpointRow> = v.object({
   nameInside: v.optional(v.string()),
   hasMulticast: v.optional(v.boolean()),
   trouble: v.optional(v.string()),
+  ownNetworks: v.optional(v.array(v.object({ name: v.string(), isWayOut: v.boolean() }))),
+  resolvers: v.optional(texts),
+  published: v.optional(
+    v.array(
+      v.object({
+        protocol: v.picklist(["TCP", "UDP", "SCTP"]),
+        hostAddress: v.string(),
+        hostPort: v.number(),
+        port: v.number(),
+      }),
+    ),
+  ),
 });
 
 export function factsOf({ name, description, labelled, isUnhealthy }: ContainerFacts): ContainerFacts {
@@ -83,4 +111,11 @@ export function idOf({ description, containerId }: EndpointRow): string {
 /** In both families, without prefix lengths. */
 export function addressesOn({ addresses, ipv6 }: Pick<Attachment, "addresses" | "ipv6">): readonly string[] {
   return [...addresses.map(({ address }) => formatIpv4(address)), ...ipv6.map(checkedAddress)];
+}
+
+/** The single addresses that `allowed` adds: floating ones, and the link-local ones of further MACs. */
+export function floatingOn({ allowed = [] }: Pick<Attachment, "allowed">): readonly string[] {
+  return allowed
+    .flatMap((text) => parseAllowedAddress(text) ?? [])
+    .flatMap((one) => (one.kind === "mac" ? linkLocalOfMac(one.mac) : one.from === one.to ? one.from : []));
 }

@@ -4,7 +4,7 @@
  */
 
 import * as v from "valibot";
-import type { Labels } from "../../api/policy-types.ts";
+import type { Labels, OwnNetwork } from "../../api/policy-types.ts";
 import { wholeNumber } from "../../api/schema.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { parseIp } from "../../base/ip.ts";
@@ -14,7 +14,7 @@ import { isPrintable } from "../../base/printable.ts";
 import { containerIdPattern } from "../../host/attachment.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { isService, nameOf } from "./dns-name.ts";
-import { addressesOn, type EndpointRow, idOf, type Labelled, type RowName } from "./endpoint-row.ts";
+import { addressesOn, type EndpointRow, floatingOn, idOf, type Labelled, type RowName } from "./endpoint-row.ts";
 
 export interface RecordEntry {
   /**
@@ -35,6 +35,10 @@ export interface RecordEntry {
   readonly names: readonly Pick<RowName, "name" | "isAlias" | "services">[];
   readonly labelled?: Labelled | undefined;
   readonly isUnhealthy?: boolean | undefined;
+  /** This and the next two let other hosts explain a container's policies. No rule of theirs depends on them. */
+  readonly floating?: readonly string[] | undefined;
+  readonly ownNetworks?: readonly OwnNetwork[] | undefined;
+  readonly resolvers?: readonly string[] | undefined;
   /** Containers may connect to the host. Readers then give the addresses the host's signed name. */
   readonly isExposed?: boolean | undefined;
   /** The container's labels are not known yet. Other hosts would take it for one without labels, so they do not get the entry. */
@@ -59,17 +63,22 @@ const LabelsSchema: v.GenericSchema<unknown, Labels> = v.pipe(
   v.record(textThat(isLabelKey), textThat(isLabelValue)),
   v.maxEntries(itemsMax),
 );
+const Address = textThat((text) => parseIp(text) === text);
+const PrintableName = textThat((name) => isPrintable(name, nameBytesMax));
 const Entry = v.object({
   kind: v.picklist(["container", "host", "name", "stopped"]),
   id: v.pipe(v.string(), v.regex(containerIdPattern)),
-  name: v.optional(textThat((name) => isPrintable(name, nameBytesMax))),
+  name: v.optional(PrintableName),
   network: wholeNumber(0, 0xffff),
   priority: v.optional(v.number()),
-  addresses: v.pipe(v.array(textThat((text) => parseIp(text) === text)), v.maxLength(addressesMax)),
+  addresses: v.pipe(v.array(Address), v.maxLength(addressesMax)),
   // An invalid name must not cost a container its labels.
   names: validItems(Name, itemsMax),
   labelled: v.optional(v.object({ namespace: textThat(isNamespace), labels: LabelsSchema })),
   isUnhealthy: v.optional(v.boolean()),
+  floating: v.optional(validItems(Address, addressesMax)),
+  ownNetworks: v.optional(validItems(v.object({ name: PrintableName, isWayOut: v.boolean() }), addressesMax)),
+  resolvers: v.optional(validItems(Address, addressesMax)),
   isExposed: v.optional(v.boolean()),
 });
 
@@ -103,9 +112,17 @@ export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
       labelled,
       isUnhealthy,
       isWithheld,
+      ...(labelled && policyFactsOf(row)),
     },
     ...names.flatMap((one) => entryOfGiven(id, one) ?? []).map((entry) => ({ ...entry, isUnhealthy })),
   ];
+}
+
+function policyFactsOf(row: EndpointRow): Pick<RecordEntry, "floating" | "ownNetworks" | "resolvers"> {
+  const some = <T>(items: readonly T[] = []) => (items.length === 0 ? undefined : items.slice(0, addressesMax));
+  const leavesByWeave = row.wayOut !== undefined || row.usesRoutes === true;
+  const ownNetworks = row.ownNetworks?.map(({ name, isWayOut }) => ({ name, isWayOut: isWayOut && !leavesByWeave }));
+  return { floating: some(floatingOn(row)), ownNetworks: some(ownNetworks), resolvers: some(row.resolvers) };
 }
 
 /** Undefined for a name that has the addresses of its interface. */

@@ -34,6 +34,7 @@ import { DockerNetworkNames, type DockerOverlay } from "./network-names.ts";
 import { reconcileMulticast, reconcileRoutes } from "./network-routes.ts";
 import { DockerResolvers } from "./resolvers.ts";
 import { WayOutPorts } from "./way-out-ports.ts";
+import { serversAskedInside } from "./upstream-servers.ts";
 
 type Deps = Pick<FeatureContext, "store" | "settings" | "allowForwarding" | "event" | "kernel"> & {
   readonly names: MeshNames;
@@ -109,8 +110,17 @@ export class HostDocker {
   }
 
   /** Before a container gets its interface, so that its first question is answered. */
-  prepare(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
-    return this.#redirectFor([container]);
+  async prepare(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
+    await Promise.all([this.#redirectFor([container]), this.#noteOwnNetworks(container.containerId)]);
+  }
+
+  /** For the interfaces that `weave attach` gave to the container with this id. */
+  async #noteOwnNetworks(id: string): Promise<void> {
+    const rows = this.overlay.endpoints.all().filter((row) => row.containerId === id);
+    const description = rows.find((row) => row.description?.runtime === "docker")?.description;
+    const container = description && (await containerNamed(description.name));
+    if (container === undefined) return;
+    for (const row of rows) this.overlay.containers.note(row.hostInterface, { ownNetworks: container.ownNetworks });
   }
 
   /** After Docker's call `Join`, for the same reason. `netns`: its `SandboxKey`. */
@@ -271,10 +281,15 @@ export class HostDocker {
   #publish(id: string): Promise<void> {
     return this.#byContainer(id, async () => {
       const container = await this.#read(id);
+      await this.#noteOwnNetworks(id);
       const rows = container === undefined ? [] : this.#rowsOf(container);
       if (container === undefined || rows.length === 0 || this.#isClosed) return;
+      // Docker keeps the host's servers as they were at the container's start, and so does the row.
+      const resolvers = container.servers.length > 0 && { resolvers: await serversAskedInside(container.servers) };
+      const published = container.published.length > 0 ? container.published : undefined;
       const applied = rows.map(async ({ attachment, names, priority }) => {
-        const facts = { isUnhealthy: !container.isHealthy || undefined, waits: undefined, priority };
+        const isUnhealthy = !container.isHealthy || undefined;
+        const facts = { isUnhealthy, waits: undefined, priority, published, ...resolvers };
         this.overlay.containers.note(attachment.hostInterface, facts, names);
         if (!(await this.#describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
       });
@@ -292,8 +307,9 @@ export class HostDocker {
     const { sandbox, isPending } = attachment;
     try {
       const running = await resolveContainer(`docker:${id}`);
-      const { isInternal, isGuest } = (await containerNamed(running.name)) ?? {};
+      const { isInternal, isGuest, ownNetworks } = (await containerNamed(running.name)) ?? {};
       if (isPending && isInternal === undefined) throw new Error(`Docker did not list ${running.name}`);
+      if (ownNetworks !== undefined) this.overlay.containers.note(attachment.hostInterface, { ownNetworks });
       await this.overlay.containers.describe(ownerBy(attachment), { ...running, isInternal });
       if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, this.overlay);
       if (sandbox !== undefined && isGuest !== undefined)

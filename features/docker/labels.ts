@@ -2,6 +2,7 @@
  * Finds the container of an endpoint while it starts. Docker tells its plugins nothing about containers, and answers no question
  * about one that is starting. Its lists of endpoints and of containers do not wait, however (decision 0079).
  */
+import type { OwnNetwork } from "../../api/policy-types.ts";
 import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
 import { listDockerContainers, readDocker } from "../../host/docker.ts";
 import type { Reported } from "../containers/descriptions.ts";
@@ -17,6 +18,8 @@ export interface Joining extends Reported {
   readonly isGuest: boolean;
   /** The id of the first of its networks whose driver is weave. */
   readonly firstNetwork: string | undefined;
+  /** Its networks of other drivers. */
+  readonly ownNetworks: readonly OwnNetwork[];
   /** One of its networks is `weave`. */
   readonly isOnWeave: boolean;
   /** One of its networks by which packets can leave the host without weave. */
@@ -58,6 +61,9 @@ export async function containerNamed(name: string, timeoutMs = startingMs): Prom
     ...reportedOf(found),
     isInternal: networks.length > 0 && networks.every((one) => one["Internal"] === true),
     wayOut: textAt(networks.find((one) => one["Driver"] !== "weave" && one["Internal"] !== true) ?? {}, "Name"),
+    ownNetworks: networks
+      .filter((one) => one["Driver"] !== "weave" && one["Driver"] !== "null")
+      .map((one) => ({ name: String(one["Name"]), isWayOut: one["Internal"] !== true })),
     firstNetwork: inNetworkOrder(ours, (one) => one.name)[0]?.id,
     isOnWeave: networks.some((one) => one["Name"] === "weave"),
     isGuest: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),

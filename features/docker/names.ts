@@ -1,6 +1,7 @@
 /** The names of Docker's containers. Docker does not pass them to its plugins, so the router asks its API. */
 import { type Fields, fieldsAt, isFields, listAt, parseJson, textAt } from "../../base/fields.ts";
 import { askDocker } from "../../host/docker.ts";
+import type { PublishedPort } from "../containers/endpoint-row.ts";
 
 /** A container as Docker describes it, also a stopped one. */
 export interface DockerContainer {
@@ -14,6 +15,7 @@ export interface DockerContainer {
   readonly hasDefaultRoute: boolean;
   /** Its `--dns` servers. */
   readonly servers: readonly unknown[];
+  readonly published: readonly PublishedPort[];
   readonly networks: readonly Membership[];
   /** The names under which it finds other containers by `--link`. */
   readonly links: readonly string[];
@@ -58,6 +60,7 @@ export async function inspectContainer(id: string): Promise<DockerContainer | un
     isHealthy: health !== "starting" && health !== "unhealthy",
     hasDefaultRoute: /\bdefault\b/.test(String(fieldsAt(config, "Labels")["weave.route"])),
     servers: listAt(fieldsAt(container, "HostConfig"), "Dns"),
+    published: publishedIn(fieldsAt(settings, "Ports")),
     networks: networks.map(([network, one]) => ({
       network,
       endpoint: textAt(one, "EndpointID") ?? "",
@@ -67,4 +70,20 @@ export async function inspectContainer(id: string): Promise<DockerContainer | un
     })),
     links: networks.flatMap(([, one]) => listAt(one, "Links").map((link) => String(link).replace(/.*[:/]/, ""))),
   };
+}
+
+/** `ports`: the host's bindings by the container's port, such as `80/tcp`. */
+function publishedIn(ports: Fields): readonly PublishedPort[] {
+  return Object.keys(ports).flatMap((key) => {
+    const protocol = (["TCP", "UDP", "SCTP"] as const).find((one) => key.toUpperCase().endsWith(`/${one}`));
+    if (protocol === undefined) return [];
+    return listAt(ports, key)
+      .filter(isFields)
+      .map((binding) => ({
+        protocol,
+        hostAddress: textAt(binding, "HostIp") || "0.0.0.0",
+        hostPort: Number(binding["HostPort"]),
+        port: Number.parseInt(key, 10),
+      }));
+  });
 }

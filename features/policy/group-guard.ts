@@ -1,57 +1,94 @@
 /**
- * Guards pods against broadcast and multicast. Such packets have no receiver that a policy could name, and connection
- * tracking takes a host that answers them for the one that began. So a pod that accepts no traffic gets from the bridge
- * only packets for its own addresses and for groups that it joined itself. IPv4 to any other address is dropped. For
+ * Guards pods against packets that no policy can judge. Broadcast and multicast have no receiver that a policy could name, and connection
+ * tracking takes a host that answers them for the one that began. So a pod that refuses some peers gets from the bridge
+ * only packets for its own addresses and for groups that it joined itself. For
  * the groups that contain all hosts, IPv4 UDP and all IPv6 except ICMPv6 are dropped (a fragment may not contain its
  * type). ARP, neighbour discovery and groups such as those of mDNS pass.
+ *
+ * Policies know single addresses. So a container with egress rules cannot send from a whole network of `--allow-address`.
  */
-import { formatIpv4 } from "../../base/address.ts";
+import { familyOf, type IpFamily } from "../../base/ip.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import type { TableSpec } from "../../host/kernel/state.ts";
+import { setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, type Element, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
+import type { Hook } from "../../host/nftables/transaction.ts";
+import { judgedAddresses, wayOutAddresses, withFloating } from "./pod-interface.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
-const own: NamedSet = { name: "own", key: ["ifname", "ipv4_addr"] };
+const confined: NamedSet = { name: "confined", key: "ifname" };
+const own4: NamedSet = { name: "own", key: ["ifname", "ipv4_addr"] };
+const own6: NamedSet = { name: "own6", key: ["ifname", "ipv6_addr"] };
 /** The all-nodes group, and the solicited-node groups of neighbour discovery. */
 const allNodes = ["ff02::1", { from: "ff02::1:ff00:0", to: "ff02::1:ffff:ffff" }];
 
-const rules: readonly Rule[] = [
+/** `isMesh`: in Kubernetes a pod may be a virtual machine, whose IPv6 addresses are unknown. */
+const receiving = (isMesh: boolean): readonly Rule[] => [
   [match("oifname", "!=", set(closed.name)), accept],
-  [
-    match("ether type", "==", "ip"),
-    match("ip daddr", "!=", "224.0.0.0/4"),
-    match(["oifname", "ip daddr"], "!=", set(own.name)),
-    drop,
-  ],
+  [match(["oifname", "ip daddr"], "==", set(own4.name)), accept],
+  [match(["oifname", "ip6 daddr"], "==", set(own6.name)), accept],
+  [match("ip daddr", "!=", "224.0.0.0/4"), drop],
+  ...(isMesh ? [[match("ip6 daddr", "!=", "ff00::/8"), drop]] : []),
   [match("ip daddr", "==", "224.0.0.1"), match("meta l4proto", "==", "udp"), drop],
   [match("ip6 daddr", "==", allNodes), match("meta l4proto", "==", "icmpv6"), accept],
   [match("ip6 daddr", "==", allNodes), drop],
 ];
 
-const elementsByPort = new WeakMap<Attachment, { readonly closed: Element; readonly own: readonly Element[] }>();
+/** DHCP and duplicate address detection send without an address. */
+const arriving: readonly Rule[] = [
+  [match("iifname", "!=", set(confined.name)), accept],
+  [match("ip saddr", "!=", "0.0.0.0"), match(["iifname", "ip saddr"], "!=", set(own4.name)), drop],
+  [match("ip6 saddr", "!=", "::"), match(["iifname", "ip6 saddr"], "!=", set(own6.name)), drop],
+];
 
-/** The same objects for the same interface, so that the reconciler finds the difference quickly. */
-function elementsOf(port: Attachment) {
-  const elements = elementsByPort.get(port) ?? {
-    closed: { key: port.hostInterface },
-    own: port.addresses.map(({ address }) => ({ key: [port.hostInterface, formatIpv4(address)] })),
-  };
-  elementsByPort.set(port, elements);
-  return elements;
+export interface Guarded {
+  readonly isMesh: boolean;
+  /** Of containers that refuse some peers. */
+  readonly closed: readonly Attachment[];
+  /** Of containers that may not connect to some peers, and may send from a network. */
+  readonly confined: readonly Attachment[];
 }
 
-/** `ports`: those to guard. `judgesHost`: also against the host's own packets. */
-export function groupGuard(ports: readonly Attachment[], judgesHost: boolean): TableSpec {
-  const elements = ports.map(elementsOf);
-  const hook = { type: "filter", hook: "forward", priority: -290 } as const;
-  const fromHost = judgesHost ? [{ name: "sending", hook: { ...hook, hook: "output" } as const, rules }] : [];
+type Elements = Readonly<Record<"ports" | IpFamily, readonly Element[]>>;
+const elementsByRow = { kubernetes: new WeakMap<Attachment, Elements>(), mesh: new WeakMap<Attachment, Elements>() };
+
+/** The same objects for the same interface, so that the reconciler finds the difference quickly. */
+function elementsOf(row: Attachment, isMesh: boolean): Elements {
+  return getOrCreate(elementsByRow[isMesh ? "mesh" : "kubernetes"], row, () => {
+    const { hostInterface, wayOut } = row;
+    const portOf = (text: string) => (wayOut && wayOutAddresses(row).includes(text) ? wayOut.port : hostInterface);
+    const addresses = isMesh ? withFloating(row) : judgedAddresses(row);
+    const ownIn = (family: IpFamily) =>
+      addresses.filter((text) => familyOf(text) === family).map((text) => ({ key: [portOf(text), text] }));
+    const ports = [hostInterface, ...(wayOut ? [wayOut.port] : [])].map((key) => ({ key }));
+    return { ports, IPv4: ownIn("IPv4"), IPv6: ownIn("IPv6") };
+  });
+}
+
+export function groupGuard(guarded: Guarded): TableSpec {
+  const { isMesh } = guarded;
+  const all = [...new Set([...guarded.closed, ...guarded.confined])];
+  const elements = (rows: readonly Attachment[], kind: keyof Elements) =>
+    rows.flatMap((row) => elementsOf(row, isMesh)[kind]);
+  const chain = (name: string, hook: Hook["hook"], rules: readonly Rule[]) =>
+    ({ name, hook: { type: "filter", hook, priority: -290 }, rules }) as const;
+  const isClosed = guarded.closed.length > 0;
   return {
     family: "bridge",
     name: "weave_policy",
     sets: [
-      { ...closed, elements: elements.map((one) => one.closed) },
-      { ...own, elements: elements.flatMap((one) => one.own) },
+      { ...closed, elements: elements(guarded.closed, "ports") },
+      setOf(
+        confined,
+        guarded.confined.map(({ hostInterface }) => hostInterface),
+      ),
+      { ...own4, elements: elements(all, "IPv4") },
+      { ...own6, elements: elements(all, "IPv6") },
     ],
-    chains: ports.length === 0 ? [] : [{ name: "delivering", hook, rules }, ...fromHost],
+    chains: [
+      ...(isClosed ? [chain("delivering", "forward", receiving(isMesh))] : []),
+      ...(isClosed && isMesh ? [chain("sending", "output", receiving(isMesh))] : []),
+      ...(guarded.confined.length > 0 ? [chain("arriving", "prerouting", arriving)] : []),
+    ],
   };
 }

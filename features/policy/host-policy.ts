@@ -16,29 +16,31 @@ import { type PolicyChanges, type PolicyName, policyIdOf } from "../../api/polic
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
+import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
 import { sharedTurns } from "../../host/turns.ts";
-import { ownAddresses } from "../../host/underlay-devices.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import { Arrivals } from "./arrivals.ts";
+import { closedPortWarnings } from "./closed-published-ports.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
 import { dropGroup } from "./compiler/frame.ts";
+import { contestedBy, subjectsOf } from "./compiler/subjects.ts";
 import { type DropLog, openDropLog } from "./drop-log.ts";
 import { Enforcement } from "./enforcement.ts";
-import { groupGuard } from "./group-guard.ts";
+import { type Guarded, groupGuard } from "./group-guard.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
 import { policyTable } from "./listing.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
-import { judgedAddresses } from "./pod-interface.ts";
+import { judgedAddresses, withFloating } from "./pod-interface.ts";
 import {
   droppedFacts,
   endsMeant,
@@ -47,6 +49,7 @@ import {
   policyStatusView,
   policyVerdictView,
 } from "./policy-view.ts";
+import { type HostView, legsOf, publishedAt, readHost, waysOutOf } from "./published-ports.ts";
 import { type Judgement, judgementOn, relationOf, type Service } from "./verdict.ts";
 
 export interface PolicyDeps extends FeatureContext {
@@ -133,7 +136,31 @@ export class HostPolicy {
   }
 
   warnings(): readonly string[] {
-    return this.#mesh.warnings(this.#deps.endpoints.all());
+    const rows = this.#deps.endpoints.all();
+    const isJudging = this.#isFiltering && !this.isOfKubernetes;
+    return [
+      ...this.#mesh.warnings(rows),
+      ...(isJudging && rows.some(({ published }) => published) ? closedPortWarnings(this.#shared, this.#host()) : []),
+      ...(isJudging && rows.some(({ allowed }) => allowed?.length) ? this.#allowedAddressWarnings(rows) : []),
+    ];
+  }
+
+  #allowedAddressWarnings(rows: readonly EndpointRow[]): readonly string[] {
+    const contested = Object.values(subjectsOf(this.#shared)).flatMap(contestedBy);
+    const shared = contested.map(
+      ({ text }) =>
+        `policies allow no connections of ${text}, because containers with different policies share it. Give them the same policies`,
+    );
+    const networks = rows
+      .filter(
+        (row) =>
+          mayUseNetwork(row) && [this.#compiled?.closed, this.#compiled?.confined].some((all) => isAmong(row, all)),
+      )
+      .map(
+        ({ name }) =>
+          `${name} cannot use a whole network of --allow-address, because a policy restricts it. Allow single addresses`,
+      );
+    return [...new Set([...shared, ...networks])];
   }
 
   /** The task retries. */
@@ -235,20 +262,30 @@ export class HostPolicy {
   /** Between addresses or pods. @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID */
   verdict(from: string, to: string, service: Service): PolicyVerdictView {
     const ends = this.#endsMeant(from, to);
-    return { ...this.state(), ...policyVerdictView(this.#objects, ends, service, ownAddresses()) };
+    return { ...this.state(), ...policyVerdictView(this.#objects, ends, service, this.#host()) };
   }
 
   /** As `verdict`, for all ports. */
   openings(from: string, to: string): PolicyOpeningsView {
     const ends = this.#endsMeant(from, to);
-    return { ...this.state(), ...policyOpeningsView(this.#objects, ends, ownAddresses()) };
+    return { ...this.state(), ...policyOpeningsView(this.#objects, ends, this.#host()) };
   }
 
   /** Returns a function that judges flows by the current policies; undefined if policies are not in use. */
   judge(): ((from: string, to: string, service: Service | undefined) => Judgement) | undefined {
     if (this.state().state === "unused") return undefined;
-    const [objects, own] = [this.#objects, ownAddresses()];
-    return (from, to, service) => judgementOn(relationOf(objects, this.#endsMeant(from, to), own), service);
+    const [objects, host] = [this.#objects, this.#host()];
+    return (from, to, service) => {
+      const ends = this.#endsMeant(from, to);
+      const [publication] = service === undefined ? [] : publishedAt(ends.to, host, service);
+      const legs = publication ? Object.values(legsOf(objects, ends, publication, host)) : [{ ...ends, service }];
+      const each = legs.map((leg) => judgementOn(relationOf(objects, leg, host.addresses), leg.service));
+      return each.includes("denied") ? "denied" : each.includes("allowed") ? "allowed" : "unjudged";
+    };
+  }
+
+  #host(): HostView {
+    return readHost(this.isOfKubernetes ? [] : this.#deps.endpoints.all());
   }
 
   #endsMeant(from: string, to: string): ReturnType<typeof endsMeant> {
@@ -290,11 +327,11 @@ export class HostPolicy {
   async #enforce(): Promise<void> {
     const here = new Map<PodTag, readonly string[]>();
     for (const row of this.#deps.endpoints.all()) {
-      const texts = judgedAddresses(row);
+      const texts = this.isOfKubernetes ? judgedAddresses(row) : withFloating(row);
       const tag = this.isOfKubernetes ? (row.pod ?? this.#handedIn.podWith(texts)) : uidOf(this.#deps.self, idOf(row));
       if (tag !== undefined) here.set(tag, here.has(tag) ? [...new Set(here.get(tag)).union(new Set(texts))] : texts);
     }
-    this.#objects.place(here);
+    this.#objects.place(here, this.isOfKubernetes ? [] : waysOutOf(this.#deps.endpoints.all()));
     this.#objects.setPodRanges(rangesOf(this.#deps.ipam()));
     try {
       // Rules of an earlier launch stay in force until the objects are known.
@@ -311,12 +348,12 @@ export class HostPolicy {
   async #writeRules(): Promise<void> {
     const compiled = this.#compiler.compile(this.#objects);
     await this.#kernel.enforcement.enforce(compiled.rules);
-    const [ports, { judgesHost }] = [this.#closedPorts(compiled), this.#objects];
+    const ports = this.#guardedPorts(compiled);
     // Comparing the table would take longer, and most containers do not change it.
-    const guarded = JSON.stringify([judgesHost, ...ports]);
+    const guarded = JSON.stringify(ports);
     if (guarded !== this.#guarded) {
       this.#guarded = undefined;
-      await this.#deps.kernel.set(this.name, { tables: [groupGuard(ports, judgesHost)] });
+      await this.#deps.kernel.set(this.name, { tables: [groupGuard(ports)] });
       this.#guarded = guarded;
     }
     if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())
@@ -347,9 +384,13 @@ export class HostPolicy {
     return (this.#compiled?.rules.size ?? 0) > 0;
   }
 
-  /** The ports of containers that refuse some peers. */
-  #closedPorts({ closed }: Compiled): readonly Attachment[] {
-    return this.#deps.endpoints.all().filter((row) => judgedAddresses(row).some((text) => closed.has(text)));
+  #guardedPorts({ closed, confined }: Compiled): Guarded {
+    const [rows, isMesh] = [this.#deps.endpoints.all(), !this.isOfKubernetes];
+    return {
+      isMesh,
+      closed: rows.filter((row) => isAmong(row, closed)),
+      confined: rows.filter((row) => isMesh && mayUseNetwork(row) && isAmong(row, confined)),
+    };
   }
 
   /** Reports the failure until a later reconciliation succeeds. */
@@ -372,6 +413,14 @@ export class HostPolicy {
       this.#deps.event(event("warn", "connections-not-forgotten", { reason: error.message })),
     );
   }
+}
+
+function isAmong(row: EndpointRow, addresses: ReadonlySet<string> | undefined): boolean {
+  return judgedAddresses(row).some((text) => addresses?.has(text));
+}
+
+function mayUseNetwork({ allowed = [] }: EndpointRow): boolean {
+  return allowed.map(parseAllowedAddress).some((one) => one !== undefined && one.kind !== "mac" && one.from !== one.to);
 }
 
 /** Undefined: the kernel counts dropped packets, and does not report them. */

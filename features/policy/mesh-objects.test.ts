@@ -36,8 +36,8 @@ function twoHosts() {
     hosts.map(({ objects }) =>
       Array.from(
         objects.pods.values(),
-        ({ id, addresses }) =>
-          `${id} ${addresses
+        ({ id, peerAddresses }) =>
+          `${id} ${peerAddresses
             .map(({ text }) => text)
             .toSorted()
             .join()}`,

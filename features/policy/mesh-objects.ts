@@ -207,7 +207,17 @@ function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined {
   const { [hostLabel]: _claimed, ...own } = labelled.labels;
   const labels = hostName !== "" && isLabelValue(hostName) ? { ...own, [hostLabel]: hostName } : own;
   const addresses = [...new Set(entries.flatMap((entry) => entry.addresses))];
-  return { uid: uidOf(host, id), namespace: labelled.namespace, name: name || id, labels, addresses, ports: [] };
+  return {
+    uid: uidOf(host, id),
+    namespace: labelled.namespace,
+    name: name || id,
+    labels,
+    addresses,
+    ports: [],
+    unprovenAddresses: entries.flatMap(({ outside, floating = [] }) => [...outside, ...floating]),
+    ownNetworks: entries.find(({ ownNetworks }) => ownNetworks)?.ownNetworks ?? [],
+    resolvers: entries.flatMap(({ resolvers = [] }) => resolvers),
+  };
 }
 
 function valueNameOf(policy: PolicyName): string {

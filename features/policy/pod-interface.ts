@@ -3,7 +3,7 @@
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import { addressesOn } from "../containers/endpoint-row.ts";
+import { addressesOn, floatingOn } from "../containers/endpoint-row.ts";
 
 /** Each change of any pod reads the addresses of all, so they are formatted once. */
 const formatted = new WeakMap<Attachment, readonly string[]>();
@@ -13,9 +13,15 @@ const formatted = new WeakMap<Attachment, readonly string[]>();
  * not identify the container as a peer (`Pod.peerAddresses`).
  */
 export function judgedAddresses(row: Attachment): readonly string[] {
-  return getOrCreate(formatted, row, () => [
-    ...addressesOn(row),
-    linkLocalOfMac(row.mac),
-    ...(row.wayOut?.addresses ?? []),
-  ]);
+  return getOrCreate(formatted, row, () => [...addressesOn(row), linkLocalOfMac(row.mac), ...wayOutAddresses(row)]);
+}
+
+/** The container can send from the link-local address also if Docker has switched IPv6 off on that interface. */
+export function wayOutAddresses({ wayOut }: Attachment): readonly string[] {
+  return wayOut === undefined ? [] : [...wayOut.addresses, linkLocalOfMac(wayOut.mac)];
+}
+
+/** Outside Kubernetes policies apply at the single addresses of `--allow-address` too. */
+export function withFloating(row: Attachment): readonly string[] {
+  return row.allowed?.length ? [...new Set([...judgedAddresses(row), ...floatingOn(row)])] : judgedAddresses(row);
 }

@@ -43,6 +43,8 @@ const endsOf = (from: string, to: string) => {
   return [source.text, target.text];
 };
 
+const hostWith = (addresses: readonly string[]) => ({ addresses, waysOut: [], publications: [], hasProxy: true });
+
 test("an end is an address, or a pod by a name that is its own, and both ends have one family", () => {
   expect(endsOf("shop/web", "db")).toEqual(["10.32.0.1", "10.40.0.1"]);
   expect(endsOf("shop/web", "fd00:0:0::9")).toEqual(["fd00::1", "fd00::9"]);
@@ -87,7 +89,12 @@ test("what the kernel does not tell is no zero", () => {
 test("no pod is cut off from itself, nor a host from its own pods; from others' pods it is", () => {
   const own = ["127.0.0.1", "10.32.0.9", "fd00:0::9"];
   const verdict = (from: string, to: string) => {
-    const { allowed, exempt } = policyVerdictView(objects, endsMeant(objects, from, to, "mesh"), service, own);
+    const { allowed, exempt } = policyVerdictView(
+      objects,
+      endsMeant(objects, from, to, "mesh"),
+      service,
+      hostWith(own),
+    );
     return [allowed, exempt];
   };
   expect(verdict("shop/web", "shop/web")).toEqual([true, "itself"]);
@@ -112,7 +119,7 @@ test("a verdict names the rules of ClusterNetworkPolicies that apply, also on th
   tiers.place(new Map([[recordTag("shop-web"), ["10.32.0.1"]]]));
   const verdict = (to: string, port: number) => {
     const ends = endsMeant(tiers, "shop/web", to, "mesh");
-    const { allowed, from } = policyVerdictView(tiers, ends, { protocol: "TCP", port }, ["10.32.0.9"]);
+    const { allowed, from } = policyVerdictView(tiers, ends, { protocol: "TCP", port }, hostWith(["10.32.0.9"]));
     return [allowed, from.clusterRules];
   };
   const passed = [{ tier: "Admin", rule: "guard egress 1", action: "Pass" }];

@@ -18,11 +18,13 @@ import type { LoggedPacket } from "./logged-packet.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { Pod } from "./objects/pod.ts";
-import { type Direction, directions, type Policy, type Rule, selectsPod } from "./objects/policy.ts";
+import { type Direction, directions, type Policy, protocols, type Rule, selectsPod } from "./objects/policy.ts";
 import { requiredLabels } from "./objects/selector.ts";
+import { type HostView, type Leg, legsOf, type Publication, publishedAt } from "./published-ports.ts";
 import {
   type DirectionRelation,
   type Ends,
+  identifies,
   isOfClusterPolicy,
   openingsOf,
   type Passes,
@@ -42,8 +44,13 @@ export function policyStatusView(
 ): PolicyStatusView {
   const countOf = (name: string) => (counts === undefined ? null : (counts.get(name) ?? 0));
   const here = [...cluster.pods.values()].filter(({ isHere }) => isHere);
+  const isSelected = (pod: Pod) => directions.some((direction) => policiesOn(direction, pod, cluster).length > 0);
+  const uncovered = here
+    .filter((pod) => pod.ownNetworks?.length && isSelected(pod))
+    .map(({ id, ownNetworks = [] }) => ({ pod: id, ownNetworks: ownNetworks.map(({ name }) => name) }));
   return {
     ...state,
+    ...(uncovered.length > 0 && { uncovered }),
     dropped: { egress: countOf("denied_egress"), ingress: countOf("denied_ingress") },
     policies: [...cluster.policies.values()]
       .sort(byPrecedence)
@@ -90,53 +97,95 @@ function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Ru
   };
 }
 
-/** `own`: this host's addresses. */
-export function policyVerdictView(
-  cluster: Cluster,
-  ends: EndsMeant,
-  service: Service,
-  own: readonly string[],
-): Omit<PolicyVerdictView, keyof PolicyStateView> {
-  const relation = relationOf(cluster, ends, own);
-  const verdict = verdictOn(relation, service);
+type VerdictView = Omit<PolicyVerdictView, keyof PolicyStateView>;
+
+export function policyVerdictView(cluster: Cluster, ends: EndsMeant, service: Service, host: HostView): VerdictView {
+  const [publication] = publishedAt(ends.to, host, service);
+  return publication ? publishedView(cluster, ends, publication, host) : legView(cluster, { ...ends, service }, host);
+}
+
+function legView(cluster: Cluster, leg: Leg & EndsMeant, host: HostView): VerdictView {
+  const relation = relationOf(cluster, leg, host.addresses);
+  const verdict = verdictOn(relation, leg.service);
   return {
-    ...relationView(ends, relation, verdict.applied),
-    ...service,
+    ...relationView(leg, relation, verdict.applied, host),
+    ...leg.service,
     ...passView(verdict),
     allowed: verdict.isAllowed,
+  };
+}
+
+function publishedView(cluster: Cluster, ends: EndsMeant, publication: Publication, host: HostView): VerdictView {
+  const { first, last } = legsOf(cluster, ends, publication, host);
+  const viewOf = (leg: Leg) => legView(cluster, { ...ends, ...leg }, host);
+  const [out, into] = [viewOf(first), viewOf(last)];
+  const { protocol, hostPort, port } = publication;
+  const proxy = first === last ? null : last.from.text;
+  return {
+    ...into,
+    from: { ...out.from, address: ends.from.text, ...(out.exempt !== null && { isolatedBy: [] }) },
+    to: { ...into.to, address: ends.to.text },
+    port: hostPort,
+    published: [{ protocol, hostPort, pod: into.to.pod ?? into.to.address, port, proxy }],
+    egressRule: out.egressRule,
+    allowed: out.allowed && into.allowed,
   };
 }
 
 export function policyOpeningsView(
   cluster: Cluster,
   ends: EndsMeant,
-  own: readonly string[],
+  host: HostView,
 ): Omit<PolicyOpeningsView, keyof PolicyStateView> {
-  const relation = relationOf(cluster, ends, own);
-  const openings = openingsOf(relation).map(({ protocol, first, last, ...passes }) => ({
-    protocol,
-    firstPort: first,
-    lastPort: last,
-    ...passView(passes),
-  }));
+  const relation = relationOf(cluster, ends, host.addresses);
+  const verdicts = publishedAt(ends.to, host)
+    .toSorted((a, b) => a.hostPort - b.hostPort)
+    .map((publication) => publishedView(cluster, ends, publication, host));
+  const direct = openingsOf(relation).flatMap(({ protocol, first, last, ...passes }) => {
+    const taken = verdicts.filter((one) => one.protocol === protocol && first <= one.port && one.port <= last);
+    return [first - 1, ...taken.map(({ port }) => port)]
+      .map((before, at) => ({
+        protocol,
+        firstPort: before + 1,
+        lastPort: (taken[at]?.port ?? last + 1) - 1,
+        ...passView(passes),
+      }))
+      .filter(({ firstPort, lastPort }) => firstPort <= lastPort);
+  });
+  const published = verdicts
+    .filter(({ allowed }) => allowed)
+    .map(({ protocol, port, egressRule, ingressRule }) => ({
+      protocol,
+      firstPort: port,
+      lastPort: port,
+      egressRule,
+      ingressRule,
+    }));
   return {
-    ...relationView(ends, relation, { egress: relation.egress.rules, ingress: relation.ingress.rules }),
-    openings,
+    ...relationView(ends, relation, { egress: relation.egress.rules, ingress: relation.ingress.rules }, host),
+    ...(verdicts.length > 0 && { published: verdicts.flatMap((one) => one.published ?? []) }),
+    openings: [...direct, ...published].sort(
+      (a, b) => protocols.indexOf(a.protocol) - protocols.indexOf(b.protocol) || a.firstPort - b.firstPort,
+    ),
   };
 }
 
-function relationView(ends: EndsMeant, { exempt, from, to, egress, ingress }: Relation, rules: Verdict["applied"]) {
+function relationView(ends: EndsMeant, relation: Relation, rules: Verdict["applied"], host: HostView) {
+  const { exempt, from, to, egress, ingress } = relation;
+  const isMesh = ends.source === "mesh";
   const end = (
-    { text }: NumberedIp,
+    ip: NumberedIp,
     pod: Pod | undefined,
     { isolatedBy }: DirectionRelation,
     those: readonly Rule[],
   ): PolicyEndView => ({
-    address: text,
+    address: ip.text,
     pod: pod?.id ?? null,
-    here: pod?.isHere ?? false,
+    here: pod?.isHere ?? (isMesh && host.addresses.includes(ip.text)),
     isolatedBy,
     ...(exempt === undefined && clusterRulesView(those)),
+    ...(pod?.ownNetworks?.length ? { ownNetworks: pod.ownNetworks.map(({ name }) => name) } : {}),
+    ...(isMesh && pod && !identifies(ip, pod) && !host.waysOut.includes(ip.text) && { floating: true }),
   });
   return {
     source: ends.source,

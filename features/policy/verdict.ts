@@ -1,17 +1,21 @@
 /** Explains whether one container may connect to another, and which policies decide. The compiler covers all pairs. */
 import type { Protocol } from "../../api/policy-types.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
 import { isOf } from "./compiler/blocks.ts";
+import { resolverPort } from "./compiler/frame.ts";
 import { decidedPorts, spansOf } from "./compiler/ports.ts";
-import { isolates, policiesOn, rulesOf } from "./compiler/subjects.ts";
+import { contestedBy, isolates, policiesOn, rulesOf } from "./compiler/subjects.ts";
 import { appliedOf, byDefault, decidingWithoutPort } from "./compiler/tiers.ts";
 import type { Cluster } from "./objects/cluster.ts";
-import { type NumberedIp, readIp } from "./objects/ip.ts";
+import { contains, type NumberedIp, parseBlock, readIp } from "./objects/ip.ts";
 import { noNamespace, type Pod } from "./objects/pod.ts";
 import { type Direction, type Peer, protocols, type Rule, selectsPod } from "./objects/policy.ts";
 
 export interface Ends {
   readonly from: NumberedIp;
   readonly to: NumberedIp;
+  /** The address that the client connected to, if the host has translated it into `to`. */
+  readonly dialled?: NumberedIp;
 }
 
 export interface Service {
@@ -21,8 +25,11 @@ export interface Service {
 
 /** The relation between two ends, independent of the port. */
 export interface Relation {
-  /** A pod may always reach itself, and its host unless a ClusterNetworkPolicy has a rule for that. A Kubernetes node reaches its pods. */
-  readonly exempt: "itself" | "own-host" | undefined;
+  /**
+   * A pod may always reach itself, and policies do not cover its runtime's own networks. A Kubernetes node reaches its pods, and they
+   * reach it unless a ClusterNetworkPolicy has a rule for that.
+   */
+  readonly exempt: "itself" | "own-network" | "own-host" | undefined;
   readonly from: Pod | undefined;
   readonly to: Pod | undefined;
   readonly egress: DirectionRelation;
@@ -55,23 +62,35 @@ export interface Opening extends Passes {
   readonly last: number;
 }
 
+/** Outside Kubernetes it precedes a pod's egress rules, for the servers of its resolver (`compiler/frame.ts`). */
+const dnsRule: Rule = {
+  id: "built-in DNS",
+  tier: "Admin",
+  action: "Accept",
+  peers: undefined,
+  ports: (["TCP", "UDP"] as const).map((protocol) => ({ protocol, port: { first: resolverPort, last: resolverPort } })),
+};
+
 /** `own`: addresses of this host. */
 export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[]): Relation {
   const [from, to] = [podAt(cluster, ends.from.text), podAt(cluster, ends.to.text)];
   const on = (direction: Direction): DirectionRelation => {
-    const [subject, other, address] = direction === "egress" ? [from, to, ends.to] : [to, from, ends.from];
+    const [at, other, address] = direction === "egress" ? [ends.from, to, ends.to] : [ends.to, from, ends.from];
     const peer = identifies(address, other) ? other : undefined;
-    const selecting = subject === undefined ? [] : policiesOn(direction, subject, cluster);
+    const { selecting, all, resolvers } = rulesAt(cluster, direction, at);
     const isStranger = selecting.length > 0 && ![...cluster.pods.values()].some((pod) => identifies(address, pod));
-    const rules = rulesOf(direction, selecting).rules.filter(
+    const rules = all.filter(
       (rule) => (isStranger || !rule.isForStrangers) && matchesPeer(cluster, rule, peer, address),
     );
-    return { isolatedBy: selecting.filter(isolates).map(({ id }) => id), rules };
+    const isQuestion = direction === "egress" && resolvers.includes((ends.dialled ?? ends.to).text);
+    const isolatedBy = [...new Set(selecting.filter(isolates).map(({ id }) => id))];
+    return { isolatedBy, rules: isQuestion ? [dnsRule, ...rules] : rules };
   };
   const relation = { exempt: undefined, from, to, egress: on("egress"), ingress: on("ingress") };
   const isOwn = ({ text }: NumberedIp) => own.some((address) => readIp(address)?.text === text);
   if (from === to && identifies(ends.from, from)) return { ...relation, exempt: "itself" };
-  if (isOwn(ends.from) && to?.isHere && !cluster.judgesHost) return { ...relation, exempt: "own-host" };
+  if (cluster.judgesHost) return { ...relation, exempt: meshExemption(cluster, ends, relation) };
+  if (isOwn(ends.from) && to?.isHere) return { ...relation, exempt: "own-host" };
   if (!(isOwn(ends.to) && from?.isHere)) return relation;
   // NetworkPolicy does not isolate a pod from its own host.
   const rules = relation.egress.rules.filter(isOfClusterPolicy);
@@ -79,12 +98,39 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
   return { ...relation, egress: { isolatedBy: [], rules: [...rules, byDefault] } };
 }
 
-function identifies(address: NumberedIp, pod: Pod | undefined): boolean {
+/** The policies that apply at an address, all their rules, and the DNS servers to which these do not apply. */
+function rulesAt(cluster: Cluster, direction: Direction, { text }: NumberedIp) {
+  const subjects = holdersOf(cluster, text).flatMap((pod) => {
+    const selecting = policiesOn(direction, pod, cluster);
+    return selecting.length === 0 ? [] : { pod, selecting, ...rulesOf(direction, selecting) };
+  });
+  const isContested = contestedBy(subjects).some((ip) => ip.text === text);
+  const resolvers = subjects.flatMap(({ pod }) => [linkLocalAddress, ...(pod.resolvers ?? [])]);
+  return {
+    selecting: subjects.flatMap(({ selecting }) => selecting),
+    all: isContested ? [] : (subjects[0]?.rules ?? [byDefault]),
+    resolvers: cluster.judgesHost ? resolvers : [],
+  };
+}
+
+function meshExemption(cluster: Cluster, ends: Ends, { from, to }: Relation): Relation["exempt"] {
+  if (from === undefined) return undefined;
+  if (from === to && cluster.waysOut.includes(ends.from.text) && ends.dialled === undefined) return "itself";
+  const isOutside = to === undefined && ends.to.text !== linkLocalAddress && !isInRange(cluster, ends.to);
+  return isOutside && from.ownNetworks?.some(({ isWayOut }) => isWayOut) ? "own-network" : undefined;
+}
+
+/** Whether the address is in the mesh's range. */
+export function isInRange({ podRanges }: Cluster, address: NumberedIp): boolean {
+  return podRanges.flatMap((text) => parseBlock(text) ?? []).some((range) => contains(range, address));
+}
+
+export function identifies(address: NumberedIp, pod: Pod | undefined): boolean {
   return pod?.peerAddresses.some(({ text }) => text === address.text) ?? false;
 }
 
 export function isOfClusterPolicy(rule: Rule): rule is Rule & { readonly tier: "Admin" | "Baseline" } {
-  return rule.tier === "Admin" || rule.tier === "Baseline";
+  return rule !== dnsRule && (rule.tier === "Admin" || rule.tier === "Baseline");
 }
 
 export function verdictOn(relation: Relation, { protocol, port }: Service): Verdict {
@@ -140,11 +186,18 @@ function openOn({ exempt, to, ...relation }: Relation, direction: Direction, pro
     .map(({ first, last, rule }) => ({ first, last, rule: rule === byDefault ? undefined : rule }));
 }
 
-export function podAt({ pods }: Cluster, address: string): Pod | undefined {
-  const text = readIp(address)?.text;
-  return [...pods.values()].find(
-    ({ addresses, namespace }) => namespace !== noNamespace && addresses.some((ip) => ip.text === text),
-  );
+export function podAt(cluster: Cluster, address: string): Pod | undefined {
+  return holdersOf(cluster, address)[0];
+}
+
+/** The pods whose policies apply at an address. Several may share a floating one: then those of this host, or else the first. */
+function holdersOf({ pods, judgesHost }: Cluster, address: string): readonly Pod[] {
+  const ip = readIp(address);
+  const all = [...pods.values()].filter(({ addresses }) => addresses.some(({ text }) => text === ip?.text));
+  const isLabelled = ({ namespace }: Pod) => namespace !== noNamespace;
+  if (!judgesHost || ip === undefined) return all.filter(isLabelled).slice(0, 1);
+  const [here, owners] = [all.filter(({ isHere }) => isHere), all.filter((pod) => identifies(ip, pod))];
+  return here.length > 0 ? here : (owners.length > 0 ? owners : all).filter(isLabelled).slice(0, 1);
 }
 
 function matchesPeer({ namespaces }: Cluster, { peers }: Rule, pod: Pod | undefined, address: NumberedIp): boolean {

@@ -35,6 +35,7 @@ export const trackedKeys = {
   state: 0,
   status: 2,
   protoSrc: 11,
+  protoDst: 12,
   labels: 13,
   zone: 17,
   ip: 19,
@@ -90,6 +91,7 @@ const table = {
   "ct original ip6 daddr": tracked("ipv6_addr", "ip6Destination", original),
   "ct reply ip saddr": tracked("ipv4_addr", "ip", reply),
   "ct reply ip6 saddr": tracked("ipv6_addr", "ip6", reply),
+  "ct original proto-dst": tracked("inet_service", "protoDst", original),
   "ct reply proto-src": tracked("inet_service", "protoSrc", reply),
   /** NFT_RT_NEXTHOP4 */
   "rt ip nexthop": { type: "ipv4_addr", of: "ip", load: { name: "rt", key: 1 } },

@@ -120,6 +120,7 @@ test("weave status names a container that has podman's DNS server too, and both 
   // The policy closes the mesh's db to this container.
   for (const name of ["db", "web"]) await prints("mended", get(name), "hello");
   await prints("published", get("web"), "hello");
+  expect(await shell("weave policy explain published db || true")).toContain("own network ports, which stays outside");
   await shell("podman rm -f -t0 inner-db mended published local torn");
   expect(await warned()).toEqual([]);
 }, 180_000);

@@ -168,7 +168,7 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   await lab.ok("h1", "weave", "policy", "delete", "shop/db");
 });
 
-test("a policy keeps a host from its own container, and only a ClusterNetworkPolicy the container from its host", async () => {
+test("policies apply between a host and its own container, in both directions", async () => {
   const db = made.get("db")!;
   const host = (await lab.ok("h1", "weave", "expose")).trim();
   const reached = async () => [
@@ -187,10 +187,11 @@ test("a policy keeps a host from its own container, and only a ClusterNetworkPol
       egress: [{ action: "Deny", to: [{ networks: [network] }] }],
     });
   await apply("networking.k8s.io/v1", "NetworkPolicy", { policyTypes: ["Ingress", "Egress"] });
-  expect(await reached()).toEqual([true, false]);
+  expect(await reached()).toEqual([false, false]);
   expect((await lab.exec("h1", "weave", "policy", "explain", host, `${db.address}:80`)).stdout).toContain("may not");
   const ingress = [{ from: [{ ipBlock: { cidr: `${host}/32` } }] }];
-  await apply("networking.k8s.io/v1", "NetworkPolicy", { policyTypes: ["Ingress", "Egress"], ingress });
+  const egress = [{ to: ingress[0]?.from }];
+  await apply("networking.k8s.io/v1", "NetworkPolicy", { policyTypes: ["Ingress", "Egress"], ingress, egress });
   await deny("192.0.2.0/24");
   expect(await reached()).toEqual([true, true]);
   await deny(`${host}/32`);

@@ -56,7 +56,8 @@ def sctp(source, destination, tag, kind):
     return head + struct.pack("<I", crc ^ 0xffffffff) + body
 
 def accept(server):
-    server.accept()[0].close()
+    with server.accept()[0] as client:
+        client.send(b"!")
 
 def echo(server):
     server.sendto(*server.recvfrom(64))
@@ -89,7 +90,9 @@ async def ask(sender, receiver, protocol, port):
         await loop.sock_connect(client, (receiver, port))
         if protocol == "UDP":
             client.send(b"?")
-            await loop.sock_recv(client, 64)
+        # docker-proxy accepts a connection before it has one to the container.
+        if not await loop.sock_recv(client, 64):
+            raise ConnectionResetError()
 
 async def decide(question):
     async with places:

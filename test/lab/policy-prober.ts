@@ -18,12 +18,15 @@ export interface PolicyProber {
   stop(): Promise<void>;
 }
 
-/** The containers serve these ports over TCP, UDP and SCTP from now on, by IPv4 and IPv6. */
+/** The containers serve these ports over TCP, UDP and SCTP from now on, by IPv4 and IPv6. `netns`: a name or a path. */
 export async function startProber(
   containers: readonly Pick<LabContainerView, "netns" | "addresses" | "ipv6">[],
   ports: readonly number[],
 ): Promise<PolicyProber> {
-  const namespaces = containers.map(({ netns, addresses, ipv6 }) => [netnsOfName(netns), [...addresses, ...ipv6]]);
+  const namespaces = containers.map(({ netns, addresses, ipv6 }) => [
+    netns.startsWith("/") ? netns : netnsOfName(netns),
+    [...addresses, ...ipv6],
+  ]);
   const child = spawn("python3", ["-c", proberProgram(Object.fromEntries(namespaces), ports)], {
     stdio: ["pipe", "pipe", "inherit"],
   });
@@ -48,4 +51,20 @@ export async function startProber(
       await ended;
     },
   };
+}
+
+/** A busy machine loses packets of a burst. So each connection that should work is tried again by itself. */
+export async function answersTo(
+  prober: PolicyProber,
+  probes: readonly Probe[],
+  isDue: (probe: Probe) => boolean,
+): Promise<readonly boolean[]> {
+  const answers = await prober.probe(probes);
+  for (let left = 3; left > 0; left--) {
+    const silent = probes.flatMap((probe, at) => (answers[at] === false && isDue(probe) ? [at] : []));
+    if (silent.length === 0) break;
+    const again = await prober.probe(silent.map((at) => probes[at] as Probe));
+    for (const [n, at] of silent.entries()) answers[at] = again[n] === true;
+  }
+  return answers;
 }

@@ -11,7 +11,7 @@ import { withTiers } from "../policy/draw-tiers.ts";
 import { isAllowed, type Probe } from "../policy/judge.ts";
 import { meshLab } from "./mesh-lab.ts";
 import { policyGround } from "./policy-ground.ts";
-import { type PolicyProber, startProber } from "./policy-prober.ts";
+import { answersTo, type PolicyProber, startProber } from "./policy-prober.ts";
 import { heardOfAll } from "./policy-streams.ts";
 
 const lab = meshLab({ hosts: 2, ipv6: true, containers: 0 });
@@ -31,18 +31,6 @@ beforeAll(async () => {
 });
 afterAll(() => prober?.stop());
 
-/** A busy machine loses packets of a burst. So each connection that should work is tried again by itself. */
-async function answersTo(probes: readonly Probe[], isDue: (probe: Probe) => boolean): Promise<readonly boolean[]> {
-  const answers = (await prober?.probe(probes)) ?? [];
-  for (let left = 3; left > 0; left--) {
-    const silent = probes.flatMap((probe, at) => (answers[at] === false && isDue(probe) ? [at] : []));
-    if (silent.length === 0) break;
-    const again = (await prober?.probe(silent.map((at) => probes[at] as Probe))) ?? [];
-    for (const [n, at] of silent.entries()) answers[at] = again[n] === true;
-  }
-  return answers;
-}
-
 test(`${rounds * probesARound} connections are allowed and refused as the API's text says, while policies come and go`, async () => {
   const places = ground.pods.map(({ place }) => place);
   const wrong: string[] = [];
@@ -61,7 +49,7 @@ test(`${rounds * probesARound} connections are allowed and refused as the API's 
     await ground.handIn(inLab);
     const known = inLab.pods.flatMap(({ addresses }) => addresses);
     const probes: Probe[] = Array.from({ length: probesARound }, () => drawProbe(random, inLab, known));
-    const answers = await answersTo(probes, (probe) => isAllowed(inLab, probe));
+    const answers = await answersTo(prober!, probes, (probe) => isAllowed(inLab, probe));
     for (const [at, probe] of probes.entries()) {
       const due = isAllowed(inLab, probe);
       counts[due ? "allowed" : "refused"]++;

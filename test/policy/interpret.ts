@@ -54,7 +54,8 @@ function matches(rules: Whole, probe: Probe, statement: Extract<Statement, { rea
   if (operator !== "==") throw new Error(unknown(statement));
   if (match === "ct state") return [operand].flat().includes("new");
   if (match === "icmpv6 type") return false;
-  if (match === "meta l4proto") return operand === probe.protocol.toLowerCase();
+  if (match === "meta l4proto") return [operand].flat().includes(probe.protocol.toLowerCase());
+  if (match === "ct original proto-dst") return operand === probe.port;
   if (typeof operand !== "object" || !("set" in operand)) throw new Error(unknown(statement));
   return find(tableOf(rules, operand.set), [match].flat() as readonly string[], probe) !== undefined;
 }
@@ -87,9 +88,9 @@ function tableOf({ tables }: Whole, name: string): Table {
 /** The chain that a table has for a packet; empty in a set. */
 function find({ elements, flags }: Table, selectors: readonly string[], probe: Probe): string | undefined {
   const ips = selectors.map((selector) => {
-    const [, end, header] = /^ct (original|reply) (ip6?) saddr$/.exec(selector) ?? [];
+    const [, end, header, field] = /^ct (original|reply) (ip6?) ([sd]addr)$/.exec(selector) ?? [];
     if (end === undefined) throw new Error(`what is ${selector}?`);
-    const ip = readIp(end === "original" ? probe.from : probe.to);
+    const ip = readIp(end === "original" && field === "saddr" ? probe.from : probe.to);
     return ip?.family === (header === "ip6" ? "IPv6" : "IPv4") ? ip : undefined;
   });
   const [ip] = ips;

@@ -58,11 +58,12 @@ export function addCommands(program: Command): void {
     usage: "explain <from> <to[:port]>",
     summary: "Check whether policies allow a connection",
     details:
-      "FROM and TO are addresses, or containers and pods on any host as namespace/name. Without a port: lists the open ports. Exit status 0: allowed; 1: refused. A NetworkPolicy never blocks traffic between a container and its host.",
+      "FROM and TO are addresses, or containers and pods on any host as namespace/name. Without a port: lists the open ports. Exit status 0: allowed; 1: refused. For a published port, run it on the host that publishes it.",
     examples: [
       ["policy explain shop/web shop/db", "all open ports"],
       ["policy explain shop/web shop/db:5432", ""],
       ["policy explain 192.0.2.7 shop/web:80", "from outside the mesh"],
+      ["policy explain 192.0.2.7 198.51.100.1:443", "a published port of this host"],
       ["policy explain shop/web '[fd00::1]:53' --protocol udp", ""],
     ],
   })

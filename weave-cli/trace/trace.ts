@@ -1,12 +1,14 @@
 /** `weave trace [FROM] TO[:PORT]`: tests a connection, and explains the result. Exit status 0 only if the target answered. */
 import { WeaveClient } from "../../api/client.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
+import type { PolicyEndView } from "../../api/policy.ts";
 import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { parseTarget } from "../policy.ts";
 import { openingsText, verdictText } from "../policy-explain-text.ts";
+import { ownNetworkNotes } from "../policy-text.ts";
 import { roundTrip, table } from "../render.ts";
 import { type Attempt, attempt, type Service, senderOf } from "./attempt.ts";
 import { type End, Ends } from "./ends.ts";
@@ -25,6 +27,8 @@ export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" 
   readonly address: string | undefined;
   /** The name of the target's host. */
   readonly host: string | undefined;
+  /** The ends that a policy restricts, and that are on a network of their runtime's own too. */
+  readonly uncovered: readonly Pick<PolicyEndView, "pod" | "ownNetworks">[];
 }
 
 type Question = Pick<Connection, "from" | "to" | "port"> & Pick<TraceOptions, "protocol">;
@@ -74,7 +78,16 @@ async function resultOf(client: WeaveClient, question: Question, roundTripMs: nu
     route: isBypassed ? undefined : route,
     path: isBypassed ? undefined : path,
     policy,
+    uncovered: await uncoveredOf(client, question),
   };
+}
+
+/** Asks for the source's address on the mesh, because policies do not know the one that it has on such a network. */
+async function uncoveredOf(client: WeaveClient, question: Question): Promise<TraceResult["uncovered"]> {
+  const view = await policyOf(client, question.from.addresses, { ...question, port: undefined });
+  return (view ? [view.from, view.to] : []).flatMap(({ pod, ownNetworks }) =>
+    ownNetworks ? { pod, ownNetworks } : [],
+  );
 }
 
 async function connectionOf(client: WeaveClient, question: Question): Promise<Connection> {
@@ -159,6 +172,7 @@ function resultText({
   route,
   path,
   policy,
+  uncovered,
 }: TraceResult): string {
   const way = route ? `by the route of ${route.host.name}` : host === undefined || host === to ? "" : `on ${host}`;
   const place = [address === to ? "" : address, way].filter(Boolean).join(" ");
@@ -169,6 +183,7 @@ function resultText({
   if (path && path.path !== "local" && (cause === null || cause === "no-answer")) lines.push(pathText(path));
   if (policy && (cause === null || cause === "policy"))
     lines.push("allowed" in policy ? verdictText(policy) : openingsText(policy));
+  else lines.push(...uncovered.flatMap(ownNetworkNotes));
   return lines.join("\n");
 }
 

@@ -9,19 +9,21 @@
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import { version } from "../objects/ip.ts";
+import { readIp, version } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
-import { frameOf, fromHost, fromHostRules, toHost, toHostOf } from "./frame.ts";
+import { frameOf, fromHost, fromHostRules, toHost, toHostRules, toNodeOf } from "./frame.ts";
 import type { RuleGroup, RuleSet, Table } from "./rule-set.ts";
-import { areSame, type Subject, type Subjects, subjectsOf } from "./subjects.ts";
+import { areSame, type Subject, type Subjects, subjectsOf, withContested } from "./subjects.ts";
 import { byDefault } from "./tiers.ts";
 
 export interface Compiled {
   readonly rules: RuleSet;
   /** Addresses of pods that refuse some connections to them. */
   readonly closed: ReadonlySet<string>;
+  /** Addresses of pods that may not make some connections. */
+  readonly confined: ReadonlySet<string>;
   /** Pods with too many rules, as `namespace/name`; the rules beyond the limit allow nothing. */
   readonly cut: readonly string[];
 }
@@ -30,43 +32,45 @@ export interface Compiled {
 interface Isolated extends Omit<Compiled, "rules"> {
   readonly subjects: Subjects;
   readonly ruleGroup: RuleGroup;
-  /** Undefined when no pod has a Deny rule for egress. */
+  /** Undefined when all pods may connect to the host. */
   readonly hostRules: RuleGroup | undefined;
 }
 
 export class Compiler {
-  readonly #frame: RuleGroup;
+  readonly #frames: Readonly<Record<"kubernetes" | "mesh", RuleGroup>>;
   readonly #directions = new Map<Direction, DirectionRules>();
-  #from: Pick<Cluster, "here" | "policies" | "namespaces"> | undefined;
+  #from: Pick<Cluster, "here" | "policies" | "namespaces" | "waysOut"> | undefined;
   #known = new WeakMap<Pod, Subjects>();
-  #isolated = isolatedOf({ egress: [], ingress: [] });
+  #isolated = isolatedOf({ egress: [], ingress: [] }, { judgesHost: false, waysOut: [] });
 
   /** `isLogging`: the kernel reports dropped packets. */
   constructor(isLogging = true) {
-    this.#frame = frameOf(isLogging);
+    this.#frames = { kubernetes: frameOf(isLogging, false), mesh: frameOf(isLogging, true) };
   }
 
   compile(cluster: Cluster): Compiled {
-    const { subjects, ruleGroup, hostRules, closed, cut } = this.#isolatedIn(cluster);
+    const { subjects, ruleGroup, hostRules, closed, confined, cut } = this.#isolatedIn(cluster);
     const rules = new Map<string, RuleGroup>();
     // Without isolated pods there are no rules, so packets cost nothing.
     if (subjects.egress.length + subjects.ingress.length > 0) {
-      rules.set("frame", this.#frame).set("subjects", ruleGroup);
+      rules.set("frame", this.#frames[cluster.judgesHost ? "mesh" : "kubernetes"]).set("subjects", ruleGroup);
       if (cluster.judgesHost) rules.set(fromHost, fromHostRules);
       if (hostRules !== undefined) rules.set(toHost, hostRules);
       for (const direction of directions) this.#rulesOf(direction, subjects, cluster).compile(cluster, rules);
     } else this.#directions.clear();
-    return { rules, closed, cut };
+    return { rules, closed, confined, cut };
   }
 
-  #isolatedIn({ here, policies, namespaces }: Cluster): Isolated {
+  #isolatedIn({ here, policies, namespaces, judgesHost, waysOut }: Cluster): Isolated {
     const from = this.#from;
     if (policies !== from?.policies || namespaces !== from.namespaces) this.#known = new WeakMap();
-    else if (here === from.here) return this.#isolated;
-    const subjects = subjectsOf({ here, policies, namespaces }, this.#known);
-    if (!directions.every((direction) => areSame(subjects[direction], this.#isolated.subjects[direction])))
-      this.#isolated = isolatedOf(subjects);
-    this.#from = { here, policies, namespaces };
+    else if (here === from.here && waysOut === from.waysOut) return this.#isolated;
+    const selected = subjectsOf({ here, policies, namespaces }, this.#known);
+    const subjects = judgesHost ? withContested(selected) : selected;
+    const isAsBefore = (direction: Direction) => areSame(subjects[direction], this.#isolated.subjects[direction]);
+    if (waysOut !== from?.waysOut || !directions.every(isAsBefore))
+      this.#isolated = isolatedOf(subjects, { judgesHost, waysOut });
+    this.#from = { here, policies, namespaces, waysOut };
     return this.#isolated;
   }
 
@@ -80,17 +84,20 @@ export class Compiler {
   }
 }
 
-function isolatedOf(subjects: Subjects): Isolated {
+function isolatedOf(subjects: Subjects, { judgesHost, waysOut }: Pick<Cluster, "judgesHost" | "waysOut">): Isolated {
   const denies = ({ rules }: Subject) => rules.some(({ action }) => action === "Deny");
-  const closed = subjects.ingress.filter((subject) => denies(subject) || !subject.rules.includes(byDefault));
-  const senders = subjects.egress.filter(denies);
+  const refuses = (subject: Subject) => denies(subject) || !subject.rules.includes(byDefault);
+  const refusing = (direction: Direction) =>
+    new Set(ipFamilies.flatMap((family) => addressesOf(subjects[direction].filter(refuses), family)));
+  const senders = subjects.egress.filter(judgesHost ? refuses : denies);
   const sendersOf = (family: IpFamily) => setOf(addressType[family], addressesOf(senders, family));
   const cut = directions.flatMap((direction) => subjects[direction].filter(({ isCut }) => isCut));
   return {
     subjects,
-    ruleGroup: { tables: subjectTables(subjects) },
-    hostRules: senders.length === 0 ? undefined : toHostOf(sendersOf),
-    closed: new Set(ipFamilies.flatMap((family) => addressesOf(closed, family))),
+    ruleGroup: { tables: [...subjectTables(subjects), ...(judgesHost ? dockerTables(subjects, waysOut) : [])] },
+    hostRules: senders.length === 0 ? undefined : judgesHost ? toHostRules : toNodeOf(sendersOf),
+    closed: refusing("ingress"),
+    confined: refusing("egress"),
     cut: [...new Set(cut.map(({ pod }) => pod.id))],
   };
 }
@@ -107,6 +114,22 @@ function subjectTables(subjects: Subjects): readonly (readonly [string, Table])[
         (direction) => [`${direction}_subjects${version[family]}`, setOf(type, textsOf(direction))] as const,
       ),
       [`selves${version[family]}`, setOf([type, type], selves)] as const,
+    ];
+  });
+}
+
+function dockerTables({ egress }: Subjects, waysOut: readonly string[]): readonly (readonly [string, Table])[] {
+  return ipFamilies.flatMap((family) => {
+    const type = addressType[family];
+    const ofFamily = (texts: readonly string[] = []) => texts.filter((text) => readIp(text)?.family === family);
+    const questions = egress.flatMap((subject) =>
+      ofFamily(subject.pod.resolvers).flatMap((server) =>
+        addressesOf([subject], family).map((client) => `${client} ${server}`),
+      ),
+    );
+    return [
+      [`ways_out${version[family]}`, setOf(type, ofFamily(waysOut))] as const,
+      [`resolvers${version[family]}`, setOf([type, type], questions)] as const,
     ];
   });
 }

@@ -1,14 +1,14 @@
 /**
  * The rules that do not depend on policies. Every packet between a pod and another end passes the host's forward hook once,
- * bridged frames by br_netfilter. Packets between the host itself and its pods do not, and NetworkPolicy always allows them. But
- * a ClusterNetworkPolicy can deny a pod its own node: only then there are rules in the input hook, too. Outside Kubernetes
- * the output hook judges the host's connections to its pods.
+ * bridged frames by br_netfilter. Packets between the host itself and its pods pass the input and output hooks instead. Kubernetes
+ * allows them, unless a ClusterNetworkPolicy denies a pod its own node. Outside Kubernetes they are judged like all others.
  *
  * Verdicts are about connections: their initiator, responder and port, as connection tracking knows them after NAT (`ct original
  * saddr`, `ct reply saddr`). So replies need no rule of their own, and a Service's address is judged by the pod behind it.
  */
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
-import { anyBridge } from "../../../host/network-devices.ts";
+import { linkLocalAddress } from "../../../host/bridge.ts";
+import { anyBridge, wayOutBridge } from "../../../host/network-devices.ts";
 import {
   accept,
   counterNamed,
@@ -68,23 +68,42 @@ const alwaysAccepted: Chain = [
   [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
 ];
 
+export const resolverPort = 53;
+
+/** Docker's resolver asks some servers from inside the container. No egress rule applies to that, but the server's ingress rules do. */
+const resolverQuestions: Chain = ipFamilies.map((family) => [
+  match("meta l4proto", "==", ["tcp", "udp"]),
+  match("ct original proto-dst", "==", resolverPort),
+  match(
+    [addressOf("client", family), family === "IPv4" ? "ct original ip daddr" : "ct original ip6 daddr"],
+    "==",
+    set(`resolvers${version[family]}`),
+  ),
+  { verdict: "return" },
+]);
+
 /**
- * `isLogging`: the kernel can log packets to programs; where it cannot it refuses such rules.
+ * `isLogging`: the kernel can log packets to programs; where it cannot it refuses such rules. `judgesHost`: as in `Cluster`.
  *
  * They lead to the chains `egress_peers` and `ingress_peers`, which judge new connections of subjects (`direction-rules.ts`).
  */
-export function frameOf(isLogging: boolean): RuleGroup {
+export function frameOf(isLogging: boolean, judgesHost: boolean): RuleGroup {
   const denied = (direction: Direction): readonly [string, Chain] => {
     const sample = [limitPerSecond({ packets: 20, burst: 40 }), log(direction, dropGroup, 128)];
     return [`denied_${direction}`, [...(isLogging ? [sample] : []), [counterNamed(`denied_${direction}`), drop]]];
   };
   const subjects = (direction: Direction, subject: "client" | "server"): readonly [string, Chain] => [
     direction,
-    ipFamilies.map((family) => [
-      match(addressOf(subject, family), "==", set(`${direction}_subjects${version[family]}`)),
-      goto(`${direction}_peers`),
-    ]),
+    [
+      ...(judgesHost && direction === "egress" ? resolverQuestions : []),
+      ...ipFamilies.map((family) => [
+        match(addressOf(subject, family), "==", set(`${direction}_subjects${version[family]}`)),
+        goto(`${direction}_peers`),
+      ]),
+    ],
   ];
+  const unlessWayOut = (field: `${"ip" | "ip6"} ${"saddr" | "daddr"}`) =>
+    judgesHost ? [match(field, "!=", set(field.startsWith("ip6") ? "ways_out6" : "ways_out4"))] : [];
   const chains: RuleGroup["chains"] = [
     [
       start,
@@ -102,13 +121,24 @@ export function frameOf(isLogging: boolean): RuleGroup {
       ],
     ],
     // A pod's packets pass its bridge. A forged one elsewhere would begin a connection whose "replies" no rule checks.
+    // Docker's way out has a guard of its own against that.
     [
       "outside",
       [
-        [match("ip saddr", "==", set("ingress_subjects4")), drop],
-        [match("ip6 saddr", "==", set("ingress_subjects6")), drop],
-        [match("oifname", "!=", anyBridge), match("ip daddr", "==", set("egress_subjects4")), drop],
-        [match("oifname", "!=", anyBridge), match("ip6 daddr", "==", set("egress_subjects6")), drop],
+        [match("ip saddr", "==", set("ingress_subjects4")), ...unlessWayOut("ip saddr"), drop],
+        [match("ip6 saddr", "==", set("ingress_subjects6")), ...unlessWayOut("ip6 saddr"), drop],
+        [
+          match("oifname", "!=", anyBridge),
+          match("ip daddr", "==", set("egress_subjects4")),
+          ...unlessWayOut("ip daddr"),
+          drop,
+        ],
+        [
+          match("oifname", "!=", anyBridge),
+          match("ip6 daddr", "==", set("egress_subjects6")),
+          ...unlessWayOut("ip6 daddr"),
+          drop,
+        ],
       ],
     ],
     // Untracked packets: their initiator is unknown.
@@ -124,15 +154,15 @@ export function frameOf(isLogging: boolean): RuleGroup {
     subjects("egress", "client"),
     subjects("ingress", "server"),
     // A packet to the host itself has no outgoing interface.
-    [unmatched.egress, [[match("meta oif", "!=", 0), goto("denied_egress")]]],
+    [unmatched.egress, [[...(judgesHost ? [] : [match("meta oif", "!=", 0)]), goto("denied_egress")]]],
     denied("egress"),
     denied("ingress"),
   ];
   return { counters: ["denied_egress", "denied_ingress"], chains };
 }
 
-/** Judges connections to the host itself. `senders`: the addresses of pods that have a Deny rule for egress. */
-export function toHostOf(senders: (family: IpFamily) => Table): RuleGroup {
+/** Judges connections to a Kubernetes node itself. `senders`: the addresses of pods that have a Deny rule for egress. */
+export function toNodeOf(senders: (family: IpFamily) => Table): RuleGroup {
   const judged = ipFamilies.map((family) => [
     match(addressOf("client", family), "==", set(`${toHost}${version[family]}`)),
     goto("egress_peers"),
@@ -143,7 +173,28 @@ export function toHostOf(senders: (family: IpFamily) => Table): RuleGroup {
   };
 }
 
-/** Judges the host's connections to its own pods. */
+const isNotBy = (side: "iifname" | "oifname") => [anyBridge, wayOutBridge].map((name) => match(side, "!=", name));
+
+/** Judges connections to any other host itself, and so to its `docker-proxy`. */
+export const toHostRules: RuleGroup = {
+  chains: [
+    [
+      toHost,
+      [
+        [...isNotBy("iifname"), accept],
+        ...alwaysAccepted,
+        // The DNS server. spoof-rules.ts has dropped all other packets for this address.
+        [match("ip daddr", "==", linkLocalAddress), accept],
+        [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
+        [goto("egress")],
+      ],
+    ],
+  ],
+};
+
+/** Judges the host's connections to its own pods. For a published port this hook still sees `lo`, the interface of the first route. */
 export const fromHostRules: RuleGroup = {
-  chains: [[fromHost, [[match("oifname", "!=", anyBridge), accept], ...alwaysAccepted, [goto("ingress")]]]],
+  chains: [
+    [fromHost, [[...isNotBy("oifname"), match("oifname", "!=", "lo"), accept], ...alwaysAccepted, [goto("ingress")]]],
+  ],
 };

@@ -3,7 +3,8 @@
 import { areSameItems } from "../../../base/lists.ts";
 import { getOrCreate } from "../../../base/maps.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import type { Pod } from "../objects/pod.ts";
+import type { NumberedIp } from "../objects/ip.ts";
+import { noNamespace, type Pod } from "../objects/pod.ts";
 import { type Direction, type Policy, type Rule, selectsPod, tiers } from "../objects/policy.ts";
 import { byDefault } from "./tiers.ts";
 
@@ -39,6 +40,30 @@ export function subjectsOf(
   const both = (pod: Pod) => ({ egress: on("egress", pod), ingress: on("ingress", pod) });
   const each = pods.map((pod) => getOrCreate(known, pod, () => both(pod)));
   return { egress: each.flatMap(({ egress }) => egress), ingress: each.flatMap(({ ingress }) => ingress) };
+}
+
+/**
+ * Rules know a subject by its address, and two containers may share a floating one. If their rules differ, either could escape its own
+ * with it. So a subject without rules comes first and takes such addresses: they allow nothing.
+ */
+export function withContested({ egress, ingress }: Subjects): Subjects {
+  const guarded = (subjects: readonly Subject[]): readonly Subject[] => {
+    const addresses = contestedBy(subjects);
+    const pod = { id: "", namespace: noNamespace, labels: {}, ports: [], addresses, peerAddresses: [], isHere: true };
+    return addresses.length === 0 ? subjects : [{ pod, rules: [], isCut: false }, ...subjects];
+  };
+  return { egress: guarded(egress), ingress: guarded(ingress) };
+}
+
+/** The addresses that subjects with different rules share. */
+export function contestedBy(subjects: readonly Subject[]): readonly NumberedIp[] {
+  const firsts = new Map<string, Subject["rules"]>();
+  return subjects.flatMap(({ pod, rules }) =>
+    pod.addresses.filter(({ text }) => {
+      const first = getOrCreate(firsts, text, () => rules);
+      return first !== rules && !areSameItems(first, rules);
+    }),
+  );
 }
 
 /** Undefined for a ClusterNetworkPolicy. */

@@ -5,8 +5,12 @@ import type { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
 
 export interface Cluster {
-  /** Policies apply to connections from this host to its own pods. Kubernetes exempts them, for the kubelet's probes. */
+  /** Policies apply between this host and its own pods. Kubernetes exempts these connections, for the kubelet's probes. */
   readonly judgesHost: boolean;
+  /** The CIDRs from which pods get their addresses. */
+  readonly podRanges: readonly string[];
+  /** The addresses of this host's pods on Docker's way out; another list after every change. */
+  readonly waysOut: readonly string[];
   /** Labels by name; another map after every change. */
   readonly namespaces: ReadonlyMap<string, Labels>;
   /** By a unique id: two pods can have the same name while the first is terminating. */

@@ -41,6 +41,8 @@ export class Objects implements Cluster {
   readonly podGroups = new PodGroups();
   here: ReadonlySet<Pod> = new Set();
   policies: ReadonlyMap<string, Policy> = new Map();
+  podRanges: readonly string[] = [];
+  waysOut: readonly string[] = [];
   readonly #source: PodSource;
   readonly #podObjects = new Map<string, PodObject>();
   readonly #policyObjects = new Map<string, PolicyObject>();
@@ -49,7 +51,6 @@ export class Objects implements Cluster {
   /** Uids of the pods that have an object, by `#keyOf`. */
   readonly #uids = new Map<string, string>();
   readonly #sharing = new Map<PodTag, readonly string[]>();
-  #podRanges: readonly string[] = [];
   #here: ReadonlyMap<PodTag, readonly string[]> = new Map();
 
   constructor(source: PodSource = "kubernetes") {
@@ -111,8 +112,8 @@ export class Objects implements Cluster {
 
   /** Sets the CIDRs from which pods get their addresses. */
   setPodRanges(ranges: readonly string[]): void {
-    if (ranges.join() === this.#podRanges.join()) return;
-    this.#podRanges = ranges;
+    if (ranges.join() === this.podRanges.join()) return;
+    this.podRanges = ranges;
     this.#rereadClusterPolicies();
   }
 
@@ -128,7 +129,7 @@ export class Objects implements Cluster {
 
   #podNetwork() {
     const nodes = [...this.#nodes.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    return { nodes, ranges: this.#podRanges.flatMap((text) => parseBlock(text) ?? []) };
+    return { nodes, ranges: this.podRanges.flatMap((text) => parseBlock(text) ?? []) };
   }
 
   #changePolicies({ set, removed }: PolicyChanges): readonly RefusedObject[] {
@@ -184,8 +185,9 @@ export class Objects implements Cluster {
     return undefined;
   }
 
-  /** Sets the pods that are on this host, with their addresses. */
-  place(here: ReadonlyMap<PodTag, readonly string[]>): void {
+  /** Sets the pods that are on this host, with their addresses. `waysOut`: as in `Cluster`. */
+  place(here: ReadonlyMap<PodTag, readonly string[]>, waysOut: readonly string[] = []): void {
+    if (waysOut.join() !== this.waysOut.join()) this.waysOut = waysOut;
     const before = this.#here;
     this.#here = here;
     for (const tag of before.keys()) if (!here.has(tag)) this.#refresh(tag);
@@ -242,13 +244,15 @@ export class Objects implements Cluster {
 
   /** `here`: the addresses of its interfaces, if it is on this host. */
   #podOf(object: PodObject, here: readonly string[] | undefined): Pod {
-    const { namespace, labels, ports } = object;
-    const addresses = (here ?? object.addresses).flatMap((text) => readIp(text) ?? []);
+    const { namespace, labels, ports, unprovenAddresses = [], ownNetworks, resolvers } = object;
+    const texts = new Set(here ?? [...object.addresses, ...unprovenAddresses]);
+    const addresses = [...texts].flatMap((text) => readIp(text) ?? []);
     // In a mesh the object has only the addresses that its host owns (mesh-objects.ts).
     const isProven = (ip: NumberedIp) =>
       !contains(linkLocalBlock, ip) && (this.#source !== "mesh" || object.addresses.includes(ip.text));
     const peerAddresses = addresses.every(isProven) ? addresses : addresses.filter(isProven);
-    return { id: idOf(object), namespace, labels, ports, addresses, peerAddresses, isHere: here !== undefined };
+    const isHere = here !== undefined;
+    return { id: idOf(object), namespace, labels, ports, addresses, peerAddresses, isHere, ownNetworks, resolvers };
   }
 
   #changeHere(before: Pod | undefined, after: Pod | undefined): void {

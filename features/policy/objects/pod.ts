@@ -1,5 +1,5 @@
 /** A pod, as policies see it. */
-import type { Labels, NamedPort } from "../../../api/policy-types.ts";
+import type { Labels, NamedPort, OwnNetwork } from "../../../api/policy-types.ts";
 import type { NumberedIp } from "./ip.ts";
 
 /** The namespace of an address of a host, or of a container without labels. No selector matches it, but it is not a stranger's. */
@@ -21,4 +21,7 @@ export interface Pod {
   readonly peerAddresses: readonly NumberedIp[];
   /** The pod is on this host, which enforces policy on its traffic. */
   readonly isHere: boolean;
+  /** As in `PodObject`. */
+  readonly ownNetworks?: readonly OwnNetwork[] | undefined;
+  readonly resolvers?: readonly string[] | undefined;
 }

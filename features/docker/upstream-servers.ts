@@ -1,0 +1,56 @@
+/**
+ * The DNS servers that Docker's resolver asks from inside a container, where egress rules would apply (decision 0119). The container can
+ * write its own resolv.conf, so that file is no source.
+ */
+import { isFields, listAt, parseJson } from "../../base/fields.ts";
+import { parseIp } from "../../base/ip.ts";
+import { dockerPid, readDocker } from "../../host/docker.ts";
+import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
+import { resolvedConf } from "../../host/resolved.ts";
+import { readText } from "../../host/text-file.ts";
+
+/** Docker's choice on a host without servers. */
+const fallback = ["8.8.8.8", "8.8.4.4", "2001:4860:4860::8888", "2001:4860:4860::8844"];
+/** From this release on, Docker asks the host's servers from the host's namespace. */
+const asksFromHostSince = 28;
+/** A Docker that starts does not answer. */
+const versionMsMax = 500;
+
+let known: { readonly pid: number; readonly release: number } | undefined;
+
+/** `given`: the container's `--dns`. */
+export async function serversAskedInside(given: readonly unknown[] = []): Promise<readonly string[]> {
+  const pid = dockerPid();
+  const chosen = given.length > 0 ? given : serversOfDaemon(pid);
+  if (chosen.length > 0) return withoutLoopback(chosen);
+  const listed = serversIn(resolvConf);
+  // Docker looks behind systemd-resolved.
+  const ofHost = listed.join() === "127.0.0.53" ? [...listed, ...serversIn(resolvedConf)] : listed;
+  if (ofHost.length === 0) return fallback;
+  return (await releaseOf(pid)) >= asksFromHostSince ? [] : withoutLoopback(ofHost);
+}
+
+function withoutLoopback(servers: readonly unknown[]): readonly string[] {
+  return servers.flatMap((one) => parseIp(String(one)) ?? []).filter((ip) => !ip.startsWith("127.") && ip !== "::1");
+}
+
+/** dockerd's `--dns`, which its API does not report. */
+function serversOfDaemon(pid: number | undefined): readonly unknown[] {
+  const words = (readText(`/proc/${pid}/cmdline`) ?? "").split(/[\0=]/);
+  const valuesOf = (flag: string) => words.filter((_, at) => words[at - 1] === flag);
+  const [file = "/etc/docker/daemon.json"] = valuesOf("--config-file");
+  const settings = parseJson(readText(`/proc/${pid}/root${file}`) ?? "");
+  return [
+    ...valuesOf("--dns").flatMap((list) => list.split(",")),
+    ...(isFields(settings) ? listAt(settings, "dns") : []),
+  ];
+}
+
+/** 0: unknown. */
+async function releaseOf(pid: number | undefined): Promise<number> {
+  if (pid !== undefined && known?.pid !== pid) {
+    const answer = await readDocker("/version", versionMsMax);
+    if (isFields(answer)) known = { pid, release: Number.parseInt(String(answer["Version"]), 10) };
+  }
+  return known !== undefined && known.pid === pid ? known.release : 0;
+}
