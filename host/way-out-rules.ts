@@ -7,7 +7,17 @@ import { familyOf, type IpFamily } from "../base/ip.ts";
 import { namePrefix, type WayOut } from "./attachment.ts";
 import { type ChainSpec, type SetSpec, setOf, type TableSpec } from "./kernel/state.ts";
 import { wayOutBridge } from "./network-devices.ts";
-import { accept, counterNamed, drop, goto, match, type NamedSet, type Rule, set } from "./nftables/rules.ts";
+import {
+  accept,
+  counterNamed,
+  drop,
+  goto,
+  masquerade,
+  match,
+  type NamedSet,
+  type Rule,
+  set,
+} from "./nftables/rules.ts";
 
 export interface WayOutPorts {
   readonly ours: readonly WayOut[];
@@ -104,10 +114,19 @@ export function wayOutPackets({ ours }: WayOutPorts): Omit<Part, "between"> {
     ...[match("ip daddr", "==", ours4), match("ip6 daddr", "==", ours6)].map((destination) => [destination, drop]),
     ...[match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [source, drop]),
   ];
+  // Without docker-proxy a neighbour's connection to a published port keeps its source, and the answer could not be bridged to that.
+  const toNeighbour = [match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [
+    match("oifname", "==", wayOutBridge),
+    source,
+    masquerade(),
+  ]);
   const fromElsewhere = [wayOutBridge, "lo"].map((name) => match("iifname", "!=", name));
   return {
     sets: commonSets(ours),
-    chains: [{ name: "way_outs", hook: { type: "filter", hook: "forward", priority: -40 }, rules: forwarded }],
+    chains: [
+      { name: "way_outs", hook: { type: "filter", hook: "forward", priority: -40 }, rules: forwarded },
+      { name: "neighbours", hook: { type: "nat", hook: "postrouting", priority: 99 }, rules: toNeighbour },
+    ],
     arriving: [
       [match("iifname", "==", "veth*"), match("iifname", "==", set(ports.name)), drop],
       ...[match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [
