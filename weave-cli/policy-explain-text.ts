@@ -119,6 +119,9 @@ function endsText({ from, to }: PolicyRelationView, egress: string, ingress: str
   return table(rows, "  ");
 }
 
+/** `-p` may publish a range of thousands. */
+const publishedNotesMax = 10;
+
 function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] {
   const ends = [view.from, view.to];
   const floating = ends
@@ -130,6 +133,8 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
     ({ protocol, hostPort, pod, port, proxy }) =>
       `  ! ${protocol} port ${hostPort} is published: it leads to port ${port} of ${pod}${proxy === null ? "" : `, which sees docker-proxy at ${proxy} as the client`}`,
   );
+  if (published.length > publishedNotesMax)
+    published.splice(publishedNotesMax, Infinity, "  ! more ports are published: name one, or use --json");
   return [
     ...stateNotes(view),
     ...new Set(ends.flatMap(ownNetworkNotes)),
