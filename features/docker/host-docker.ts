@@ -33,8 +33,8 @@ import { DockerNetworkKeeper } from "./network.ts";
 import { DockerNetworkNames, type DockerOverlay } from "./network-names.ts";
 import { reconcileMulticast, reconcileRoutes } from "./network-routes.ts";
 import { DockerResolvers } from "./resolvers.ts";
-import { WayOutPorts } from "./way-out-ports.ts";
 import { serversAskedInside } from "./upstream-servers.ts";
+import { WayOutPorts } from "./way-out-ports.ts";
 
 type Deps = Pick<FeatureContext, "store" | "settings" | "allowForwarding" | "event" | "kernel"> & {
   readonly names: MeshNames;

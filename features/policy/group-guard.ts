@@ -43,9 +43,9 @@ const arriving: readonly Rule[] = [
 
 export interface Guarded {
   readonly isMesh: boolean;
-  /** Of containers that refuse some peers. */
+  /** The interfaces of containers that refuse some peers. */
   readonly closed: readonly Attachment[];
-  /** Of containers that may not connect to some peers, and may send from a network. */
+  /** The interfaces of containers that may not connect to some peers, and may send from a network. */
   readonly confined: readonly Attachment[];
 }
 
