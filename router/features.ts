@@ -83,7 +83,7 @@ export function featuresOf(
     // In force before a container is attached.
     policy,
     ownTrafficFeature(context),
-    lanFeature(context, networks),
+    lanFeature(context, { networks, directory }),
     flows,
     // Claims the addresses that containers have, before anything allocates one.
     containers,

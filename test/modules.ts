@@ -146,7 +146,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/lan": {
     job: "LAN ports: elects the port that forwards for a LAN, and takes over",
-    imports: ["features/networks"],
+    imports: ["features/containers", "features/networks"],
   },
   "features/flows": {
     job: "counts which addresses communicate",

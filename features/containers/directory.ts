@@ -154,8 +154,8 @@ export class Directory {
     let room = itemsOfHostMax;
     return pages
       .flatMap((page) => recordPages.read(this.#deps.values.get(page)) ?? [])
-      .filter(({ addresses }) => {
-        room -= 1 + addresses.length;
+      .filter(({ addresses, macs = [] }) => {
+        room -= 1 + addresses.length + macs.length;
         return room >= 0;
       });
   }

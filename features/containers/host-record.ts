@@ -4,6 +4,7 @@
  */
 import { formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
+import { addressOfMac } from "../../base/derived-mac.ts";
 import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import { networkOfBridge } from "../../host/network-devices.ts";
@@ -123,8 +124,12 @@ export class HostRecord {
   /** False if the entries stay the same, as in most steps of a container's start. */
   #takeRows({ put, removed }: EndpointChange<EndpointRow>): boolean {
     for (const { hostInterface } of removed) this.#ofRow.delete(hostInterface);
-    const changed = put.filter((row) => !haveSameTexts(entriesOf(row), this.#ofRow.get(row.hostInterface) ?? []));
-    for (const row of changed) this.#ofRow.set(row.hostInterface, entriesOf(row));
+    const { range, ipv6Prefix } = this.#deps.ipam();
+    const isDerived = (mac: string) => (range && ipv6Prefix && addressOfMac(ipv6Prefix, range, mac)) !== undefined;
+    const changed = put
+      .map((row) => [row.hostInterface, entriesOf(row, isDerived)] as const)
+      .filter(([port, entries]) => !haveSameTexts(entries, this.#ofRow.get(port) ?? []));
+    for (const [port, entries] of changed) this.#ofRow.set(port, entries);
     return removed.length + changed.length > 0;
   }
 

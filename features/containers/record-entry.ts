@@ -11,6 +11,7 @@ import { parseIp } from "../../base/ip.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPrintable } from "../../base/printable.ts";
+import { unicastMac } from "../../host/allowed-address.ts";
 import { containerIdPattern } from "../../host/attachment.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { isService, nameOf } from "./dns-name.ts";
@@ -32,6 +33,8 @@ export interface RecordEntry {
   readonly priority?: number | undefined;
   /** IPv4 and IPv6, without prefix lengths. */
   readonly addresses: readonly string[];
+  /** The MACs that the container may send from, except the one that follows from its address. LAN ports refuse them. */
+  readonly macs?: readonly string[] | undefined;
   readonly names: readonly Pick<RowName, "name" | "isAlias" | "services">[];
   readonly labelled?: Labelled | undefined;
   readonly isUnhealthy?: boolean | undefined;
@@ -48,6 +51,7 @@ export interface RecordEntry {
 export const nameBytesMax = 253;
 export const addressesMax = 256;
 export const servicesMax = 64;
+const macsMax = 256;
 /** A page has about as many entries or bytes, and an entry never has more bytes. A shared value may have 128 KiB. */
 const pageTarget = { entries: 16, bytes: 16_384 };
 export const entryBytesMax = pageTarget.bytes;
@@ -72,6 +76,7 @@ const Entry = v.object({
   network: wholeNumber(0, 0xffff),
   priority: v.optional(v.number()),
   addresses: v.pipe(v.array(Address), v.maxLength(addressesMax)),
+  macs: v.optional(v.pipe(v.array(v.pipe(v.string(), v.regex(unicastMac))), v.maxLength(macsMax))),
   // An invalid name must not cost a container its labels.
   names: validItems(Name, itemsMax),
   labelled: v.optional(v.object({ namespace: textThat(isNamespace), labels: LabelsSchema })),
@@ -89,7 +94,8 @@ export const recordPages = new SharedValue({
   isWithin: (page, networks) => page.every(({ network }) => networks.some(({ number }) => number === network)),
 });
 
-export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
+/** `isDerived`: whether a MAC follows from an address. */
+export function entriesOf(row: EndpointRow, isDerived = (_mac: string) => false): readonly RecordEntry[] {
   const { name, network, priority, labelled } = row;
   const [id, isUnhealthy] = [idOf(row), row.isUnhealthy || undefined];
   // The container has not started yet, or has stopped while no router ran.
@@ -99,6 +105,9 @@ export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
     (one) => one.name,
   );
   const addresses = addressesOn(row);
+  const macs = [row.mac, ...(row.allowed ?? [])]
+    .map((text) => text.toLowerCase())
+    .filter((text) => unicastMac.test(text) && !isDerived(text));
   const isWithheld = (row.isPending && row.description === undefined) || undefined;
   return [
     {
@@ -108,6 +117,7 @@ export function entriesOf(row: EndpointRow): readonly RecordEntry[] {
       network,
       priority,
       addresses,
+      macs: macs.length === 0 ? undefined : macs.slice(0, macsMax),
       names: Array.from(own.values(), merged),
       labelled,
       isUnhealthy,

@@ -1,4 +1,5 @@
 /** LAN ports: `weave lan add`. */
+import type { DirectoryView } from "../containers/directory.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { HostLan } from "./host-lan.ts";
@@ -10,7 +11,11 @@ const checkEveryMs = 1_000;
 /** The datapath process reports once a second. */
 const processSilentMsMax = 2_500;
 
-export function lanFeature(context: FeatureContext, networks: Networks, machine = lanKernel): HostLan & Feature {
+export function lanFeature(
+  context: FeatureContext,
+  { networks, directory }: { readonly networks: Networks; readonly directory: DirectoryView },
+  machine = lanKernel,
+): HostLan & Feature {
   let last = { reach: 0, at: Number.NEGATIVE_INFINITY };
   const reach = () => {
     const now = context.clock.now();
@@ -24,7 +29,7 @@ export function lanFeature(context: FeatureContext, networks: Networks, machine 
     const connections = context.peers()?.get(context.self)?.connections ?? [];
     context.check(connections.map(({ peer }) => peer));
   };
-  const lan = new HostLan({ ...context, networks, machine, reach, keepReachFresh });
+  const lan = new HostLan({ ...context, networks, directory, machine, reach, keepReachFresh });
   const handlers: Feature["handlers"] = {
     "GET /v1/lan-ports": () => lan.list(),
     "PUT /v1/lan-ports/{port}": (request) => lan.bridge(request),

@@ -6,6 +6,7 @@ import { event } from "../../base/machine.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
+import type { DirectoryView } from "../containers/directory.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
@@ -18,10 +19,13 @@ import { endpointsOf, hostEndsOf, tunnelEnds } from "./tunnel-ends.ts";
 
 interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "keepReachFresh" | "machine"> {
   readonly networks: Pick<Networks, "find" | "get" | "hold" | "release">;
+  readonly directory: Pick<DirectoryView, "all" | "watch">;
 }
 
 const pauseMs = 2_000;
 const routedRefusal = "a routed mesh (--mode routed) has no shared Ethernet. Use weave route add";
+/** Routers of a LAN may share a MAC of VRRP with a container (RFC 9568, 7.3). */
+const virtualRouterMac = /^00:00:5e:00:0[12]:/;
 const holderOf = (port: string) => `LAN port ${port}`;
 
 export class HostLan {
@@ -36,6 +40,8 @@ export class HostLan {
   readonly #unusable = new Map<string, string>();
   /** By port, the JSON of the filter that its rules have. */
   readonly #written = new Map<string, string>();
+  /** A reconciliation waits for its turn, and will see all changes until then. */
+  #isFilterDue = false;
   #hasBegun = false;
   #isClosed = false;
 
@@ -55,6 +61,9 @@ export class HostLan {
     // The router may have ended in the middle of `weave lan add` or `weave lan rm`.
     await this.#parts.machine.releaseLanPorts(this.#settings.map(({ port }) => port));
     this.#hasBegun = true;
+    this.#parts.directory.watch(({ added, removed }) => {
+      if ([...added, ...removed].some(({ macs }) => macs !== undefined)) this.#filterChanged();
+    });
     await this.#inTurn(() => this.#readSettings());
     this.#parts.kernel.watch(() => this.#inTurn(() => this.#reconcile(true)), pauseMs);
     this.#parts.kernel.watch(({ host }) => (host ? this.#inTurn(() => this.#shareEnds()) : undefined), pauseMs);
@@ -72,7 +81,21 @@ export class HostLan {
 
   /** The filter depends on the ring's range. */
   ownersChanged(): void {
-    this.#inBackground(() => this.#reconcile(false));
+    this.#filterChanged();
+  }
+
+  /** A host's id is the MAC of its bridges. */
+  membersChanged(): void {
+    this.#filterChanged();
+  }
+
+  #filterChanged(): void {
+    if (this.#isFilterDue) return;
+    this.#isFilterDue = true;
+    this.#inBackground(() => {
+      this.#isFilterDue = false;
+      return this.#reconcile(false);
+    });
   }
 
   update(names: ReadonlySet<string>): void {
@@ -82,7 +105,7 @@ export class HostLan {
     // After a host's disk was put back to an earlier day, the mesh returns the settings that the host stored since.
     if (changedPorts.some(({ host }) => host === this.#parts.self)) this.#inBackground(() => this.#readSettings());
     if (changedPorts.length > 0) this.#inBackground(() => this.#shareEnds());
-    if (haveEndsChanged) this.#inBackground(() => this.#reconcile(false));
+    if (haveEndsChanged) this.#filterChanged();
   }
 
   async #readSettings(): Promise<void> {
@@ -258,14 +281,25 @@ export class HostLan {
     await this.#parts.networks.release(holderOf(port));
   }
 
-  #filterOf({ shareDhcp }: PortSetting): LanFilter {
+  #filterOf({ network, shareDhcp }: PortSetting): LanFilter {
     const own = hostEndsOf(this.#parts.machine.ownAddresses(), this.#parts.port);
     return {
       range: this.#parts.settings().range,
       ipv6Prefix: this.#parts.ipam().ipv6Prefix,
+      meshMacs: this.#meshMacsOn(network),
       sharesDhcp: shareDhcp,
       tunnelEnds: endpointsOf([own, ...this.#ends.all().map(([, ends]) => ends)]),
     };
+  }
+
+  #meshMacsOn(network: string): readonly string[] {
+    const { mac, members, directory, networks } = this.#parts;
+    const ofContainers = directory
+      .all()
+      .flatMap((entry) => (entry.macs && networks.find(entry.network)?.name === network ? entry.macs : []))
+      .map((one) => one.toLowerCase())
+      .filter((one) => !virtualRouterMac.test(one));
+    return [...new Set([mac, ...members().hosts.map(({ id }) => id), ...ofContainers])].sort();
   }
 
   #portParts(): LanPortParts {

@@ -24,6 +24,7 @@ async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {
     lanRules("lan0", 0, {
       range: { address: 0x0a200000, prefixLength: 12 },
       ipv6Prefix: Buffer.from("fd0000770000000000000000", "hex"),
+      meshMacs: [],
       sharesDhcp,
       tunnelEnds: ["192.168.5.2", "2001:db8::2"].map((host) => ({ host, port: 443 })),
     }),

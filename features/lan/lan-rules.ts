@@ -72,6 +72,8 @@ export const lanSets = {
 
 const { open, leased, devices, remotes, containers } = lanSets;
 
+const meshMacs: NamedSet = { name: "mesh_macs", key: "ether_addr" };
+
 const tunnelEndSets = [
   { family: "IPv4", header: "ip", name: "tunnel_ends", key: ["ipv4_addr", "inet_service"] },
   { family: "IPv6", header: "ip6", name: "tunnel_ends6", key: ["ipv6_addr", "inet_service"] },
@@ -82,6 +84,8 @@ export interface LanFilter {
   readonly range: Cidr;
   /** Undefined until the mesh has one. */
   readonly ipv6Prefix: Uint8Array | undefined;
+  /** The MACs of all hosts' bridges, and those of containers that do not follow from an address. */
+  readonly meshMacs: readonly string[];
   readonly sharesDhcp: boolean;
   /** TCP and UDP from or to these would run the mesh through itself (tunnel-ends.ts). */
   readonly tunnelEnds: readonly Endpoint[];
@@ -158,7 +162,7 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
       [isHello, goto("hello_received")],
       [match("iifname", "!=", set(open.name)), drop],
       ...localRules(filter),
-      [match("ether saddr", "==", set(containers.name)), drop],
+      ...[meshMacs, containers].map(({ name }) => [match("ether saddr", "==", set(name)), drop]),
       ...fromMesh.map((isFromMesh) => [isFromMesh, drop]),
       [match("meta protocol", "==", "ip6"), goto("ipv6")],
       [match("meta l4proto", "==", "igmp"), goto("igmp")],
@@ -219,5 +223,10 @@ export function lanRules(port: string, index: number, filter: LanFilter): TableS
       filter.tunnelEnds.filter(({ host }) => familyOf(host) === family).map((end) => [end.host, end.port]),
     ),
   );
-  return { ...lanTableOf(port), sets: [...Object.values(lanSets), ...ends], chains, revision: index };
+  return {
+    ...lanTableOf(port),
+    sets: [...Object.values(lanSets), setOf(meshMacs, filter.meshMacs), ...ends],
+    chains,
+    revision: index,
+  };
 }

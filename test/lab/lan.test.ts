@@ -2,6 +2,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { arrivals, type Device, flows, lanLab } from "./lan-lab.ts";
 import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
+import { macOf } from "./tap-capture.ts";
 
 // The kernel carries frames between the hosts by VXLAN.
 const lab = meshLab({ hosts: 3, words: [trustedUnderlay] });
@@ -111,6 +112,25 @@ test("a device cannot send as a container, with a VLAN tag, or to the spanning t
   await seen.printed("c0ffee00");
   expect(seen.stdout().match(/.*deadbeef/g)).toBeNull();
   await Promise.all([seen.stop(), asked.stop()]);
+});
+
+test("a device cannot send from the MAC of a bridge or of a container that never sent to the LAN", async () => {
+  const [allowed, free] = ["02:00:00:00:51:01", "02:00:00:00:51:02"];
+  const netns = lab.containers().find(({ name }) => name === "h3c1")?.netns ?? "";
+  // Outside the range, the container's MAC does not follow from its address.
+  await lab.ok("h3", "weave", "attach", "--interface", "quiet", "--allow-address", allowed, "192.168.6.9/24", netns);
+  const bridges = await Promise.all(["h1", "h2", "h3"].map((host) => macOf(lab, host, "weave")));
+  const macs = [...bridges, await macOf(lab, "h3c1", "quiet"), allowed];
+  const refused = () => lab.ok("h1", "nft", "list set netdev weave_lan_lan0 mesh_macs");
+  await until(async () => (await refused()).includes(allowed), { what: "the container's record" });
+  const seen = await far.frames("record", "88b7");
+  // Earlier tests have sent to the LAN.
+  await lab.ok("h1", "nft", "flush set netdev weave_lan_lan0 containers");
+  const from = (mac: string, end: string) => `ffffffffffff${hex(mac)}88b7`.padEnd(120, "0") + end;
+  await near.frames("send", ...macs.map((mac) => from(mac, "deadbeef")), from(free, "c0ffee00"));
+  await seen.printed("c0ffee00");
+  expect(seen.stdout().match(/.*deadbeef/g)).toBeNull();
+  await seen.stop();
 });
 
 test("a device does not reach the host through the port", async () => {

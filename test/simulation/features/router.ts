@@ -85,7 +85,7 @@ export class FeatureRouter {
     this.names = namesFeature(context, dns, { networks, directory, own: undefined as never });
     this.lan = lanFeature(
       context,
-      networks,
+      { networks, directory },
       lan.kernelOf(site, (call) => this.inKernel(call)),
     );
     const entrances = { apply: async () => {}, routes: undefined as never };
