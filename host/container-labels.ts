@@ -1,8 +1,9 @@
 /**
  * The labels that a user gave a container of Docker or podman. Both runtimes merge the image's labels into the container's. The
- * author of an image must not choose a container's policies or routes, so those labels are left out (decision 0079).
+ * author of an image must not choose a container's policies or routes, so those labels are left out, and an image
+ * with a label of weave is refused (decision 0079).
  */
-import { fieldsAt, isFields } from "../base/fields.ts";
+import { fieldsAt, isFields, shown } from "../base/fields.ts";
 import type { Container } from "./container.ts";
 import { readDocker } from "./docker.ts";
 import { hostError } from "./error.ts";
@@ -10,13 +11,14 @@ import { run } from "./run.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
+export const weavePrefix = "weave.";
 const composePrefix = "com.docker.compose.";
 export const composeProject = `${composePrefix}project`;
 const composeService = `${composePrefix}service`;
 /** Compose 2 sets the last to the id of the image, which the image cannot contain. */
 const composeProofs = ["container-number", "config-hash", "image"].map((name) => composePrefix + name);
 
-/** Asks the runtime about the image, unless the container has no labels. @throws HOST_IMAGE_UNKNOWN */
+/** Asks the runtime about the image, unless the container has no labels. @throws HOST_IMAGE_UNKNOWN, HOST_IMAGE_REFUSED */
 export async function ownLabelsOf(
   container: Pick<Container, "runtime" | "name" | "labels" | "image">,
 ): Promise<Labels> {
@@ -25,9 +27,16 @@ export async function ownLabelsOf(
   const inspected = await (runtime === "docker"
     ? readDocker(`/images/${encodeURIComponent(image)}/json`)
     : podmanImage(image));
-  if (isFields(inspected)) return withoutInherited(labels, fieldsAt(fieldsAt(inspected, "Config"), "Labels"));
-  const text = `${runtime} did not describe the image of ${name}, so its own labels are unknown. If the image was removed, create the container again`;
-  throw hostError("HOST_IMAGE_UNKNOWN", text, { container: name, image });
+  if (!isFields(inspected)) {
+    const text = `${runtime} did not describe the image of ${name}, so its own labels are unknown. If the image was removed, create the container again`;
+    throw hostError("HOST_IMAGE_UNKNOWN", text, { container: name, image });
+  }
+  const ofImage = fieldsAt(fieldsAt(inspected, "Config"), "Labels");
+  // Left out, it would cancel the same label of the user, such as the namespace that confines the container.
+  const label = Object.keys(ofImage).find((key) => key.startsWith(weavePrefix));
+  if (label === undefined) return withoutInherited(labels, ofImage);
+  const text = `the image of ${name} has the label ${shown(label)}, and an image must not choose a container's policies, routes or names. Build the image without labels that start with "${weavePrefix}", and set them with --label`;
+  throw hostError("HOST_IMAGE_REFUSED", text, { container: name, image, label });
 }
 
 /**

@@ -33,6 +33,8 @@ export type HostErrorCode =
   | "HOST_CONTAINER_UNKNOWN"
   /** The runtime does not describe a container's image. Facts: container, image. */
   | "HOST_IMAGE_UNKNOWN"
+  /** A container's image has a label that starts with `weave.`. Facts: container, image, label. */
+  | "HOST_IMAGE_REFUSED"
   /** Several different namespaces answer to the text. Facts: container, matches. */
   | "HOST_CONTAINER_AMBIGUOUS"
   /** The container exists and does not run. Facts: container, runtime. */

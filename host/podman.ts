@@ -12,6 +12,9 @@ export interface PodmanEvent {
   readonly status: string | undefined;
 }
 
+/** A container's start waits for podman's log of events. */
+const logMsMax = 10_000;
+
 /** False only if that is certain. Unlike `podman inspect`, it does not wait for a container that is starting. */
 export function mayBeKnownToPodman(id: string): Promise<boolean> {
   return run("podman", ["container", "exists", id], { acceptStatus: [0, 1] }).then(
@@ -20,12 +23,16 @@ export function mayBeKnownToPodman(id: string): Promise<boolean> {
   );
 }
 
-/** From the log of events, which does not wait either. Undefined: the container is older than an hour, or podman has no log. */
+/** From the log of events, which does not wait either. Undefined: podman has no log, or the event has left it. */
 export async function createdInPodman(id: string): Promise<Pick<Container, "labels" | "image"> | undefined> {
-  const filters = ["--filter=event=create", `--filter=container=${id}`];
-  const fields: unknown = await run("podman", ["events", "--stream=false", "--since=1h", "--format=json", ...filters])
-    .then(({ stdout }) => JSON.parse(stdout))
-    .catch(() => undefined);
+  const words = ["events", "--stream=false", "--format=json", "--filter=event=create", `--filter=container=${id}`];
+  const read = (...since: string[]) =>
+    run("podman", [...words, ...since], { timeoutMs: logMsMax }).then(
+      ({ stdout }) => parseJson(stdout),
+      () => undefined,
+    );
+  // The whole journal takes long to read, and most containers start soon after their creation.
+  const fields = (await read("--since=1h")) ?? (await read());
   if (!isFields(fields)) return undefined;
   return { labels: fieldsAt(fields, "Attributes") as Container["labels"], image: textAt(fields, "Image") };
 }

@@ -79,6 +79,7 @@ const kindOfCode: Readonly<Record<OtherCode, ExitKind> & Partial<Record<KnownCod
   HOST_INVALID_ARGUMENT: "usage",
   HOST_NAMESPACE_INVALID: "unknown",
   HOST_IMAGE_UNKNOWN: "failed",
+  HOST_IMAGE_REFUSED: "failed",
   HOST_CONTAINER_NOT_RUNNING: "refused",
   HOST_CONTAINER_IN_HOST_NETWORK: "refused",
   HOST_REQUIREMENT_MISSING: "unavailable",

@@ -7,6 +7,7 @@ import { version } from "../../api/version.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, textAt, wrong } from "../../base/fields.ts";
+import type { Reported } from "../../features/containers/descriptions.ts";
 import { checkedAddress } from "../../features/containers/dns-name.ts";
 import type { Gateways } from "../../features/containers/gateway.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
@@ -15,6 +16,7 @@ import type { Feature, FeatureContext } from "../../features/feature.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
+import { weavePrefix } from "../../host/container-labels.ts";
 import { createdInPodman, mayBeKnownToPodman } from "../../host/podman.ts";
 import { namespaceOf } from "../namespace.ts";
 import { inputOf, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupported } from "./call.ts";
@@ -76,11 +78,15 @@ async function create({ overlay }: Parts, input: Fields, signal: AbortSignal): P
 async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSignal): Promise<Fields> {
   const { overlay } = parts;
   const { owner, network, mac } = setup;
-  if (!(await mayBeKnownToPodman(owner.container)))
+  const [isKnown, created] = await Promise.all([mayBeKnownToPodman(owner.container), createdOf(overlay, setup)]);
+  if (!isKnown)
     throw unsupported(
       "the router cannot read this container's labels, because `podman ps --all` does not list it for root. " +
         "Run the router on podman's host, and choose podman's storage in /etc/containers/storage.conf, not with --root",
     );
+  // Only now can the start still fail. Without the event, a wrong label keeps the port closed (containers.ts).
+  if (created && Object.keys(created.labels ?? {}).some((key) => key.startsWith(weavePrefix)))
+    await overlay.containers.stored.describe(created).catch(unlessImageIsUnknown);
   // Also here: the network may have been removed from the mesh since podman stored it.
   const subnet = await overlay.ensureNetwork(network.name, network.subnet, signal);
   const addressRequests = addressRequestsFor(subnet, setup.ipv4);
@@ -97,7 +103,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     netns,
     network: network.name,
     addressRequests,
-    lessee: await lesseeOfStarting(overlay, setup),
+    lessee: await lesseeOfStarting(overlay, setup, created),
     ipv6: hasIpv6 ? undefined : [],
     extras: { mac, routes },
     // Unhealthy until its port is open.
@@ -124,15 +130,25 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
   };
 }
 
-/** As in `Joining`. Undefined: the container has no lease, or podman does not report its labels yet. */
+/** The starting container, with labels unless this host has stored them. Undefined: podman does not report them yet. */
+async function createdOf({ containers: { stored } }: Overlay, setup: Setup): Promise<Reported | undefined> {
+  const [id, [name = ""]] = [setup.owner.container, setup.names];
+  const created = stored.get(id)?.lessee ? {} : await createdInPodman(id);
+  return created && { id, name, runtime: "podman", ...created };
+}
+
+/** The event names the image by its tag, which may be gone. The router later asks for the image by its id. */
+function unlessImageIsUnknown(error: unknown): void {
+  if (!(error instanceof WeaveError && error.code === "HOST_IMAGE_UNKNOWN")) throw error;
+}
+
+/** As in `Joining`. Undefined: the container has no lease, or its labels are unknown. */
 async function lesseeOfStarting(
   { containers: { stored }, networks }: Overlay,
   setup: Setup,
+  created: Reported | undefined,
 ): Promise<string | undefined> {
-  const [id, [name = ""]] = [setup.owner.container, setup.names];
-  if (!stored.mayHaveLease({ id, name })) return undefined;
-  const created = stored.get(id)?.lessee ? {} : await createdInPodman(id);
-  const lessee = created && (await stored.lesseeFor({ id, name, runtime: "podman", ...created }));
+  const lessee = created && stored.mayHaveLease(created) ? await stored.lesseeFor(created) : undefined;
   return lessee && lesseeOn(networks.get(setup.network.name ?? defaultNetworkName).number, lessee);
 }
 

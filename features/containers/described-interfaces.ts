@@ -17,7 +17,7 @@ import { type EndpointRow, idOf } from "./endpoint-row.ts";
 import { type AddressOwner, isDockers, ownerBy, portOf } from "./owners.ts";
 import { placeOf } from "./placement.ts";
 import { displayName, type RowWriter, withLabels } from "./row-writer.ts";
-import { type Settings, settingLabels } from "./settings.ts";
+import type { Settings } from "./settings.ts";
 import type { StoredContainers } from "./stored-containers.ts";
 
 export interface Described {
@@ -93,9 +93,8 @@ export class DescribedInterfaces {
       const isOnWeave = isRunning ? await this.#route(before, container, destinations) : true;
       if (allowed?.join() !== before.allowed?.join()) await reconcileAllowed({ ...before, allowed });
       const row = await this.#open(before, aliases);
-      const ignored = settingLabels.filter((key) => isRunning && key in (description.fromLabels.ignored ?? {}));
-      const warnings = ignored.map((key) => `its label ${key} has no effect, because its image has the same one`);
-      if (hasRoutes && !isOnWeave) warnings.push("its routes have no effect, because it is not on the network weave");
+      const warnings =
+        hasRoutes && !isOnWeave ? ["its routes have no effect, because it is not on the network weave"] : [];
       this.#report(row, warnings.length === 0 ? undefined : `container ${container.name}: ${warnings.join("; ")}`);
       return { row, destinations, hasRoutes, warnings };
     } catch (error) {

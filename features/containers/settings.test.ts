@@ -12,7 +12,7 @@ const texts = fc.dictionary(fc.string(), fc.string());
 test("whatever labels an image has, they grant nothing and select nothing", () => {
   fc.assert(
     fc.property(texts, (more) => {
-      const image = { ...more, ...compose, ...created, "weave.route": "default", "weave.typo": "" };
+      const image = { ...more, ...compose, ...created };
       expect(settingsOf(withoutInherited(image, image))).toEqual({ labels: {} });
     }),
   );

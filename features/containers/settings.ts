@@ -2,7 +2,7 @@
 import { apiError } from "../../api/error.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
-import { composeProject } from "../../host/container-labels.ts";
+import { composeProject, weavePrefix } from "../../host/container-labels.ts";
 import { destinationsOf } from "./container-routes.ts";
 
 /** An absent field is not set. */
@@ -20,8 +20,7 @@ export interface Settings {
   readonly ignored?: Readonly<Record<string, string>> | undefined;
 }
 
-const prefix = "weave.";
-export const settingLabels = ["namespace", "name", "route", "allow-address"].map((flag) => prefix + flag);
+const settingLabels = ["namespace", "name", "route", "allow-address"].map((flag) => weavePrefix + flag);
 
 /**
  * `labels`: the container's own. Those that Kubernetes' syntax cannot hold are skipped. `all` includes those of its image.
@@ -31,7 +30,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
   const entries = Object.entries(labels);
   const invalid = (key: string, wanted: string) =>
     apiError("API_REQUEST_INVALID", `the label ${key}=${labels[key]} is not valid. Use ${wanted}`, { field: key });
-  const unknown = entries.find(([key]) => key.startsWith(prefix) && !settingLabels.includes(key));
+  const unknown = entries.find(([key]) => key.startsWith(weavePrefix) && !settingLabels.includes(key));
   if (unknown !== undefined)
     throw apiError("API_REQUEST_INVALID", `unknown label ${unknown[0]}. Use one of ${settingLabels.join(", ")}`, {
       field: unknown[0],
@@ -46,11 +45,9 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     throw invalid("weave.allow-address", "addresses, networks without host bits, or MAC addresses");
   const routes = listAt("weave.route");
   routes?.forEach(destinationsOf);
-  const ignored = Object.entries(all).filter(
-    ([key, value]) => !(key in labels) && (settingLabels.includes(key) || isLabelValue(value)),
-  );
+  const ignored = Object.entries(all).filter(([key, value]) => !(key in labels) && isLabelValue(value));
   const selectable = entries.filter(
-    ([key, value]) => !key.startsWith(prefix) && isLabelKey(key) && isLabelValue(value),
+    ([key, value]) => !key.startsWith(weavePrefix) && isLabelKey(key) && isLabelValue(value),
   );
   return {
     namespace,

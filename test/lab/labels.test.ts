@@ -167,13 +167,15 @@ test("a policy covers a container's addresses on all networks", async () => {
 });
 
 test("the labels of an image grant nothing, and a container with a wrong label does not start", async () => {
-  const labels = "app=web weave.route=default com.docker.compose.project=my_shop com.docker.compose.service=web";
+  const labels = "app=web com.docker.compose.project=my_shop com.docker.compose.service=web";
   await docker("h2", "commit", "--change", `LABEL ${labels}`, "other", "impostor");
   await start("h2", "impostor", "impostor");
   expect(await Promise.all([reaches("impostor", "pg"), reaches("impostor", dbAddress)])).toEqual([false, false]);
-  expect(await docker("h2", "exec", "impostor", "ip", "route", "get", "192.0.2.1")).toContain("dev eth1");
-  const warns = async () => (await lab.ok("h2", "weave", "status")).includes("impostor: its label weave.route has no");
-  await until(warns, { what: "the warning about the image's label" });
+  await docker("h2", "commit", "--change", "LABEL weave.namespace=jail", "other", "sly");
+  for (const flags of [[], ["--label", "weave.namespace=jail"], ["--label", "weave.namespace=other"]]) {
+    const { stderr } = await lab.exec("h2", dockerClient, "run", "--rm", "--network", "weave", ...flags, "sly", "true");
+    expect(stderr).toMatch(/image of .* has the label .*weave\.namespace/);
+  }
   await docker("h2", "commit", "--change", "LABEL app=db", "other", "labelled");
   await start("h2", "repeated", "--label", "app=db", "labelled");
   expect(await lab.ok("h2", "weave", "status")).toContain("the policy default/db does not select repeated");

@@ -132,8 +132,16 @@ test("the labels of an image select nothing", async () => {
   expect(await shell(`podman run --rm --network mesh labelled sh -c '${line}'`)).toBe("hello\nfailed");
 });
 
-test("a wrong label keeps the port closed, and weave status says why", async () => {
-  await start("wrong", "--label weave.rout=default");
+test("a container with a wrong label does not start, nor one whose image has a label of weave", async () => {
+  await shell("podman commit -q --change LABEL=weave.namespace=jail web sly");
+  const refusal = async (words: string) =>
+    (await lab.exec("h1", "sh", "-c", `podman run --rm --network mesh ${words} true`)).stderr;
+  expect(await refusal("--label weave.namespace=jail sly")).toMatch(/image of .* has the label .*weave\.namespace/);
+  expect(await refusal(`--label weave.rout=default ${webImage}`)).toContain("unknown label weave.rout.");
+});
+
+test("without podman's events a wrong label keeps the port closed, and weave status says why", async () => {
+  await shell(`podman --events-backend none run -d --network mesh --name wrong --label weave.rout=default ${webImage}`);
   const isReported = async () => (await lab.exec("h1", "weave", "status")).stdout.includes("unknown label weave.rout.");
   await until(isReported, { what: "the warning" });
   expect(await inside("web", get(await addressOf("wrong")))).toBe("failed");
