@@ -17,7 +17,7 @@ interface Addon {
    */
   openNetlink(netns: string, protocol: number, isForChanges: boolean): number;
   /** A descriptor, or a negative errno. With `peerPort` 0 it does not connect, and a TCP socket listens. */
-  openSocketIn(netns: string, isStream: boolean, address: number, port: number, peer: number, peerPort: number): number;
+  openSocketIn(netns: string, isStream: boolean, address: number, mark: number, peer: number, peerPort: number): number;
   /** The kernel's messages in answer, or an errno. One at a time for each descriptor. */
   askNetlink(
     descriptor: number,

@@ -7,6 +7,7 @@ import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunPaths } from "../api/paths.ts";
+import { WeaveError } from "../base/error.ts";
 import type { FastPathMode } from "../datapath/kernel/fast-path.ts";
 import {
   ensureProcess,
@@ -16,6 +17,7 @@ import {
   type ProcessOptions,
   processFlags,
 } from "../datapath/process-client.ts";
+import { userOfUdpPort } from "../host/port-holder.ts";
 import { run } from "../host/run.ts";
 import { overlayTap } from "../host/tap.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -34,6 +36,7 @@ async function openDatapath(
   events: ProcessEvents,
   unit: { readonly name: string; readonly flagsFile: string } | undefined,
 ): Promise<{ readonly connection: ProcessConnection; readonly started: boolean }> {
+  assertPortUnused(options.port);
   if (unit === undefined) {
     const { started } = await ensureProcess(options);
     return { connection: await ProcessClient.connect(options.socket, events), started };
@@ -49,6 +52,14 @@ async function openDatapath(
     if (!(connection instanceof Error)) return { connection, started: true };
     if (performance.now() > deadline) throw connection;
   }
+}
+
+/** A process that a service manager starts cannot report this to the router. Our own socket is root's. @throws DATAPATH_NOT_STARTED */
+function assertPortUnused(port: number): void {
+  const user = userOfUdpPort(port);
+  if (user === undefined) return;
+  const text = `cannot bind UDP port ${port}: a program of user ${user} uses it. Stop the program that weave doctor names, or use --port`;
+  throw new WeaveError("DATAPATH_NOT_STARTED", text, { port, user });
 }
 
 /** Starts and watches the datapath process for this configuration. */

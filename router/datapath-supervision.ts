@@ -55,6 +55,8 @@ export class DatapathSupervision {
   #timer: NodeJS.Timeout | undefined;
   #watchdog: NodeJS.Timeout | undefined;
   #silentChecks = 0;
+  /** Why the last attempt to start a process failed. */
+  #failure: string | undefined;
 
   constructor(deps: SupervisionDeps) {
     this.#deps = deps;
@@ -93,6 +95,10 @@ export class DatapathSupervision {
     this.send({ kind: "underlay", mtu: this.#underlayMtu, addresses: this.#addresses });
   }
 
+  warnings(): readonly string[] {
+    return this.#failure === undefined ? [] : [`no packets pass to other hosts: ${this.#failure}`];
+  }
+
   /** How many processes were started. */
   starts(): number {
     return this.#starts;
@@ -126,6 +132,7 @@ export class DatapathSupervision {
         if (!this.#ended) this.#lost(reason, performance.now() - upSince);
       },
     });
+    this.#failure = undefined;
     if (started) this.#starts++;
     if (isDown) return; // it died while we connected, and the next attempt is under way
     if (this.#ended) return connection.close();
@@ -167,6 +174,7 @@ export class DatapathSupervision {
     this.#timer = setTimeout(() => {
       if (this.#ended) return;
       this.#open().catch((error: Error) => {
+        this.#failure = error.message;
         this.#deps.event(event("error", "datapath-not-started", { reason: error.message, retryMs: this.#retryMs }));
         this.#retryLater();
       });

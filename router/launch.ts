@@ -56,6 +56,7 @@ import { Times } from "./metrics/times.ts";
 import { bringUpNetwork } from "./network.ts";
 import { dialRefusal, proxyAddressesFeature } from "./own-traffic.ts";
 import { packetPathOf } from "./packet-path.ts";
+import { PortGuard } from "./port-guard.ts";
 import { recoveryPhraseWarnings } from "./recovery-phrase-file.ts";
 import { Servers } from "./servers.ts";
 import { isWithinNetworks, validateValue } from "./shared-values.ts";
@@ -200,7 +201,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     isMember: (host) => core.isMember(host),
     feed: (input) => driver.feed(input),
   });
-  const servers = new Servers(parts);
+  const servers = new Servers({ ...parts, guard: new PortGuard(context, config) });
   const kube = config.kubernetes && (await import("./kubernetes.ts"));
   const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
 
@@ -226,7 +227,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
         return transport.listen();
       },
     },
-    { name: "datapath process", begin: () => path.process.start() },
+    { name: "datapath process", begin: () => path.process.start(), warnings: () => path.process.warnings() },
     {
       name: "protocols",
       begin() {

@@ -13,25 +13,31 @@ import { createApiServer, listenOn } from "../api/server/http.ts";
 import { readRequest } from "../api/server/request.ts";
 import { assert } from "../base/assert.ts";
 import { ignoredErrors } from "../base/ignored-errors.ts";
+import type { Task } from "../host/periodic.ts";
 import { sourceStack } from "../host/source-stack.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterLog } from "./log.ts";
 import { MapServer } from "./map/map-server.ts";
 import { type MetricsServer, serveMetrics } from "./metrics/metrics-server.ts";
 import type { Reading } from "./metrics/reading.ts";
+import type { PortGuard } from "./port-guard.ts";
 
 interface ServersParts {
   readonly config: RouterConfig;
   readonly paths: RunPaths;
   readonly log: RouterLog;
+  readonly guard: PortGuard;
 }
 
 /** For handlers that wait for other hosts. */
 const callMs = 60_000;
+const retryEveryMs = 2_000;
 
 export class Servers {
   readonly name = "servers";
+  readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#retryMetrics() }];
   readonly #parts: ServersParts;
+  #serveMetrics = async () => {};
   #metrics: MetricsServer | undefined;
   #map: MapServer | undefined;
   #api: Server | undefined;
@@ -46,6 +52,10 @@ export class Servers {
     return [this.#metrics?.warning ?? []].flat();
   }
 
+  async #retryMetrics(): Promise<void> {
+    if (this.#metrics?.warning !== undefined && this.#api?.listening) await this.#serveMetrics();
+  }
+
   /** Sets the one listener for HTTP probes that find the router not ready. */
   onNotReady(listener: () => void): void {
     this.#notReady = listener;
@@ -53,7 +63,7 @@ export class Servers {
 
   /** `further`: the measurements that the status lacks. @throws ROUTER_ALREADY_RUNNING */
   async open(given: Partial<Handlers>, further: () => Promise<Pick<Reading, "features" | "times">>): Promise<void> {
-    const { config, paths, log } = this.#parts;
+    const { config, paths, log, guard } = this.#parts;
     // Callers use the API, which opens after the map.
     const handlers = complete({ ...given, "POST /v1/map/link": () => (this.#map as MapServer).link() });
     const { signal } = new AbortController();
@@ -72,11 +82,15 @@ export class Servers {
       cpuSeconds: cpuSeconds(),
       ...(await further()),
     });
-    this.#metrics = await serveMetrics(config.metricsAt, { ready, reading });
+    this.#serveMetrics = async () => {
+      this.#metrics = await serveMetrics(config.metricsAt, { ready, reading });
+      await guard.apply(config.metricsAt !== undefined && this.#metrics.warning === undefined);
+    };
+    await this.#serveMetrics();
     for (const warning of this.warnings()) log.logger.warn(warning);
     const onFault = (error: unknown) => log.logger.error({ error: sourceStack(error) }, "api-fault");
     const { id: self } = (await status()).router;
-    this.#map = new MapServer({ port: defaultMapPort, self, keyFile: paths.mapKey }, handlers, onFault);
+    this.#map = new MapServer({ port: defaultMapPort, self, keyFile: paths.mapKey, guard }, handlers, onFault);
     await this.#map.resume();
     this.#api = createApiServer(handlers, onFault);
     await listenOn(this.#api, paths.socket);

@@ -1,6 +1,6 @@
 /** Starts and ends the router: under systemd or, without systemd, under the supervisor (`router/supervisor.sh`). */
 
-import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
 import { isProblem } from "../api/error.ts";
@@ -12,6 +12,7 @@ import { parseJson } from "../base/fields.ts";
 import { placeFile } from "../host/place-file.ts";
 import { installation, routerProgram } from "../host/program.ts";
 import { run, runInBackground } from "../host/run.ts";
+import { readText } from "../host/text-file.ts";
 import { cliError } from "./error.ts";
 import { endSupervisor, isAlive, supervisorPid } from "./processes.ts";
 import { storeSettings } from "./stored-settings.ts";
@@ -86,14 +87,13 @@ function startSupervisor(): Promise<number> {
 
 /** `supervisor`: its process id; undefined under systemd. */
 async function awaitReady(supervisor: number | undefined): Promise<StatusView> {
-  const { failure } = runPaths(process.env);
   const log = supervisor === undefined ? "journalctl -u weave" : supervisorLog;
   const client = new WeaveClient({ timeoutMs: 5_000 });
   for (const deadline = performance.now() + 1_000 * readySeconds; performance.now() < deadline; await sleep(pollMs)) {
     const status = await client.call("GET /v1/status").catch(() => undefined);
     if (status !== undefined) return status;
     const hasEnded = supervisor !== undefined && !isAlive(supervisor);
-    const reason = existsSync(failure) ? errorIn(readFileSync(failure, "utf8")) : undefined;
+    const reason = lastFailure();
     if (reason !== undefined) throw reason;
     if (hasEnded) throw cliError("LAUNCH_FAILED", `the router ended before it was ready; see ${log}`, { log });
   }
@@ -101,6 +101,11 @@ async function awaitReady(supervisor: number | undefined): Promise<StatusView> {
     log,
     seconds: readySeconds,
   });
+}
+
+/** Why the router's last start failed. Undefined: it did not fail. */
+export function lastFailure(): WeaveError | undefined {
+  return errorIn(readText(runPaths(process.env).failure) ?? "");
 }
 
 function errorIn(text: string): WeaveError | undefined {

@@ -2,9 +2,10 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
-import { invalidField } from "../api/error.ts";
+import { apiError, invalidField } from "../api/error.ts";
 import { whyNotReady } from "../api/readiness.ts";
 import type { ReadyView, StatusView } from "../api/status.ts";
+import type { WeaveError } from "../base/error.ts";
 import { cliError } from "./error.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { type Summary, summaryText } from "./hosts-text.ts";
@@ -30,7 +31,15 @@ export interface StatusOptions {
   readonly wait?: string;
 }
 
-export async function status(view: string | undefined, options: StatusOptions): Promise<void> {
+export function status(view: string | undefined, options: StatusOptions): Promise<void> {
+  return show(view, options).catch(async (error: WeaveError) => {
+    const failure = error.code === "API_UNREACHABLE" && (await import("./router-service.ts")).lastFailure();
+    if (!failure) throw error;
+    throw apiError("API_UNREACHABLE", `no router runs, because its last start failed: ${failure.message}`, error.facts);
+  });
+}
+
+async function show(view: string | undefined, options: StatusOptions): Promise<void> {
   const client = new WeaveClient();
   const output = { json: options.json ?? false };
   if (options.ready === true || options.wait !== undefined) return showReady(options);

@@ -10,7 +10,9 @@ import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { allowForwarding } from "../../host/firewall.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { vxlanPortOf } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
+import { userOfUdpPort } from "../../host/port-holder.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
 import { overlayVni } from "./fast-path.ts";
 import type { FastPathCounters } from "./fast-path-entries.ts";
@@ -116,12 +118,10 @@ export class KernelPath {
   #route(): void {
     const { settings, routed } = this.#parts;
     const { mode, mtu, controlPort } = settings;
-    // The port of a bridged mesh's VXLAN is taken: in a mesh that routes, probes use it.
-    const port = controlPort < 65_534 ? controlPort + 2 : controlPort - 2;
     this.#routed = new RoutedShell({
       ...this.#parts,
       settings: routed,
-      tunnels: { mac: routed.mac, range: routed.range, mtu, port, vni: overlayVni },
+      tunnels: { mac: routed.mac, range: routed.range, mtu, port: tunnelPortOf(controlPort), vni: overlayVni },
       allowsTunnels: mode === "plain" || mode === "trusted",
     });
     this.#routed.begin();
@@ -150,7 +150,18 @@ export class KernelPath {
   warnings(): readonly string[] {
     const ownership = this.#routed && this.#parts.ownership();
     const unrouted = ownership && unroutedText(ownership);
-    return unrouted === undefined ? [] : [unrouted];
+    return [...(unrouted === undefined ? [] : [unrouted]), ...this.#portWarnings()];
+  }
+
+  #portWarnings(): readonly string[] {
+    const { mode, controlPort } = this.#parts.settings;
+    if (mode !== "plain" && mode !== "trusted") return [];
+    return [vxlanPortOf(controlPort), ...(this.#routed ? [tunnelPortOf(controlPort)] : [])].flatMap((port) => {
+      const user = userOfUdpPort(port);
+      return user === undefined
+        ? []
+        : `a program of user ${user} uses UDP port ${port}, which the fast path needs. Stop the program that ss -ulpn shows there, and restart the router`;
+    });
   }
 
   async end(): Promise<void> {
@@ -164,4 +175,9 @@ export class KernelPath {
     const drops = await this.#routed.drops();
     return drops && { sent: new Map(), received: new Map(), ...drops };
   }
+}
+
+/** The port of a bridged mesh's VXLAN is taken: in a mesh that routes, probes use it. */
+function tunnelPortOf(controlPort: number): number {
+  return controlPort < 65_534 ? controlPort + 2 : controlPort - 2;
 }

@@ -89,7 +89,15 @@ function guardChains(port: number): readonly ChainSpec[] {
         [isFrom(formerBlocks), ...refused],
       ],
     },
-    { name: "leaving", hook: filter("output"), rules: [[toContainers, match("icmp type", "==", "redirect"), drop]] },
+    {
+      name: "leaving",
+      hook: filter("output"),
+      rules: [
+        [toContainers, match("icmp type", "==", "redirect"), drop],
+        // A local user can bind the port of probes while the router restarts.
+        [match("udp sport", "==", port), match("udp dport", "==", port), match("meta skuid", "!=", 0), drop],
+      ],
+    },
   ];
 }
 

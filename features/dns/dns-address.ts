@@ -11,14 +11,17 @@ import { type Cidr, formatCidr } from "../../base/address.ts";
 import { linkLocalAddress, linkLocalRoute } from "../../host/bridge.ts";
 import { chainsFrom, type KernelState, type TableSpec } from "../../host/kernel/state.ts";
 import { anyBridge, bridgeOf } from "../../host/network-devices.ts";
-import { assign, limitPerSecond, match, type NamedSet, type Rule, update } from "../../host/nftables/rules.ts";
+import { assign, drop, limitPerSecond, match, type NamedSet, type Rule, update } from "../../host/nftables/rules.ts";
 import { filledByPackets } from "../../host/spoof-rules.ts";
 
 export const dnsPort = 53;
-/** The port of the server's sockets at `linkLocalAddress` and in containers. Clients never see it. */
-export const socketPort = 6753;
+/**
+ * The port of the server's sockets at `linkLocalAddress`. Clients never see it. It is privileged, unassigned, and below those that
+ * bindresvport(3) takes.
+ */
+export const socketPort = 293;
 /** A second socket at `linkLocalAddress` takes what a container asks beyond its share. A flood fills only this one's queue. */
-export const excessPort = 6754;
+export const excessPort = 294;
 
 const table = 6784;
 /** Before the rules of a routed mesh (datapath/kernel/routed.ts). */
@@ -72,12 +75,24 @@ const excess: readonly Rule[] = [
   [match("iifname", "!=", anyBridge), match("iifname", "!=", "lo"), beyondShare],
 ].map((isBeyond) => [...question, ...isBeyond, assign("th dport", excessPort)]);
 
+/** For hosts on which `ip_unprivileged_port_start` lets all users bind these ports (decision 0121). */
+const answerOfUser: Rule = [
+  match("ip saddr", "==", linkLocalAddress),
+  match("meta l4proto", "==", ["tcp", "udp"]),
+  match("th sport", "==", [dnsPort, socketPort, excessPort]),
+  match("meta skuid", "!=", 0),
+  drop,
+];
+
 /** Connection tracking and the host's firewall see port 53. Destination NAT does not: Docker's would take the packet to a container. */
 export function dnsPortTable(isServing: boolean): TableSpec {
   const hide = [changePort("to", linkLocalAddress, dnsPort, socketPort)];
   const show = [changePort("to", linkLocalAddress, socketPort, dnsPort)];
   const delivered = [...excess, ...hide];
-  const answers = [socketPort, excessPort].map((port) => changePort("from", linkLocalAddress, port, dnsPort));
+  const answers = [
+    answerOfUser,
+    ...[socketPort, excessPort].map((port) => changePort("from", linkLocalAddress, port, dnsPort)),
+  ];
   const chains = chainsFrom(
     { before_nat: hide, after_nat: show, own_before_nat: hide, own_after_nat: show, delivered, answers },
     {

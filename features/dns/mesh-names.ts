@@ -137,7 +137,7 @@ export class MeshNames {
     return this.server.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
   }
 
-  /** Names of this host that other hosts ignore: they are outside the domain, or belong to another owner. */
+  /** Addresses without a server, and names of this host that other hosts ignore: they are outside the domain, or belong to another owner. */
   warnings(): readonly string[] {
     const [{ self, directory }, { domain }] = [this.#deps, this.#options];
     const entries = directory.of(self).filter(({ kind }) => kind !== "stopped");
@@ -148,7 +148,11 @@ export class MeshNames {
       (name) =>
         `other hosts do not find ${name}, because it is outside ${domain}. Use a separate network, or run this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
     );
-    return [...unapproved, ...this.#lossesOf(entries)];
+    const unserved = Object.entries(this.server.listening.failures).map(
+      ([address, reason]) =>
+        `no DNS server answers at ${address}: ${reason}. Stop the program that ss -tulpn shows there`,
+    );
+    return [...unserved, ...unapproved, ...this.#lossesOf(entries)];
   }
 
   /** Why DNS servers ignore names of one owner on this host, or some of their addresses. With `name`, only about that one. */

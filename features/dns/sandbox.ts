@@ -7,9 +7,9 @@ import { parseIpv4 } from "../../base/address.ts";
 import { loadAddon } from "../../host/addon.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
 import { commitOwned } from "../../host/nftables/kernel.ts";
-import { match } from "../../host/nftables/rules.ts";
+import { drop, match } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
-import { changePort, dnsPort, socketPort } from "./dns-address.ts";
+import { changePort, dnsPort } from "./dns-address.ts";
 
 /** The server's sockets in a namespace. */
 export interface SandboxSockets {
@@ -24,11 +24,14 @@ export const dockersResolver = "127.0.0.11";
 /** The source of the questions that we pass on, by which the rules know them. */
 const forwarder = "127.0.67.83";
 
-/** @throws the system's error */
+/** The mark of our sockets. A process of the container can take their ports when the router ends, a moment before the rules are gone. */
+const ownMark = 0x6783;
+
+/** The kernel chooses the ports, so no process of the container can occupy them first. @throws the system's error */
 export function listenIn(netns: string): SandboxSockets {
-  const udp = open(netns, false, dockersResolver, socketPort);
+  const udp = open(netns, false, dockersResolver);
   try {
-    return { netns, udp, tcp: open(netns, true, dockersResolver, socketPort) };
+    return { netns, udp, tcp: open(netns, true, dockersResolver) };
   } catch (error) {
     closeSync(udp);
     throw error;
@@ -37,14 +40,14 @@ export function listenIn(netns: string): SandboxSockets {
 
 /** A descriptor of a socket for questions to Docker's resolver. Only one for TCP is connected. @throws the system's error */
 export function connectIn(netns: string, isStream: boolean): number {
-  return open(netns, isStream, forwarder, 0, isStream ? dnsPort : 0);
+  return open(netns, isStream, forwarder, isStream ? dnsPort : 0);
 }
 
-function open(netns: string, isStream: boolean, address: string, port: number, peerPort = 0): number {
+function open(netns: string, isStream: boolean, address: string, peerPort = 0): number {
   const [own, peer] = [parseIpv4(address) ?? 0, parseIpv4(dockersResolver) ?? 0];
-  const descriptor = loadAddon().openSocketIn(netns, isStream, own, port, peer, peerPort);
+  const descriptor = loadAddon().openSocketIn(netns, isStream, own, ownMark, peer, peerPort);
   if (descriptor >= 0) return descriptor;
-  throw new Error(`cannot bind ${address}:${port} in ${netns}: ${describeErrno(-descriptor).text}`);
+  throw new Error(`cannot bind ${address} in ${netns}: ${describeErrno(-descriptor).text}`);
 }
 
 /**
@@ -52,14 +55,20 @@ function open(netns: string, isStream: boolean, address: string, port: number, p
  * them again.
  * @throws HOST_NFTABLES_REFUSED
  */
-export function divertQuestions(netns: string): Promise<() => void> {
+export function divertQuestions(netns: string, ports: Readonly<Record<"udp" | "tcp", number>>): Promise<() => void> {
   const transaction = new Transaction("ip", "weave_dns");
   transaction.addTable(true);
   // Before Docker's NAT, and after it.
   transaction.addChain("questions", { type: "filter", hook: "output", priority: -300 });
   transaction.addChain("answers", { type: "filter", hook: "postrouting", priority: 300 });
-  const toServer = changePort("to", dockersResolver, dnsPort, socketPort);
-  transaction.addRule("questions", [match("ip saddr", "!=", forwarder), ...toServer]);
-  transaction.addRule("answers", changePort("from", dockersResolver, socketPort, dnsPort));
+  for (const [protocol, port] of Object.entries(ports)) {
+    const isIn = match("meta l4proto", "==", protocol);
+    const isAnswer = [isIn, match("ip saddr", "==", dockersResolver), match("th sport", "==", port)];
+    const toServer = changePort("to", dockersResolver, dnsPort, port);
+    // Here, because the container's own rules may change the mark later.
+    transaction.addRule("questions", [...isAnswer, match("meta mark", "!=", ownMark), drop]);
+    transaction.addRule("questions", [isIn, match("ip saddr", "!=", forwarder), ...toServer]);
+    transaction.addRule("answers", [isIn, ...changePort("from", dockersResolver, port, dnsPort)]);
+  }
   return commitOwned(transaction, netns);
 }

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { createServer, type Server, type Socket } from "node:net";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
@@ -160,9 +160,10 @@ export class DnsServer {
    */
   async serveIn(id: string, netns: string): Promise<void> {
     if (this.#diversions.has(id)) return;
-    this.#addSandbox(id, listenIn(netns));
+    const { udp, tcp } = this.#addSandbox(id, listenIn(netns));
     try {
-      this.#diversions.set(id, await divertQuestions(netns));
+      const ports = { udp: udp.address().port, tcp: (tcp.address() as AddressInfo).port };
+      this.#diversions.set(id, await divertQuestions(netns, ports));
     } catch (error) {
       this.stopIn(id);
       throw error;
@@ -176,7 +177,7 @@ export class DnsServer {
     this.#sandboxes.delete(id);
   }
 
-  #addSandbox(id: string, sockets: SandboxSockets): void {
+  #addSandbox(id: string, sockets: SandboxSockets) {
     const udp = createSocket("udp4", (query, { port, address }) => {
       // The container decides whether its answers can be sent, so none may wait here.
       const send = (answer: Uint8Array) => udp.getSendQueueCount() === 0 && udp.send(answer, port, address, () => {});
@@ -195,6 +196,7 @@ export class DnsServer {
       for (const connection of connections) connection.destroy();
     };
     this.#sandboxes.set(id, { netns: sockets.netns, close });
+    return { udp, tcp };
   }
 
   async #bind(address: string): Promise<Sockets> {

@@ -126,14 +126,15 @@ napi_value openNetlink(napi_env env, napi_callback_info info) {
   return integer(env, descriptor);
 }
 
-// openSocketIn(path of a network namespace; whether it is TCP; IPv4 address; port; address to connect to, or 0; its port): a
-// descriptor that does not block, or a negative errno. A TCP socket that does not connect listens.
+// openSocketIn(path of a network namespace; whether it is TCP; IPv4 address; mark; address to connect to, or 0; its port): a
+// descriptor that does not block, or a negative errno. The kernel chooses its port. A TCP socket that does not connect listens.
 napi_value openSocketIn(napi_env env, napi_callback_info info) {
   const bool isStream = flagArgument<1>(env, info);
   const auto endpoint = [](int32_t address, int32_t port) {
     return sockaddr_in{AF_INET, htons(static_cast<uint16_t>(port)), {htonl(static_cast<uint32_t>(address))}, {}};
   };
-  const sockaddr_in own = endpoint(argument<2>(env, info), argument<3>(env, info));
+  const sockaddr_in own = endpoint(argument<2>(env, info), 0);
+  const int mark = argument<3>(env, info);
   const sockaddr_in peer = endpoint(argument<4>(env, info), argument<5>(env, info));
   const int descriptor = inNamespace(textArgument<0>(env, info), [isStream] {
     const int opened = socket(AF_INET, (isStream ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -141,9 +142,9 @@ napi_value openSocketIn(napi_env env, napi_callback_info info) {
   });
   if (descriptor < 0) return integer(env, descriptor);
   const int on = 1;
-  // The loopback interface may still be down, and connections of an earlier router may linger.
+  // The loopback interface may still be down.
   setsockopt(descriptor, IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
-  if (isStream) setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  if (setsockopt(descriptor, SOL_SOCKET, SO_MARK, &mark, sizeof mark) < 0) return integer(env, closeWith(descriptor, errno));
   const auto begin = [&] {
     if (peer.sin_port == 0) return !isStream || listen(descriptor, SOMAXCONN) == 0;
     return connect(descriptor, reinterpret_cast<const sockaddr *>(&peer), sizeof peer) == 0 || errno == EINPROGRESS;

@@ -91,7 +91,7 @@ const table = {
   pkt_type: { number: 31, bytes: 1, order: "host", names: { host: 0, broadcast: 1, multicast: 2, other: 3 } },
   /** The session index of the sleeve's datagrams. nft sees an integer. */
   session_index: { number: 4, bytes: 4, order: "big" },
-  tcp_flag: { number: 15, bytes: 1, order: "big", isMask: true, names: { syn: 2 } },
+  tcp_flag: { number: 15, bytes: 1, order: "big", isMask: true, names: { syn: 2, ack: 16 } },
   uid: { number: 24, bytes: 4, order: "host" },
   /** A conntrack zone. nft has no name for it. */
   zone: { number: 4, bytes: 2, order: "host" },

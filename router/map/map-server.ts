@@ -30,12 +30,15 @@ export interface MapOptions {
   readonly self: string;
   /** Has the key that authenticates sessions; made when there is none. Its time is that of the last link. */
   readonly keyFile: string;
+  /** Keeps local users from answering at the ports that open pages ask, and remembers these over a restart. */
+  readonly guard?: { mapPorts(): readonly number[]; setMapPorts(ports: readonly number[]): Promise<void> };
 }
 
 /** Where `prepare-clone.sh` builds the page. */
 const folder = `${installation}/build/map`;
 const shown = ["GET /v1/map", "GET /v1/members", "GET /v1/networks", "GET /v1/routes", "GET /v1/events"] as const;
 const connectionsMax = 64;
+const guardedPortsMax = 16;
 /** After a link, its session may last this long. */
 const servedMs = 1_000 * (linkSeconds + sessionSeconds);
 const requestMs = 5_000;
@@ -85,6 +88,7 @@ export class MapServer {
     const linkedAt = statSync(this.#options.keyFile, { throwIfNoEntry: false })?.mtimeMs;
     const leftMs = linkedAt === undefined ? 0 : Math.min(servedMs, linkedAt + servedMs - Date.now());
     if (leftMs > 0) await this.#serveFor(leftMs).catch(() => ignoreError("map-is-served-at-next-link"));
+    else await this.#expire();
   }
 
   /** @throws MAP_NOT_SERVED */
@@ -101,17 +105,26 @@ export class MapServer {
     this.#listening = undefined;
   }
 
+  /** The last session has ended. */
+  async #expire(): Promise<void> {
+    this.close();
+    await this.#options.guard?.setMapPorts([]).catch(() => ignoreError("map-port-stays-guarded"));
+  }
+
   #serveFor(ms: number): Promise<Listening> {
     return this.#inTurn(async () => {
       this.#listening ??= await this.#listen();
       clearTimeout(this.#closing);
-      this.#closing = setTimeout(() => this.close(), ms).unref();
+      this.#closing = setTimeout(() => void this.#expire(), ms).unref();
+      const { guard } = this.#options;
+      const { port } = this.#listening.server.address() as AddressInfo;
+      await guard?.setMapPorts([...guard.mapPorts().filter((one) => one !== port), port].slice(-guardedPortsMax));
       return this.#listening;
     });
   }
 
   async #listen(): Promise<Listening> {
-    const { port, self, keyFile } = this.#options;
+    const { port, self, keyFile, guard } = this.#options;
     const access = new MapAccess(mapKeyIn(keyFile), Date.now);
     const answers = { access, cookie: `weave-map-${self.replaceAll(":", "")}`, answerRoute: this.#answerRoute };
     const server = createServer(
@@ -124,7 +137,7 @@ export class MapServer {
     server.maxConnections = connectionsMax;
     const listen = (at: number) => listenAt(server, { host: "127.0.0.1", port: at });
     // The link names the port, so any free one will do if another program has ours.
-    await listen(port)
+    await listen(guard?.mapPorts().at(-1) ?? port)
       .catch(() => listen(0))
       .catch(({ message }: Error) => {
         throw apiError("MAP_NOT_SERVED", `cannot serve the map: ${message}. Check that the loopback interface is up`);

@@ -248,14 +248,34 @@ test("without the router a container finds other names, and with it the mesh's a
   await until(async () => (await finds("h1", "client-h1", "far"))[0]?.startsWith("10."), { what: "the mesh's name" });
 });
 
+test("only the router's socket can answer from the server's port in a container", async () => {
+  const pid = await docker("h1", "inspect --format {{.State.Pid}} client-h1");
+  const inside = (...command: string[]) => lab.exec("h1", "nsenter", "-n", "-t", pid, ...command);
+  const port = Number(/:(\d+) .*"(node|MainThread)"/.exec((await inside("ss", "-lunp")).stdout)?.[1]);
+  // A raw socket stands for one that took the port.
+  const answerFrom = (from: number) =>
+    inside(
+      "python3",
+      "-c",
+      `import socket, struct
+sender = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP)
+sender.bind(("127.0.0.11", 0))
+sender.sendto(struct.pack("!4H", ${from}, 9, 8, 0), ("127.0.0.1", 0))`,
+    );
+  expect((await answerFrom(7)).status).toBe(0);
+  expect((await answerFrom(port)).stderr).toContain("Operation not permitted");
+});
+
 test("the router keeps no socket in a container that has ended", async () => {
   const pid = await docker("h1", "inspect --format {{.State.Pid}} client-h1");
   const holder = lab.start("h1", "nsenter", "-n", "-t", pid, "sh", "-c", "echo $$; exec sleep 1000");
   onTestFinished(() => holder.stop());
   await holder.printed("\n");
   const inside = () =>
-    lab.ok("h1", "nsenter", "-n", "-t", holder.stdout().trim(), "sh", "-c", "ss -ltun; nft list tables");
-  expect(await inside()).toMatch(/:6753.*weave_dns/s);
+    lab.ok("h1", "nsenter", "-n", "-t", holder.stdout().trim(), "sh", "-c", "ss -ltunp; nft list tables");
+  expect(await inside()).toMatch(/"(node|MainThread|weave[^"]*)".*weave_dns/s);
   await docker("h1", "rm --force client-h1");
-  await until(async () => !/:6753|weave_dns/.test(await inside()), { what: "the sockets to close" });
+  await until(async () => !/"(node|MainThread|weave[^"]*)"|weave_dns/.test(await inside()), {
+    what: "the sockets to close",
+  });
 });

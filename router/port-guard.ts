@@ -1,0 +1,99 @@
+/**
+ * Keeps local users from answering at the router's ports (decision 0121). Any user can bind a free port above 1023, so the rules drop what
+ * such a socket answers. They stay while no router runs. The DNS server has its own rule (features/dns/dns-address.ts).
+ */
+import { defaultMetricsPort } from "../api/defaults.ts";
+import { type Endpoint, formatEndpoint } from "../base/address.ts";
+import { utf8Encode } from "../base/bytes.ts";
+import { jsonIn } from "../base/fields.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
+import { familyOf, isLoopback } from "../base/ip.ts";
+import type { FeatureContext } from "../features/feature.ts";
+import type { TableSpec } from "../host/kernel/state.ts";
+import { vxlanPortOf } from "../host/network-devices.ts";
+import { counter, drop, match, type Rule } from "../host/nftables/rules.ts";
+import type { RouterConfig } from "./config/config.ts";
+
+type Config = Pick<RouterConfig, "port" | "tlsPort" | "metricsAt">;
+
+const name = "port guard";
+const keys = { metrics: "listened/metrics", map: "listened/map" };
+
+export class PortGuard {
+  readonly #deps: Pick<FeatureContext, "kernel" | "store">;
+  readonly #config: Config;
+  /** Where the router last served metrics. */
+  #metrics: unknown;
+  #mapPorts: readonly number[];
+
+  constructor(deps: Pick<FeatureContext, "kernel" | "store">, config: Config) {
+    this.#deps = deps;
+    this.#config = config;
+    this.#metrics = jsonIn(deps.store.get(keys.metrics));
+    const stored = jsonIn(deps.store.get(keys.map));
+    this.#mapPorts = Array.isArray(stored) ? stored.filter(Number.isInteger) : [];
+  }
+
+  /** The ports of 127.0.0.1 that open pages of the map may still ask, oldest first. */
+  mapPorts(): readonly number[] {
+    return this.#mapPorts;
+  }
+
+  /** @throws HOST_NFTABLES_REFUSED */
+  setMapPorts(ports: readonly number[]): Promise<void> {
+    if (ports.join() !== this.#mapPorts.join()) this.#store(keys.map, ports);
+    this.#mapPorts = ports;
+    return this.apply();
+  }
+
+  /**
+   * Call it when the router has its control ports. A port of metrics that it never had may belong to another service of the host, which
+   * a mistake in `--metrics-addr` must not cut off.
+   * @throws HOST_NFTABLES_REFUSED
+   */
+  apply(servesMetrics = false): Promise<void> {
+    const { metricsAt } = this.#config;
+    const address = metricsAt && formatEndpoint(metricsAt);
+    if (servesMetrics && address !== this.#metrics) this.#store(keys.metrics, address);
+    if (servesMetrics) this.#metrics = address;
+    const isOurs = metricsAt !== undefined && (metricsAt.port === defaultMetricsPort || address === this.#metrics);
+    const servers = [...(isOurs ? [metricsAt] : []), ...this.#mapPorts.map((port) => ({ host: "127.0.0.1", port }))];
+    return this.#deps.kernel.set(name, { tables: [portGuardRules(this.#config, servers)] });
+  }
+
+  #store(key: string, value: unknown): void {
+    try {
+      this.#deps.store.write([{ key, value: utf8Encode(JSON.stringify(value)) }]);
+    } catch {
+      ignoreError("port-is-guarded-until-next-launch");
+    }
+  }
+}
+
+/** `localhost` has an address in each family, and clients try ::1 first. */
+function sourcesOf(host: string): readonly Rule[] {
+  const isFrom = (address: string) => [match(familyOf(address) === "IPv4" ? "ip saddr" : "ip6 saddr", "==", address)];
+  if (isLoopback(host)) return [...new Set([host, "127.0.0.1", "::1"])].map(isFrom);
+  return host === "0.0.0.0" || host === "::" ? [[]] : [isFrom(host)];
+}
+
+function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[]): TableSpec {
+  // Not a connection that a user opens, which may get any free port.
+  const accepts = (at: number) => [
+    match("tcp flags", "==", "syn"),
+    match("tcp flags", "==", "ack"),
+    match("th sport", "==", at),
+  ];
+  const answers: readonly Rule[] = [
+    ...[port, ...(tlsPort === undefined ? [] : [tlsPort])].map(accepts),
+    ...servers.flatMap(({ host, port: at }) => sourcesOf(host).map((isFrom) => [...accepts(at), ...isFrom])),
+    // A packet of VXLAN has any source port, and still belongs to the socket of its content.
+    [match("udp sport", "==", port), match("udp dport", "!=", vxlanPortOf(port))],
+  ];
+  const rules = answers.map((isAnswer) => [...isAnswer, match("meta skuid", "!=", 0), counter, drop]);
+  return {
+    family: "inet",
+    name: "weave_listeners",
+    chains: [{ name: "answers", hook: { type: "filter", hook: "output", priority: -300 }, rules }],
+  };
+}
