@@ -9,16 +9,24 @@ const AnnounceRequest = v.object({
   network,
   twoWay: v.optional(about(v.boolean(), "Do not masquerade, and let the network connect to containers."), false),
 });
-const ApprovalRequest = v.object({ network, host: about(word, "Its name, id or key.") });
+const ApprovalRequest = v.object({
+  network,
+  host: about(word, "Its name, id or key."),
+  use: v.optional(
+    about(v.boolean(), "The approval lets a confined host use the routes to the network, and not be their gateway."),
+    false,
+  ),
+});
+const host = v.object({ id: v.string(), name: v.string() });
 
 export type RouteView = Json<typeof RouteView>;
 /** One host's announcement of one network. */
 export const RouteView = v.object({
   network,
-  host: v.object({ id: v.string(), name: v.string() }),
+  host,
   state: about(
-    v.picklist(["active", "standby", "down", "unapproved"]),
-    "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`: an admin must approve the route.",
+    v.picklist(["active", "standby", "down", "unapproved", "closed"]),
+    "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`: an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the route.",
   ),
   twoWay: v.boolean(),
   conflict: about(v.nullable(v.string()), "A network of this host that overlaps. Only containers use the route then."),
@@ -28,6 +36,7 @@ export type RoutesView = Json<typeof RoutesView>;
 export const RoutesView = v.object({
   mode: about(v.nullable(v.picklist(["bridged", "routed"])), "Null: the mesh has no ring yet."),
   routes: v.array(RouteView),
+  uses: about(v.array(v.object({ network, host })), "The addresses behind routes that confined hosts may use."),
   exported: about(
     v.array(v.string()),
     "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed mesh the host's blocks.",
@@ -53,7 +62,7 @@ export const announcedRoutes = {
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN"],
   },
   "PUT /v1/routes/approvals": {
-    summary: "Allow a host to be the gateway to a network",
+    summary: "Allow a host to be the gateway to a network, or to use its route",
     request: ApprovalRequest,
     answer: done,
     errors: ["ROUTE_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],

@@ -111,6 +111,11 @@ export const AdmitRequest = v.object({ peer });
 
 export const RenameRequest = v.object({ peer, name: about(word, "1 to 63 letters, digits, - _ .") });
 
+export const ConfineRequest = v.object({
+  peer,
+  networks: about(v.nullable(listOf(word)), "The only networks that the host may use from now on. Null: all."),
+});
+
 export const RecoverRequest = v.object({
   phrase: v.optional(about(word, "The 12 words of the recovery phrase. A host with the password needs none.")),
   dismiss: v.optional(about(listOf(peer), "Admins to dismiss. Their admissions, ejections and policies stay."), []),

@@ -333,6 +333,32 @@ paths:
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, HOST_NAME_TAKEN, ADMIN_FULL
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/members/confine:
+    post:
+      summary: Change the networks that a member may use
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
+                networks:
+                  anyOf:
+                    - {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                    - {type: "null"}
+                  description: "The only networks that the host may use from now on. Null: all."
+              required: [peer, networks]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, HOST_IS_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, NETWORK_UNKNOWN,
+            ADMIN_FULL
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/eject:
     post:
       summary: "Eject a host: all members refuse it, and remove its names and labels"
@@ -391,7 +417,7 @@ paths:
           content:
             application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
-          description: Failure, RECOVERY_PHRASE_WRONG, PEER_UNKNOWN
+          description: Failure, RECOVERY_PHRASE_WRONG, PEER_UNKNOWN, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/recovery-key:
     post:
@@ -832,7 +858,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes/approvals:
     put:
-      summary: Allow a host to be the gateway to a network
+      summary: Allow a host to be the gateway to a network, or to use its route
       requestBody:
         required: true
         content:
@@ -846,6 +872,10 @@ paths:
                   maxLength: 4096
                   description: An IPv4 network such as `192.168.5.0/24`, or `default`.
                 host: {type: string, minLength: 1, maxLength: 4096, description: "Its name, id or key."}
+                use:
+                  type: boolean
+                  description: The approval lets a confined host use the routes to the network, and not be their gateway.
+                  default: false
               required: [network, host]
       responses:
         "200":
@@ -868,6 +898,11 @@ paths:
           required: true
           description: Its name, id or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: use
+          in: query
+          required: false
+          description: The approval lets a confined host use the routes to the network, and not be their gateway.
+          schema: {type: boolean, default: false}
       responses:
         "200":
           description: Success
@@ -3025,10 +3060,11 @@ components:
           properties: {id: {type: string}, name: {type: string}}
           required: [id, name]
         state:
-          enum: [active, standby, down, unapproved]
+          enum: [active, standby, down, unapproved, closed]
           type: string
           description: "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`:
-            an admin must approve the route."
+            an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the
+            route."
         twoWay: {type: boolean}
         conflict:
           anyOf: [{type: string}, {type: "null"}]
@@ -3121,12 +3157,28 @@ components:
           anyOf: [{enum: [bridged, routed], type: string}, {type: "null"}]
           description: "Null: the mesh has no ring yet."
         routes: {type: array, items: {$ref: "#/components/schemas/RouteView"}}
+        uses:
+          type: array
+          items:
+            type: object
+            properties:
+              network:
+                type: string
+                minLength: 1
+                maxLength: 4096
+                description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+              host:
+                type: object
+                properties: {id: {type: string}, name: {type: string}}
+                required: [id, name]
+            required: [network, host]
+          description: The addresses behind routes that confined hosts may use.
         exported:
           type: array
           items: {type: string}
           description: "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed
             mesh the host's blocks."
-      required: [mode, routes, exported]
+      required: [mode, routes, uses, exported]
     SharedAddressView:
       type: object
       properties:

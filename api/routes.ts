@@ -29,6 +29,7 @@ import { HostContainersView, HostView } from "./hosts.ts";
 import { lanRoutes } from "./lan.ts";
 import {
   AdmitRequest,
+  ConfineRequest,
   EjectRequest,
   InvitedView,
   InviteRequest,
@@ -180,6 +181,20 @@ export const routes = {
     answer: done,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS", "HOST_NAME_TAKEN", "ADMIN_FULL"],
   },
+  "POST /v1/members/confine": {
+    summary: "Change the networks that a member may use",
+    request: ConfineRequest,
+    answer: done,
+    errors: [
+      "NOT_AN_ADMIN",
+      "MESH_HAS_PASSWORD",
+      "HOST_IS_ADMIN",
+      "PEER_UNKNOWN",
+      "PEER_AMBIGUOUS",
+      "NETWORK_UNKNOWN",
+      "ADMIN_FULL",
+    ],
+  },
   "POST /v1/members/eject": {
     summary: "Eject a host: all members refuse it, and remove its names and labels",
     request: EjectRequest,
@@ -190,7 +205,7 @@ export const routes = {
     summary: "Make this host an admin, with the recovery phrase",
     request: RecoverRequest,
     answer: done,
-    errors: ["RECOVERY_PHRASE_WRONG", "PEER_UNKNOWN"],
+    errors: ["RECOVERY_PHRASE_WRONG", "PEER_UNKNOWN", "NOT_A_MEMBER"],
   },
   "POST /v1/members/recovery-key": {
     summary: "Replace the recovery key, and make this host the only admin. The new phrase is in the state directory",

@@ -15,6 +15,9 @@ export interface AddressOwnership {
   readonly blocks: readonly { readonly start: Ipv4; readonly end: Ipv4; readonly hosts: readonly PeerKey[] }[];
   /** The networks for which an admin lets a host route. Only those within the range count here. */
   readonly approvals: readonly { readonly host: PeerKey; readonly network: Cidr }[];
+  /** Confined hosts may use the addresses behind routes only where they are `permitted`. */
+  readonly behindRoutes: readonly { readonly start: Ipv4; readonly end: Ipv4 }[];
+  readonly permitted: readonly { readonly start: Ipv4; readonly end: Ipv4; readonly host: PeerKey }[];
 }
 
 /** O(blocks). */
@@ -29,6 +32,7 @@ export function ownershipMessage(self: PeerKey, ownership: AddressOwnership): Ow
   const routed = ownership.approvals
     .filter(({ network }) => network.prefixLength >= range.prefixLength && cidrContains(range, network.address))
     .map(({ host, network }) => [network.address, network.address + cidrSize(network.prefixLength) - 1, indexOf(host)]);
+  const permitted = ownership.permitted.map(({ start, end, host }) => [start, end - 1, indexOf(host)]);
   return {
     kind: "ownership",
     first: range.address,
@@ -39,5 +43,7 @@ export function ownershipMessage(self: PeerKey, ownership: AddressOwnership): Ow
     hosts: [...indexes.keys()],
     blocks,
     routed,
+    behindRoutes: ownership.behindRoutes.map(({ start, end }) => [start, end - 1]),
+    permitted,
   };
 }

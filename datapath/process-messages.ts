@@ -75,6 +75,9 @@ export interface OwnershipMessage {
   readonly blocks: readonly (readonly number[])[];
   /** The same for hosts that may route for the addresses; in no order. */
   readonly routed: readonly (readonly number[])[];
+  /** The first and last addresses behind routes, and the parts of them that confined hosts may use; in no order. */
+  readonly behindRoutes: readonly (readonly number[])[];
+  readonly permitted: readonly (readonly number[])[];
 }
 
 /** The multicast groups that have listeners on a host, in one network. */

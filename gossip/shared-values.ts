@@ -121,6 +121,8 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #byName = new Map<string, readonly SignedRecord<Named>[]>();
   /** All values are reviewed after each change of members, and reading them again would take long. */
   readonly #verdicts = new WeakMap<Named, { readonly confinement: Confinement; readonly passes: boolean }>();
+  /** By name, the version of our record that left when we lost a right. Hosts that do not know that yet still have the record. */
+  readonly #lostVersions = new Map<string, number>();
   #isFenced = false;
 
   constructor({ crypto, durable, validate, authors }: SharedValuesDeps, identity: Identity) {
@@ -162,8 +164,12 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       case "fence-lifted":
         this.#isFenced = input.kind === "fenced";
         return [];
-      case "authors-changed":
-        return this.#changed(this.#set.reviewAuthors());
+      case "authors-changed": {
+        const changes = this.#set.reviewAuthors();
+        for (const { author, value, version } of changes.removed)
+          if (author === this.#self) this.#lostVersions.set(value.name, version);
+        return this.#changed(changes);
+      }
       case "share":
         return this.#share(input, 1);
       case "sign-again":
@@ -219,7 +225,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     const [key, content] = [keyOf(this.#self, name), contentOf(named)];
     const limit = { group: this.#self, ...authorLimit };
     if (!this.#set.hasRoomFor(limit, key, content, this.#isAdmin(this.#self))) return [full];
-    const version = versionsAhead + (this.#newest(name)?.version ?? 0);
+    const version = versionsAhead + (this.#newest(name)?.version ?? this.#lostVersions.get(name) ?? 0);
     const [own] = this.#set.at(key);
     if (own?.version === version && bytesEqual(own.content, content)) return [];
     const changes = this.#set.write(key, content, { version });

@@ -1,6 +1,7 @@
 /** The table of users against the rule for each single address. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { cidrContains, networkOf } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { addressUsersOf, withinTerms } from "./address-users.ts";
 import type { Claim } from "./ownership.ts";
@@ -61,13 +62,28 @@ it("hosts with many floating addresses displace no other host's", () => {
   expect(addressUsersOf(mesh, owned, usages).blocks[0]?.hosts).toEqual([owner, borrower]);
 });
 
-it("a confined host uses only addresses of its subnets", () => {
-  const [free, confined] = ["free", "confined"] as [PeerKey, PeerKey];
-  const networks = [{ name: "robots", subnet: { address: 16, prefixLength: 28 } }];
-  const termsOf = (key: PeerKey) => ({
-    networks: key === confined ? networks : undefined,
-    ephemeralSeconds: undefined,
-  });
-  const blocks = [15, 16].map((start) => ({ start, end: start + 1, hosts: [free, confined] }));
-  expect(withinTerms(blocks, termsOf).map(({ hosts }) => hosts)).toEqual([[free], [free, confined]]);
+it("a confined host uses only addresses of its networks, whatever it owns", () => {
+  const subnet = fc
+    .integer({ min: 28, max: 32 })
+    .chain((prefixLength) =>
+      fc
+        .nat(size - 1)
+        .map((at) => ({ name: "", subnet: { address: networkOf({ address: at, prefixLength }), prefixLength } })),
+    );
+  const everything = { name: "weave", subnet: { address: 0, prefixLength: 0 } };
+  const subnets = fc.array(subnet, { maxLength: 3 });
+  fc.assert(
+    fc.property(claims, subnets, subnets, fc.boolean(), (owned, granted, separate, hasDefault) => {
+      const networks = hasDefault ? [everything, ...granted] : granted;
+      const termsOf = (key: PeerKey) => ({ networks: key === "a" ? networks : undefined, ephemeralSeconds: undefined });
+      const blocks = owned.map(({ start, end, owners }) => ({ start, end, hosts: owners }));
+      const cut = withinTerms(blocks, termsOf, separate);
+      for (let at = 0; at < size; at++) {
+        const isIn = (list: typeof granted) => list.some((one) => cidrContains(one.subnet, at));
+        const mayUse = (key: PeerKey) => key !== "a" || isIn(granted) || (hasDefault && !isIn(separate));
+        const usersIn = (list: typeof cut) => list.flatMap((block) => (contains(block, at) ? block.hosts : []));
+        expect(usersIn(cut)).toEqual(usersIn(blocks).filter(mayUse));
+      }
+    }),
+  );
 });

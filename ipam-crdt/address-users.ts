@@ -8,7 +8,7 @@ import { areSameItems } from "../base/lists.ts";
 import type { Genesis } from "./genesis.ts";
 import type { HostTerms } from "./ipam-types.ts";
 import type { Claim } from "./ownership.ts";
-import { contains, firstEndingAfter, type Range, rangeOf, within } from "./range.ts";
+import { contains, firstEndingAfter, isWithinAny, joined, type Range, rangeOf, within, without } from "./range.ts";
 import type { Usage } from "./record.ts";
 
 export interface UsedBlock extends Range {
@@ -49,14 +49,35 @@ export function addressUsersOf(
   return { range: cidr, ipv6Prefix, blocks: blocksOf(claims, floating), floating };
 }
 
-/** Removes confined hosts from blocks outside their subnets, because their records can borrow any floating address. */
-export function withinTerms(blocks: readonly UsedBlock[], termsOf: (host: PeerKey) => HostTerms): readonly UsedBlock[] {
+/**
+ * Removes confined hosts from the addresses outside their networks. They may own such addresses from before they were confined, and
+ * their records can borrow any floating address. `separate`: all networks of the mesh but the default one.
+ */
+export function withinTerms(
+  blocks: readonly UsedBlock[],
+  termsOf: (host: PeerKey) => HostTerms,
+  separate: readonly { readonly subnet: Cidr }[],
+): readonly UsedBlock[] {
+  const others = joined(separate.map(({ subnet }) => rangeOf(subnet)));
+  const usableBy = (host: PeerKey) => usableRanges(termsOf(host), others);
   return blocks.flatMap((block) => {
-    const mayUse = (host: PeerKey) =>
-      termsOf(host).networks?.some(({ subnet }) => within([block], rangeOf(subnet)).length > 0) ?? true;
-    const hosts = block.hosts.filter(mayUse);
-    return hosts.length === 0 ? [] : { ...block, hosts };
+    if (block.hosts.every((host) => usableBy(host) === undefined)) return block;
+    const edges = block.hosts.flatMap((host) =>
+      within(usableBy(host) ?? [], block).flatMap(({ start, end }) => [start, end]),
+    );
+    const cuts = [...new Set([block.start, ...edges, block.end])].toSorted((a, b) => a - b);
+    return cuts.slice(1).flatMap((end, at) => {
+      const start = cuts[at] as Ipv4;
+      const hosts = block.hosts.filter((host) => isWithinAny(usableBy(host) ?? [block], start));
+      return hosts.length === 0 ? [] : { start, end, hosts };
+    });
   });
+}
+
+/** Sorted and apart; undefined: all. The grant of the default network has all addresses but `others`. */
+function usableRanges({ networks }: HostTerms, others: readonly Range[]): readonly Range[] | undefined {
+  if (networks === undefined) return undefined;
+  return joined(networks.flatMap(({ subnet }) => without(rangeOf(subnet), subnet.prefixLength === 0 ? others : [])));
 }
 
 /** Cuts the floating addresses out of their claims, and joins neighbours with the same hosts. */

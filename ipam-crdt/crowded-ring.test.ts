@@ -88,7 +88,7 @@ test("in a crowded ring a member gets no tokens for small blocks, and large bloc
 test("members that fill the ring with high epochs displace no token of an admin", () => {
   const [founder, ...members] = [1, 2, 3].map((seed) => identityOf(crypto, new Uint8Array(32).fill(seed)));
   const authority = new Roles();
-  authority.admins.add(founder!.key);
+  authority.appointed.add(founder!.key);
   for (const { key } of [founder!, ...members]) authority.members.add(key);
   const genesis = newGenesis(crypto, range, founder!.key);
   const kind = ringKind(genesis, authority);
@@ -105,5 +105,5 @@ test("members that fill the ring with high epochs displace no token of an admin"
     });
     set.merge(encodeRecords(records));
   }
-  expect([founder!, ...members].map(({ key }) => set.usage(key).records)).toEqual([6, 2, 2]);
+  expect(["admins", ...members.map(({ key }) => key)].map((group) => set.usage(group).records)).toEqual([6, 2, 2]);
 });

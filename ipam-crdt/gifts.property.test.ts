@@ -33,7 +33,8 @@ const liar = honest.length;
 const authority: Authority = {
   ...allAdmins,
   isAdmin: (peer) => keys.indexOf(peer) === 0 || keys.indexOf(peer) === 1,
-  wasAdmin: (peer) => authority.isAdmin(peer),
+  admins: () => [],
+  dismissals: () => new Map(),
   wasMember: (peer) => keys.includes(peer),
 };
 const range = { address: 0x0a090000, prefixLength: 28 };

@@ -41,7 +41,7 @@ class Mesh {
   #now = 0;
 
   constructor() {
-    this.#roles.admins.add(this.founder.key);
+    this.#roles.appointed.add(this.founder.key);
     this.replica.adopt(newGenesis(crypto, cidr, this.founder.key));
   }
 

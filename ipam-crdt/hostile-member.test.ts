@@ -1,5 +1,7 @@
 /** Records that a member signs to stop routers or to take addresses. */
+import fc from "fast-check";
 import { expect, test } from "vitest";
+import { networkOf } from "../base/address.ts";
 import { concatBytes } from "../base/bytes.ts";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
@@ -13,7 +15,7 @@ import type { RingContent, RingRecord } from "./record.ts";
 import { genesisKey } from "./replica.ts";
 import { Ring } from "./ring.ts";
 import { allAdmins } from "./testing/roles.ts";
-import { divided, range, small, started, takeOver } from "./testing/started-world.ts";
+import { allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
 import { MemoryDisk, type World, type WorldNode } from "./testing/world.ts";
 import { encodeRingDelta } from "./wire.ts";
 
@@ -35,7 +37,7 @@ function genesisOf(disk: DurableState): Genesis {
 /** A mesh of three hosts with a ring. The attacker has stolen an admin's key. */
 function mesh(): World {
   const world = divided(3);
-  for (const keys of [world.roles.members, world.roles.admins]) keys.add(member.key);
+  for (const keys of [world.roles.members, world.roles.appointed]) keys.add(member.key);
   world.runFor(20_000);
   return world;
 }
@@ -181,4 +183,79 @@ test("a host that joins takes no ring that a member invented", () => {
   expect(joiner.ipam?.status().meshId).toBeUndefined();
   world.runFor(10_000);
   expect(joiner.ipam?.status().meshId).toEqual(world.node(0).ipam?.status().meshId);
+});
+
+/** The second node succeeds the founder. */
+function dismissFounder(world: World): void {
+  world.roles.appointed.add(world.keyOf(1));
+  world.roles.dismissed.add(world.keyOf(0));
+  for (const node of world.nodes) world.step(node, { kind: "members-changed" });
+}
+
+test("a dismissed founder takes no address of another host, whatever it signs and whenever that arrives", () => {
+  const forgery = fc.record({
+    kind: fc.constantFrom("token", "gift", "decision", "seal"),
+    offset: fc.nat(255),
+    prefixLength: fc.integer({ min: 24, max: 32 }),
+    epoch: fc.nat(2),
+    version: fc.constantFrom(1, 15, 16, 17, 18, 32, 33, 48, 1_600),
+    victim: fc.integer({ min: 1, max: 3 }),
+    waitMs: fc.constantFrom(0, 0, 100, 3_000),
+  });
+  const property = fc.property(fc.array(forgery, { minLength: 1 }), (forgeries) => {
+    const world = divided(4, small);
+    const { identity } = world.node(0);
+    const owned = () => world.nodes.slice(1).map(({ ipam }) => ipam?.status().owned);
+    const before = owned();
+    world.crash(world.node(0));
+    dismissFounder(world);
+    for (const { kind, offset, prefixLength, epoch, version, victim, waitMs } of forgeries) {
+      const prefix = { address: networkOf({ address: small.address + offset, prefixLength }), prefixLength };
+      const record =
+        kind === "decision"
+          ? { content: { kind, owners: new Map() }, epoch: epoch + 1, version: 1 }
+          : kind === "seal"
+            ? { content: { kind, ids: new Set(world.roles.dismissals().values()) } }
+            : {
+                content: { kind, prefix, owner: identity.key },
+                epoch,
+                version: kind === "gift" ? 16 * version : version,
+              };
+      attack(world, identity, [record], [world.node(victim)]);
+      world.runFor(waitMs);
+      expect(owned()).toEqual(before);
+    }
+    world.runFor(20_000);
+    expect([owned(), world.agrees()]).toEqual([before, true]);
+  });
+  fc.assert(property, { numRuns: 60 });
+});
+
+test("a token that the successor has not seen goes, and all hosts agree again", () => {
+  const world = divided(4, small);
+  const [{ identity }, victim] = [world.node(0), world.node(2)];
+  const before = victim.ipam?.status().owned;
+  world.crash(world.node(0));
+  world.partition([0, 0, 1, 0]);
+  attack(world, identity, [{ content: token(small.address, 24, identity.key), epoch: 7, version: 1 }], [victim]);
+  expect(victim.ipam?.status().owned).toEqual([]);
+  dismissFounder(world);
+  world.partition([0, 0, 0, 0]);
+  world.runFor(30_000);
+  expect([victim.ipam?.status().owned, world.agrees()]).toEqual([before, true]);
+});
+
+test("a host that joins later gets those tokens of a dismissed admin that no other has replaced", () => {
+  const world = divided(3, small);
+  // An admin cannot confirm this version.
+  attack(world, world.node(0).identity, [{ content: token(small.address, 28, world.keyOf(2)), version: 47 }]);
+  dismissFounder(world);
+  world.runFor(10_000);
+  const late = world.node(2);
+  world.crash(late);
+  late.disk = new MemoryDisk();
+  world.start(late);
+  world.runFor(20_000);
+  expect([late.ipam?.status().ownerOf(small.address), world.agrees()]).toEqual([late.identity.key, true]);
+  expect(allocated(world, 0, "member")).toMatchObject({ ok: true });
 });

@@ -10,11 +10,13 @@ import type { Range } from "./range.ts";
 
 /**
  * Decides which authors' records count. Only admins decide, and the other members can give only their
- * own addresses. `wasAdmin` and `wasMember` change from false to true only.
+ * own addresses. `wasMember` changes from false to true only.
  */
 export interface Authority {
   isAdmin(peer: PeerKey): boolean;
-  wasAdmin(peer: PeerKey): boolean;
+  admins(): readonly PeerKey[];
+  /** The dismissed admins, each with the id of the record that dismisses it. */
+  dismissals(): ReadonlyMap<PeerKey, string>;
   wasMember(peer: PeerKey): boolean;
   termsOf(peer: PeerKey): HostTerms;
 }

@@ -12,7 +12,7 @@ describe("founding", () => {
   /** Hosts that wait for a ring. The first is an admin. */
   function waiting(count: number): World {
     const world = new World(3, standInCrypto, count, () => ({ range, founds: false }));
-    world.roles.admins.add(world.keyOf(0));
+    world.roles.appointed.add(world.keyOf(0));
     for (const node of world.nodes) world.start(node);
     return world;
   }

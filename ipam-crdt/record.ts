@@ -5,6 +5,7 @@
  *   gift         the same, by a member: counts where its author was the owner
  *   usage        the addresses that the author gave to its containers, and the floating ones that it reserves and borrows
  *   decision     an admin is about to take the addresses of removed hosts (ring-admin.ts)
+ *   seal         the tokens and decisions of dismissed admins that count, says an admin (decision 0120)
  *
  * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the decision
  * before it, and the usage of peers that own nothing. So the ring grows with the mesh and not with its history.
@@ -14,7 +15,7 @@ import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
-import type { RecordKind, SignedRecord } from "../gossip/record-set.ts";
+import type { RecordKind, RecordSet, SignedRecord } from "../gossip/record-set.ts";
 import type { Envelope } from "../gossip/signed-record.ts";
 import type { Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
@@ -35,6 +36,8 @@ export const versionStep = 16;
 /** Hexadecimal digits of a key by which a decision names an owner. */
 const ownerDigits = 16;
 const epochDigits = 8;
+/** The ids that a record has room for. */
+export const sealedMax = 12_000;
 
 export interface Block {
   /** A multiple of `blockSize`. */
@@ -61,19 +64,24 @@ export type Decision = {
    */
   readonly owners: ReadonlyMap<string, number>;
 };
-export type RingContent = Token | Gift | Usage | Decision;
+export type Seal = {
+  readonly kind: "seal";
+  /** Ids of records: the dismissals that the author knew, and the dismissed admins' tokens and decisions that it had. */
+  readonly ids: ReadonlySet<string>;
+};
+export type RingContent = Token | Gift | Usage | Decision | Seal;
 export type RingRecord = SignedRecord<RingContent>;
 
 /** Limits per author and in total. Admins write the tokens of all hosts. */
 const authorLimit = { records: tokensMax, bytes: 16_777_216 };
 const totalLimit = { records: 262_144, bytes: 268_435_456 };
+const adminsGroup = "admins";
 
 export function ringKind(genesis: Genesis, authority: Authority): RecordKind<RingContent> {
   return {
     name: ringKindName,
     read: (envelope) => read(genesis, envelope),
-    // A stored record stays even if a new recovery key does not know its author, because it records ownership.
-    mayWrite: (record, set) => mayWrite(authority, record) || set.at(record.key).some(({ id }) => id === record.id),
+    mayWrite: (record, set) => mayWrite(authority, record, set),
     rivalsMax: 8,
     covering: {
       groupOf: ({ value }) => (isTransfer(value) ? "tokens" : "hosts"),
@@ -93,16 +101,41 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
         }
       },
     },
-    limit: ({ author }) => ({ ...(authority.wasAdmin(author) ? totalLimit : authorLimit), group: author }),
-    total: { ...totalLimit, isProtected: (author) => authority.wasAdmin(author as PeerKey) },
-    isRateLimited: (author) => !authority.wasAdmin(author),
+    // The gifts of a dismissed admin are limited as those of any member.
+    limit: ({ author, value }) =>
+      needsAdmin(value) || value.kind === "seal"
+        ? { ...totalLimit, group: adminsGroup }
+        : { ...authorLimit, group: author },
+    total: { ...totalLimit, isProtected: (group) => group === adminsGroup || authority.isAdmin(group as PeerKey) },
+    isRateLimited: (author) => !authority.isAdmin(author),
   };
 }
 
-/** Gifts to peers that were never members would take the addresses out of the mesh. */
-function mayWrite(authority: Authority, { author, value }: RingRecord): boolean {
-  if (value.kind === "token" || value.kind === "decision") return authority.wasAdmin(author);
-  return authority.wasMember(author) && (value.kind !== "gift" || authority.wasMember(value.owner));
+/** A new seal can change an answer to false, so call `reviewAuthors` after one. */
+function mayWrite(authority: Authority, record: RingRecord, set: RecordSet<RingContent>): boolean {
+  const { id, key, author, value } = record;
+  if (value.kind === "seal") return authority.isAdmin(author);
+  // A stored record stays even if a new recovery key does not know its author, because it records ownership.
+  const isStored = set.at(key).some((other) => other.id === id);
+  if (!needsAdmin(value)) {
+    // Gifts to peers that were never members would take the addresses out of the mesh.
+    return isStored || (authority.wasMember(author) && (value.kind !== "gift" || authority.wasMember(value.owner)));
+  }
+  if (authority.isAdmin(author) || isSealed(authority, set, id)) return true;
+  // Until a seal decides, a host keeps the records that it has of a dismissed admin, and takes no others.
+  const dismissal = authority.dismissals().get(author);
+  return isStored && (dismissal === undefined || !isSealed(authority, set, dismissal));
+}
+
+export function needsAdmin({ kind }: RingContent): boolean {
+  return kind === "token" || kind === "decision";
+}
+
+/** Whether the seal of a present admin lists the record with this id. O(admins). */
+export function isSealed(authority: Authority, set: RecordSet<RingContent>, id: string): boolean {
+  return authority
+    .admins()
+    .some((admin) => set.at(`seal/${admin}`).some(({ value }) => value.kind === "seal" && value.ids.has(id)));
 }
 
 /** Names the owner of a prefix. */
@@ -118,7 +151,8 @@ export function keyOf(author: PeerKey, content: RingContent): string {
     case "gift":
       return `gift/${content.prefix.address}/${content.prefix.prefixLength}/${author}`;
     case "usage":
-      return `usage/${author}`;
+    case "seal":
+      return `${content.kind}/${author}`;
     case "decision":
       return "decision";
   }
@@ -164,6 +198,8 @@ function contentOut(content: RingContent): ipam.Record.$Properties {
       };
     case "decision":
       return { decision: { owners: ownersOut(content.owners) } };
+    case "seal":
+      return { seal: { ids: fromHex([...content.ids].toSorted().join("")) ?? null } };
   }
 }
 
@@ -180,7 +216,8 @@ function ownersOut(owners: Decision["owners"]): Uint8Array {
 export function decodeContent(bytes: Uint8Array): RingContent | undefined {
   const decoded = decodeSafely(bytes, (input) => ipam.Record.decode(input));
   if (!decoded.ok) return undefined;
-  const { token, gift, usage, decision } = decoded.value;
+  const { token, gift, usage, decision, seal } = decoded.value;
+  if (seal) return { kind: "seal", ids: new Set(toHex(seal.ids ?? new Uint8Array(0)).match(/.{32}/g)) };
   if (token) return transferIn("token", token);
   if (gift) return transferIn("gift", gift);
   if (usage) return usageIn(usage);

@@ -97,7 +97,7 @@ export class Replica {
   isAuthentic({ meshId }: Genesis, records: Uint8Array): boolean {
     const domain = { kind: ringKindName, context: meshId };
     return (decodeRecords(records) ?? []).some(
-      (bytes) => this.authority.wasAdmin(authorOf(bytes)) && isSigned(this.crypto, domain, { bytes }),
+      (bytes) => this.authority.isAdmin(authorOf(bytes)) && isSigned(this.crypto, domain, { bytes }),
     );
   }
 
@@ -138,6 +138,7 @@ export class Replica {
     const lost = before.flatMap((range) => without(range, this.owned()));
     const by = lost[0] && overlapping(this.ownership?.claims ?? [], lost[0])[0]?.author;
     if (by !== undefined) this.#outbox.event("warn", "own-space-lost", { addresses: sizeOf(lost), by });
+    if (changes.added.some(({ value }) => value.kind === "seal")) this.reviewAuthors();
   }
 
   /** Returns our usage record that is newer than our store, once. */
@@ -160,7 +161,8 @@ export class Replica {
   writeUsage(usage: Usage): void {
     const known = this.ring?.records.at(`usage/${this.identity.key}`)[0];
     if (known && bytesEqual(known.content, encodeContent(usage))) return;
-    this.write(usage, { epoch: this.ring?.decision.number ?? 0 });
+    // A seal may have removed the decision under which we wrote last.
+    this.write(usage, { epoch: Math.max(this.ring?.decision.number ?? 0, known?.epoch ?? 0) });
   }
 
   /**

@@ -5,6 +5,8 @@
  * slightly higher version, which no later gift can have. So confirmation never competes with the owner, the giver can no
  * longer contradict itself, and the gifts go. Tokens of admins that were dismissed are confirmed in the same way.
  *
+ * A dismissed admin keeps its key. So its successor writes a seal, which lists those of its records that count (record.ts).
+ *
  * An admin takes the addresses of ejected hosts after it wrote a decision and saw for `settleMs` none that is newer or of a
  * lower key. So two admins that decide at the same time take them one after the other, while they reach each other.
  */
@@ -15,7 +17,16 @@ import { type Millis, never } from "../base/time.ts";
 import type { Outbox } from "./outbox.ts";
 import { type Claim, compareAge, type Ownership } from "./ownership.ts";
 import { alignedBlocks, overlapping, rangeOf, sizeOf } from "./range.ts";
-import { type Decision, isTransfer, ownerId, type RingContent, versionStep } from "./record.ts";
+import {
+  type Decision,
+  isSealed,
+  isTransfer,
+  needsAdmin,
+  ownerId,
+  type RingContent,
+  sealedMax,
+  versionStep,
+} from "./record.ts";
 import type { Replica } from "./replica.ts";
 import type { Ring } from "./ring.ts";
 
@@ -45,6 +56,7 @@ export class RingAdmin {
   #decision: number | undefined;
   #decidesAt: Millis = 0;
   #confirmsAt: Millis = 0;
+  #sealsAt: Millis = 0;
   #due: { readonly ownership: Ownership; readonly records: readonly DueRecord[] } | undefined;
 
   constructor(replica: Replica, outbox: Outbox, takeOver: TakeOver) {
@@ -72,15 +84,35 @@ export class RingAdmin {
     return Math.min(
       this.#ejected.size > 0 ? this.#decidesAt : never,
       this.#dueRecords().length > 0 ? this.#confirmsAt : never,
+      this.#lacksSeal() ? this.#sealsAt : never,
     );
   }
 
   advance(now: Millis): void {
+    if (now >= this.#sealsAt && this.#lacksSeal()) this.#seal(now);
     if (this.#ejected.size > 0 && now >= this.#decidesAt) this.#decide(now);
     if (now < this.#confirmsAt || this.#dueRecords().length === 0) return;
     this.#confirmsAt = now + confirmEveryMs;
     for (const { content, epoch, version } of this.#dueRecords().slice(0, confirmedMax).toSorted(compareAge))
       this.#replica.write(content, { epoch, version });
+  }
+
+  #lacksSeal(): boolean {
+    const { ring, authority, identity } = this.#replica;
+    if (!ring || !authority.isAdmin(identity.key)) return false;
+    return [...authority.dismissals().values()].some((id) => !isSealed(authority, ring.records, id));
+  }
+
+  /** If the records are too many for a seal, it waits until confirmations have replaced enough of them. */
+  #seal(now: Millis): void {
+    const { ring, authority } = this.#replica;
+    const dismissals = authority.dismissals();
+    const kept = [...(ring?.records.records() ?? [])].filter(
+      ({ author, value }) => needsAdmin(value) && !authority.isAdmin(author),
+    );
+    const ids = new Set([...dismissals.values(), ...kept.map(({ id }) => id)]);
+    if (ids.size > sealedMax || this.#replica.write({ kind: "seal", ids }).length === 0)
+      this.#sealsAt = now + confirmEveryMs;
   }
 
   #decide(now: Millis): void {

@@ -45,9 +45,17 @@ export function isDoneAtOnce(body: RouterRequest): body is Extract<RouterRequest
 }
 
 export function isAboutMembers(body: RouterRequest): body is MembersRequest {
-  return ["replace-key", "accept-key", "invite", "cancel-invitation", "eject", "admit", "rename", "recover"].includes(
-    body.kind,
-  );
+  return [
+    "replace-key",
+    "accept-key",
+    "invite",
+    "cancel-invitation",
+    "eject",
+    "admit",
+    "rename",
+    "confine",
+    "recover",
+  ].includes(body.kind);
 }
 
 /** Routes an input from outside to its machines. */

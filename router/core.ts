@@ -15,11 +15,10 @@ import type { Machine } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { DatapathOutput } from "../datapath/datapath-types.ts";
-import { type Approval, approvalsIn, routeApprovals } from "../features/subnet-routes/approval.ts";
 import type { GossipOutput } from "../gossip/gossip-types.ts";
 import { needsAdmin, type SharedValuesOutput, type SharedValuesView } from "../gossip/shared-values.ts";
 import type { SurveyOutput, SurveyStatus } from "../gossip/survey/survey-types.ts";
-import { type AddressUsers, withinTerms } from "../ipam-crdt/address-users.ts";
+import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamOutput, IpamReply, IpamRequest, Ownership } from "../ipam-crdt/ipam-types.ts";
 import type { FoundingOutput } from "../mesh/members/founding.ts";
 import type { MembersOutput } from "../mesh/members/members-types.ts";
@@ -36,6 +35,7 @@ import {
   replyAtOnce,
 } from "./core-messages.ts";
 import { type OverlayInput, overlayOf, type PeersInput, peersOf, samePeers } from "./core-overlay.ts";
+import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core-ownership.ts";
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
@@ -66,9 +66,9 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   readonly #overlayPacing = new Pacing(overlayPacing);
   #peers: PeersInput | undefined;
   #overlay: OverlayInput | undefined;
-  /** The values that the datapath has. `#approvals` is undefined after they changed. */
+  /** The values that the datapath has. `#rights` is undefined after they changed. */
   #users: AddressUsers | undefined;
-  #approvals: readonly Approval[] | undefined;
+  #rights: Rights | undefined;
   /** Whether the owners may have changed. */
   #ownershipDue = false;
   readonly #ownershipPacing = new Pacing(ownershipPacing);
@@ -291,7 +291,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       case "members-changed":
         // Both depend on the hosts' confinements.
         this.#overlayDue ||= this.#view !== undefined;
-        this.#users = undefined;
+        this.#rights = undefined;
         this.#post({ to: "mesh", input: output });
         this.#inner.push(...afterMembersChanged(this.#machines));
         this.#inner.push({ to: "ipam", input: output }, ...takeOvers(this.#machines));
@@ -409,8 +409,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   #fromValues(stepped: readonly SharedValuesOutput[], request: number | undefined, outputs: RouterOutput[]): void {
     let reply: IpamReply = { ok: true, done: true };
     for (const output of stepped) {
-      if (output.kind === "values-changed" && [...output.names].some((name) => routeApprovals.keyOf(name)))
-        this.#approvals = undefined;
+      if (output.kind === "values-changed" && [...output.names].some(affectsRights)) this.#rights = undefined;
       if (output.kind === "publish") this.#publish("values", output.payload);
       else if (output.kind === "refused") reply = { ok: false, code: output.code, message: output.message };
       else outputs.push(output);
@@ -461,12 +460,11 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     if (!this.#ownershipDue || now < this.#ownershipPacing.notBefore) return;
     this.#ownershipDue = false;
     const users = this.addressUsers();
-    if (users === undefined || (users === this.#users && this.#approvals !== undefined)) return;
+    if (users === undefined || (users === this.#users && this.#rights !== undefined)) return;
     this.#ownershipPacing.took(now);
     this.#users = users;
-    this.#approvals ??= approvalsIn(this.values);
-    const blocks = withinTerms(users.blocks, (host) => this.#machines.members.termsOf(host));
-    this.#post({ to: "datapath", input: { kind: "ownership", ...users, blocks, approvals: this.#approvals } });
+    this.#rights ??= rightsOf(this.#machines, users);
+    this.#post({ to: "datapath", input: ownershipOf(this.#machines, users, this.#rights) });
   }
 
   /** Updates the present peers and the datapath's tables. At most once a step, after the queue is drained. */

@@ -10,7 +10,7 @@ import { declarations } from "../features/networks/declaration.ts";
 import { policyValues } from "../features/policy/objects/shared-values.ts";
 import type { SharedValue } from "../features/shared-value.ts";
 import { announcements } from "../features/subnet-routes/announcement.ts";
-import { routeApprovals } from "../features/subnet-routes/approval.ts";
+import { routeApprovals, useApprovals } from "../features/subnet-routes/approval.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 
 type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read">;
@@ -26,6 +26,7 @@ const kinds: readonly Kind[] = [
   ...policyValues,
   announcements,
   routeApprovals,
+  useApprovals,
 ];
 
 const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);

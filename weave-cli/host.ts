@@ -2,6 +2,7 @@
 
 import type { RouteView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
 import { hostLabel } from "../api/host-label.ts";
 import type { MembersView } from "../api/members.ts";
 import { escapeControls } from "../base/printable.ts";
@@ -15,6 +16,23 @@ export async function list({ json = false }: { readonly json?: boolean }): Promi
 export async function rename(host: string, name: string, { json = false }: { readonly json?: boolean }): Promise<void> {
   await new WeaveClient().call("POST /v1/members/rename", { peer: host, name });
   print({ json }, { host, name }, () => `${host} is now called ${name}`);
+}
+
+export async function confine(
+  host: string,
+  named: readonly string[],
+  { json = false, undo = false }: { readonly json?: boolean; readonly undo?: boolean },
+): Promise<void> {
+  if (undo === named.length > 0)
+    throw invalidField(
+      "networks",
+      `name the networks that ${host} may use, such as weave, or use --undo alone to allow all`,
+    );
+  const networks = undo ? null : [...new Set(named)];
+  await new WeaveClient().call("POST /v1/members/confine", { peer: host, networks });
+  print({ json }, { host, networks }, () =>
+    networks === null ? `${host} may use all networks` : `${host} is confined to ${networks.join(", ")}`,
+  );
 }
 
 export async function remove(hosts: readonly string[], options: EjectOptions): Promise<void> {

@@ -44,7 +44,7 @@ test("a verdict says what policies do not decide, and what the router cannot kno
   expect(ends.join()).not.toContain("would have to");
   expect(linesOf(end(null), web, { exempt: "own-host" })).toEqual([
     expect.stringMatching(/^10.32.0.1 may connect to .*, because policies do not apply to this direction between/),
-    "  egress of 10.32.0.1  has no labels, so no policy isolates it",
+    "  egress of 10.32.0.1  is not a container, so no policy isolates it",
     "  ingress of shop/web  isolated by shop/a",
   ]);
   const elsewhere = end("shop/db", ["shop/a"]);

@@ -106,7 +106,7 @@ function sentence({ exempt, from, to }: PolicyRelationView, isAllowed: boolean, 
 
 function isolationText({ pod, isolatedBy }: PolicyEndView): string {
   return pod === null
-    ? "has no labels, so no policy isolates it"
+    ? "is not a container, so no policy isolates it"
     : `isolated by ${isolatedBy.join(", ") || "no policy"}`;
 }
 

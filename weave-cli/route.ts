@@ -19,16 +19,26 @@ export async function remove(network: string, { json = false }: OutputOptions): 
   print({ json }, await new WeaveClient().call("DELETE /v1/routes", { network }), () => "");
 }
 
-export async function approve(network: string, host: string, { json = false }: OutputOptions): Promise<void> {
+type ApprovalOptions = OutputOptions & { readonly use?: boolean };
+
+export async function approve(
+  network: string,
+  host: string,
+  { json = false, use = false }: ApprovalOptions,
+): Promise<void> {
   print(
     { json },
-    await new WeaveClient().call("PUT /v1/routes/approvals", { network, host }),
-    () => `${host} may be the gateway to ${network}`,
+    await new WeaveClient().call("PUT /v1/routes/approvals", { network, host, use }),
+    () => `${host} may ${use ? "use the route" : "be the gateway"} to ${network}`,
   );
 }
 
-export async function revoke(network: string, host: string, { json = false }: OutputOptions): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/routes/approvals", { network, host }), () => "");
+export async function revoke(
+  network: string,
+  host: string,
+  { json = false, use = false }: ApprovalOptions,
+): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/routes/approvals", { network, host, use }), () => "");
 }
 
 export async function list({ json = false, bird = false }: OutputOptions & { bird?: boolean }): Promise<void> {

@@ -5,15 +5,16 @@ import type { DatapathView } from "../api/status.ts";
 import { table } from "./render.ts";
 
 /** `datapath`: only of a routed mesh. */
-export function routesText({ routes, exported }: RoutesView, datapath: DatapathView | undefined): string {
+export function routesText({ routes, uses, exported }: RoutesView, datapath: DatapathView | undefined): string {
   const direct = datapath && directRoutesText(datapath);
   const tunnels = (datapath?.peers ?? []).flatMap(({ id, name, candidates }) =>
     candidates.filter(({ carrier = "route" }) => carrier !== "route").map(({ why }) => [hostLabel({ id, name }), why]),
   );
-  const label = hostLabels(routes.map(({ host }) => host));
+  const label = hostLabels([...routes, ...uses].map(({ host }) => host));
   const rows = routes.map((one) => [one.network, label(one.host), one.state, noteOf(one)]);
   return [
     rows.length > 0 ? table([["NETWORK", "HOST", "STATE", ""], ...rows]) : "No host announces a route.",
+    ...uses.map(({ host, network }) => `${label(host)} may use the route to ${network}.`),
     ...(exported.length > 0 ? [`Two-way networks reach ${exported.join(", ")} through this host.`] : []),
     ...(direct === undefined ? [] : [`Routes between hosts: ${direct}.`]),
     ...(tunnels.length > 0 ? [table(tunnels, "  ")] : []),

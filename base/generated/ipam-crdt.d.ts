@@ -64,7 +64,8 @@ export namespace ipam {
         usage?: (ipam.Usage.$Properties|null);
         decision?: (ipam.Decision.$Properties|null);
         gift?: (ipam.Token.$Properties|null);
-        what?: ("token"|"usage"|"decision"|"gift");
+        seal?: (ipam.Seal.$Properties|null);
+        what?: ("token"|"usage"|"decision"|"gift"|"seal");
         static encode(message: ipam.Record.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.Record & ipam.Record.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -76,7 +77,8 @@ export namespace ipam {
             usage?: (ipam.Usage.$Properties|null);
             decision?: (ipam.Decision.$Properties|null);
             gift?: (ipam.Token.$Properties|null);
-            what?: ("token"|"usage"|"decision"|"gift");
+            seal?: (ipam.Seal.$Properties|null);
+            what?: ("token"|"usage"|"decision"|"gift"|"seal");
             $unknowns?: Uint8Array[];
         }
         type $Shape = {
@@ -84,9 +86,10 @@ export namespace ipam {
           usage?: ipam.Usage.$Shape|null;
           decision?: ipam.Decision.$Shape|null;
           gift?: ipam.Token.$Shape|null;
+          seal?: ipam.Seal.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ what?: undefined; token?: null; usage?: null; decision?: null; gift?: null }|{ what?: "token"; token: ipam.Token.$Shape; usage?: null; decision?: null; gift?: null }|{ what?: "usage"; token?: null; usage: ipam.Usage.$Shape; decision?: null; gift?: null }|{ what?: "decision"; token?: null; usage?: null; decision: ipam.Decision.$Shape; gift?: null }|{ what?: "gift"; token?: null; usage?: null; decision?: null; gift: ipam.Token.$Shape })
+          ({ what?: undefined; token?: null; usage?: null; decision?: null; gift?: null; seal?: null }|{ what?: "token"; token: ipam.Token.$Shape; usage?: null; decision?: null; gift?: null; seal?: null }|{ what?: "usage"; token?: null; usage: ipam.Usage.$Shape; decision?: null; gift?: null; seal?: null }|{ what?: "decision"; token?: null; usage?: null; decision: ipam.Decision.$Shape; gift?: null; seal?: null }|{ what?: "gift"; token?: null; usage?: null; decision?: null; gift: ipam.Token.$Shape; seal?: null }|{ what?: "seal"; token?: null; usage?: null; decision?: null; gift?: null; seal: ipam.Seal.$Shape })
         );
     }
 
@@ -180,6 +183,26 @@ export namespace ipam {
             $unknowns?: Uint8Array[];
         }
         type $Shape = ipam.Decision.$Properties;
+    }
+
+    interface ISeal extends ipam.Seal.$Properties {
+    }
+
+    class Seal {
+        constructor(properties?: ipam.Seal.$Properties);
+        $unknowns?: Uint8Array[];
+        ids: Uint8Array;
+        static encode(message: ipam.Seal.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.Seal & ipam.Seal.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Seal {
+        interface $Properties {
+            ids?: (Uint8Array|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = ipam.Seal.$Properties;
     }
 
     interface IMessage extends ipam.Message.$Properties {

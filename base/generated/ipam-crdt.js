@@ -260,11 +260,12 @@ export const ipam = $root.ipam = (() => {
         Record.prototype.usage = null;
         Record.prototype.decision = null;
         Record.prototype.gift = null;
+        Record.prototype.seal = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(Record.prototype, "what", {
-            get: $util.oneOfGetter($oneOfFields = ["token", "usage", "decision", "gift"]),
+            get: $util.oneOfGetter($oneOfFields = ["token", "usage", "decision", "gift", "seal"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -283,6 +284,8 @@ export const ipam = $root.ipam = (() => {
                 $root.ipam.Decision.encode(message.decision, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.gift != null && $Object.hasOwnProperty.call(message, "gift"))
                 $root.ipam.Token.encode(message.gift, writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.seal != null && $Object.hasOwnProperty.call(message, "seal"))
+                $root.ipam.Seal.encode(message.seal, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -342,6 +345,13 @@ export const ipam = $root.ipam = (() => {
                             break;
                         message.gift = $root.ipam.Token.decode(reader, reader.size(), $undefined, _depth + 1, message.gift);
                         message.what = "gift";
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        message.seal = $root.ipam.Seal.decode(reader, reader.size(), $undefined, _depth + 1, message.seal);
+                        message.what = "seal";
                         continue;
                     }
                 }
@@ -805,6 +815,94 @@ export const ipam = $root.ipam = (() => {
         };
 
         return Decision;
+    })();
+
+    ipam.Seal = (function() {
+
+        const Seal = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Seal.prototype.ids = $util.newBuffer([]);
+
+        Seal.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.ids != null && $Object.hasOwnProperty.call(message, "ids") && message.ids.length)
+                writer.uint32(10).bytes(message.ids);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Seal.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.ipam.Seal();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.ids = value;
+                        else
+                            delete message.ids;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Seal.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/ipam.Seal";
+        };
+
+        return Seal;
     })();
 
     ipam.Message = (function() {

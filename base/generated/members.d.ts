@@ -78,6 +78,7 @@ export namespace members {
         terms?: (members.Terms.$Properties|null);
         keepsToken: boolean;
         renames: number;
+        revision: number;
         static encode(message: members.Host.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Host & members.Host.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -94,6 +95,7 @@ export namespace members {
             terms?: (members.Terms.$Properties|null);
             keepsToken?: (boolean|null);
             renames?: (number|null);
+            revision?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Host.$Properties;

@@ -266,6 +266,7 @@ export const members = $root.members = (() => {
         Host.prototype.terms = null;
         Host.prototype.keepsToken = false;
         Host.prototype.renames = 0;
+        Host.prototype.revision = 0;
 
         Host.encode = function (message, writer, _depth) {
             if (!writer)
@@ -292,6 +293,8 @@ export const members = $root.members = (() => {
                 writer.uint32(64).bool(message.keepsToken);
             if (message.renames != null && $Object.hasOwnProperty.call(message, "renames") && message.renames !== 0)
                 writer.uint32(72).uint32(message.renames);
+            if (message.revision != null && $Object.hasOwnProperty.call(message, "revision") && message.revision !== 0)
+                writer.uint32(80).uint32(message.revision);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -401,6 +404,15 @@ export const members = $root.members = (() => {
                             message.renames = value;
                         else
                             delete message.renames;
+                        continue;
+                    }
+                case 10: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.revision = value;
+                        else
+                            delete message.revision;
                         continue;
                     }
                 }

@@ -36,9 +36,11 @@ void Delivery::deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8
   const size_t bytes = length - bodyHeaderBytes;
   const FrameAddresses addresses = readAddresses(ownership_.range, frame, bytes);
   if (addresses.kind == FrameKind::unreadable) return counters_.drop(Counter::dropMalformed, source.drops);
+  if (exceedsConfinement(source, network, addresses)) return counters_.drop(Counter::dropConfined, source.drops);
   const uint32_t forged = ownership_.forgedIn(addresses, source.key);
   if (floodedBy != 0 && floodedBy != source.shortId) {
     // The named source may be innocent, so it is not blamed.
+    if (floodsRoute(network, frame, addresses)) return counters_.add(Counter::dropConfined);
     if (forged != 0 || hasOthersBridge(source, frame) || !admitsForwarded(source, floodedBy, addresses)) {
       return counters_.add(Counter::dropForged);
     }
@@ -69,7 +71,7 @@ bool Delivery::deliverRun(Run &run) {
   const bool isPlain = run.inRow() >= bodyHeaderBytes + ethernetBytes && run.length() <= bodyBytesMax &&
                        isKnownBody(run.body()) && loadOffload(run.body(), &offload) &&
                        (offload.kind != offloadUdp || taps_.hasUso()) && !isGroupMac(loadMac(frame)) &&
-                       isOwnData(source, frame, run.inRow() - bodyHeaderBytes) &&
+                       isOwnData(source, run.network(), frame, run.inRow() - bodyHeaderBytes) &&
                        deriveVnet(offload, frame, run.inRow() - bodyHeaderBytes, bytes, &vnet);
   if (!isPlain) return false;
   if (!isTcp(offload)) coalescer_.flush();
@@ -79,7 +81,7 @@ bool Delivery::deliverRun(Run &run) {
 }
 
 void Delivery::deliverPart(Peer &source, uint16_t network, const Offload &offload, uint8_t *frame, size_t bytes) {
-  if (!isOwnData(source, frame, bytes)) return counters_.drop(Counter::dropForged, source.drops);
+  if (!isOwnData(source, network, frame, bytes)) return counters_.drop(Counter::dropForged, source.drops);
   write(source, network, offload, frame, bytes);
 }
 
@@ -120,9 +122,21 @@ void Delivery::forget(const Peer &peer) {
   held_.erase(std::remove_if(held_.begin(), held_.end(), isOfPeer), held_.end());
 }
 
-bool Delivery::isOwnData(const Peer &source, const uint8_t *frame, size_t available) const {
+bool Delivery::isOwnData(const Peer &source, uint16_t network, const uint8_t *frame, size_t available) const {
   const FrameAddresses addresses = readAddresses(ownership_.range, frame, available);
-  return addresses.kind == FrameKind::data && ownership_.forgedIn(addresses, source.key) == 0 && !hasOthersBridge(source, frame);
+  return addresses.kind == FrameKind::data && ownership_.forgedIn(addresses, source.key) == 0 &&
+         !hasOthersBridge(source, frame) && !exceedsConfinement(source, network, addresses);
+}
+
+// Only the default network has routes. The other checks of a confined host's networks are in receiver.cc.
+bool Delivery::exceedsConfinement(const Peer &source, uint16_t network, const FrameAddresses &addresses) const {
+  return source.networks.has_value() && network == defaultNetwork && ownership_.usesClosedRoute(addresses, source.key);
+}
+
+// A confined host could start such a flood in another host's name. A LAN that has a LAN port too keeps its broadcasts.
+bool Delivery::floodsRoute(uint16_t network, const uint8_t *frame, const FrameAddresses &addresses) const {
+  const OwnedBlock *route = network == defaultNetwork ? ownership_.routeTo(addresses.outsideDestination) : nullptr;
+  return route != nullptr && !(isGroupMac(loadMac(frame)) && addresses.outsideDestination == route->last);
 }
 
 bool Delivery::hasOthersBridge(const Peer &source, const uint8_t *frame) const {

@@ -56,8 +56,10 @@ class Delivery {
     std::vector<uint8_t> body;
   };
 
-  bool isOwnData(const Peer &source, const uint8_t *frame, size_t available) const;
+  bool isOwnData(const Peer &source, uint16_t network, const uint8_t *frame, size_t available) const;
   bool hasOthersBridge(const Peer &source, const uint8_t *frame) const;
+  bool exceedsConfinement(const Peer &source, uint16_t network, const FrameAddresses &addresses) const;
+  bool floodsRoute(uint16_t network, const uint8_t *frame, const FrameAddresses &addresses) const;
   bool admitsForwarded(const Peer &source, uint32_t floodedBy, const FrameAddresses &addresses) const;
   void hold(Peer &source, HeldFrame frame);
   void refuse(Peer &source, uint32_t forged);

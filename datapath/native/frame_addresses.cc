@@ -23,10 +23,12 @@ enum Discovery : uint8_t {
 bool readIpv4(const AddressRange &range, const uint8_t *packet, size_t length, FrameAddresses &found) {
   if (length < ipv4Bytes) return false;
   found.source = range.ofIpv4(load32(packet + 12));
+  if (found.source == 0) found.outsideSource = load32(packet + 12);
   const uint32_t destination = load32(packet + 16);
   // The broadcast address of a smaller subnet may also be a container's.
   if (destination >> 28 >= 0xe || destination == range.first + range.size - 1) return true;
   found.destination = range.ofIpv4(destination);
+  if (found.destination == 0) found.outsideDestination = destination;
   found.isUnicast = true;
   return true;
 }

@@ -34,7 +34,7 @@ enum class FrameKind : uint8_t {
   resolution,
 };
 
-// 0: the frame has no such address in the range.
+// 0: the frame has no such address.
 struct FrameAddresses {
   // Only its source's host may send such a frame, so a flood that other hosts forward cannot carry it.
   bool needsSender() const { return claimsOtherMac || (isUnicast && (source | destination | destinationMac) != 0); }
@@ -48,6 +48,9 @@ struct FrameAddresses {
   uint32_t advertised = 0;
   // The IP destination, or the target of a solicitation. Never a broadcast or a group.
   uint32_t destination = 0;
+  // The source and the unicast destination of an IPv4 packet, if they are outside the range.
+  uint32_t outsideSource = 0;
+  uint32_t outsideDestination = 0;
   // It is for one receiver, by its MAC or by its IP address.
   bool isUnicast = false;
   // It announces a MAC for an address of the range that differs from the MAC derived from that address.

@@ -16,11 +16,27 @@ bool Ownership::mayUse(const HostKey &host, uint32_t address) const {
   return std::any_of(users.begin(), users.end(), [&](uint32_t user) { return hosts[user] == host; });
 }
 
-bool Ownership::mayCarry(const HostKey &host, uint32_t address) const {
+bool Ownership::lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address) const {
   const auto isHost = [&](uint32_t index) { return hosts[index] == host; };
-  return mayUse(host, address) || std::any_of(routed.begin(), routed.end(), [&](const OwnedBlock &block) {
-           return block.first <= address && address <= block.last && std::any_of(block.hosts.begin(), block.hosts.end(), isHost);
-         });
+  return std::any_of(unordered.begin(), unordered.end(), [&](const OwnedBlock &block) {
+    return block.first <= address && address <= block.last && std::any_of(block.hosts.begin(), block.hosts.end(), isHost);
+  });
+}
+
+bool Ownership::mayCarry(const HostKey &host, uint32_t address) const {
+  return mayUse(host, address) || lists(routed, host, address);
+}
+
+const OwnedBlock *Ownership::routeTo(uint32_t address) const {
+  if (address == 0) return nullptr;
+  const auto found = std::find_if(behindRoutes.begin(), behindRoutes.end(),
+                                  [=](const OwnedBlock &block) { return block.first <= address && address <= block.last; });
+  return found == behindRoutes.end() ? nullptr : &*found;
+}
+
+bool Ownership::usesClosedRoute(const FrameAddresses &frame, const HostKey &host) const {
+  const auto isClosed = [&](uint32_t address) { return routeTo(address) != nullptr && !lists(permitted, host, address); };
+  return isClosed(frame.outsideSource) || isClosed(frame.outsideDestination);
 }
 
 uint32_t Ownership::forgedIn(const FrameAddresses &frame, const HostKey &host) const {

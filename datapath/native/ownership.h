@@ -23,6 +23,10 @@ struct Ownership {
   bool mayCarry(const HostKey &host, uint32_t address) const;
   // The first of the frame's sources and claims that the host may not use; 0: there is none.
   uint32_t forgedIn(const FrameAddresses &frame, const HostKey &host) const;
+  // The block of `behindRoutes` that has the address, or null.
+  const OwnedBlock *routeTo(uint32_t address) const;
+  // Whether the frame is from or for an address behind a route that no admin has permitted this host, a confined one, to use.
+  bool usesClosedRoute(const FrameAddresses &frame, const HostKey &host) const;
 
   AddressRange range;
   HostKey self = {};
@@ -31,6 +35,12 @@ struct Ownership {
   std::vector<OwnedBlock> blocks;
   // In no order.
   std::vector<OwnedBlock> routed;
+  // Both are in no order, and empty in a mesh without confined hosts (decision 0120).
+  std::vector<OwnedBlock> behindRoutes;
+  std::vector<OwnedBlock> permitted;
+
+ private:
+  bool lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address) const;
 };
 
 }  // namespace weave

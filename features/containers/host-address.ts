@@ -22,10 +22,10 @@ import { overlayBridge } from "../../host/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { sharedTurns } from "../../host/turns.ts";
+import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import type { Entrances } from "./entrances.ts";
@@ -146,7 +146,7 @@ export class HostAddress {
   }
 
   #isWanted(): boolean {
-    const isAllowed = this.#deps.confinement()?.some(({ number }) => number === defaultNetwork) ?? true;
+    const isAllowed = grantsDefaultNetwork(this.#deps.confinement());
     return isAllowed && (this.#isAutomatic || this.isNeededByRoutes || isHostExposed(this.#deps.store));
   }
 

@@ -46,6 +46,8 @@ export class HostRecord {
   #isDue = true;
   #failures: readonly Failure[] = [];
   #hasBegun = false;
+  /** The numbers of this host's networks, as last seen; undefined: all. */
+  #granted: string | undefined;
 
   constructor(
     deps: Deps,
@@ -56,6 +58,7 @@ export class HostRecord {
     this.#deps = deps;
     this.#storedNames = storedNames;
     this.#stopped = stopped;
+    this.membersChanged();
     this.update(Array.from(deps.values.all(), ([name]) => name));
     this.#takeRows({ put: table.all(), removed: [] });
     const changed = () => {
@@ -81,6 +84,18 @@ export class HostRecord {
       ...this.#storedNames.entries(),
       ...this.#stopped.entries(),
     ];
+  }
+
+  /** An admin may have changed this host's networks. */
+  membersChanged(): void {
+    const granted = this.#deps
+      .confinement()
+      ?.map(({ number }) => number)
+      .join();
+    if (granted === this.#granted) return;
+    this.#granted = granted;
+    this.#isDue = true;
+    if (this.#hasBegun) void this.#publishPages();
   }
 
   watch(changed: () => void): void {

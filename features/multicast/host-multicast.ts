@@ -62,6 +62,11 @@ export class HostMulticast implements Feature {
     }
   }
 
+  /** An admin may have changed this host's networks. */
+  membersChanged(): void {
+    if (this.#own !== undefined) this.#shareSoon();
+  }
+
   close(): void {
     this.#cancelShare?.();
   }
@@ -77,7 +82,7 @@ export class HostMulticast implements Feature {
       .map(({ key, id, name }) => ({
         id,
         name,
-        networks: this.#shared.get({ host: key }),
+        networks: this.#granted(this.#shared.get({ host: key })),
       }));
     const rates =
       this.#rates !== undefined && this.#deps.clock.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
@@ -101,13 +106,17 @@ export class HostMulticast implements Feature {
     this.#cancelShare ??= clock.after(Math.max(0, this.#pacing.notBefore - clock.now()), () => this.#share());
   }
 
+  #granted(networks: readonly NetworkGroups[] | undefined): readonly NetworkGroups[] | undefined {
+    const granted = this.#deps.confinement();
+    return networks?.filter(({ network }) => granted?.some(({ number }) => number === network) ?? true);
+  }
+
   #share(): void {
     this.#cancelShare = undefined;
     const key = { host: this.#deps.self };
     const shared = this.#shared.get(key);
-    const allowed = this.#deps.confinement();
     // The process also reports the default network, whose bridge every host has.
-    const own = this.#own?.filter(({ network }) => allowed?.some(({ number }) => number === network) ?? true);
+    const own = this.#granted(this.#own);
     // A host without a value gets all groups anyway.
     const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
     if (shared === undefined ? !isKnown : own !== undefined && this.#shared.has(key, own)) return;

@@ -20,7 +20,7 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime, sharedTurns } from "../../host/turns.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
-import type { Terms } from "../../mesh/members/terms.ts";
+import { isSameNetwork, type Terms } from "../../mesh/members/terms.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { declarations, declarationsMax, type HostDeclarations, removalsMax } from "./declaration.ts";
 import { MeshNetworks } from "./mesh-networks.ts";
@@ -88,11 +88,25 @@ export class Networks implements Feature {
       this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
   }
 
-  /** Conflicts of the networks that this host uses. */
+  /** Other hosts have dropped the declarations of a host that lost a network. */
+  membersChanged(): void {
+    if (this.#hasBegun && this.here().length > 1)
+      this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
+  }
+
+  /** Conflicts of the networks that this host uses, and networks that an admin has taken from it. */
   warnings(): readonly string[] {
     const mesh = this.#mesh();
     const used = mesh.all.filter(({ users }) => users.includes(this.#deps.self));
-    return used.flatMap((network) => mesh.conflictsOf(network)).slice(0, namedMax);
+    const attached = new Set(this.#deps.endpoints.all().map(({ network }) => network));
+    const lost = [...attached]
+      .filter((number) => !this.#isGranted(number))
+      .map((number) => this.find(number)?.name ?? number);
+    const cutOff = `the containers of ${lost.join(" and ")} reach no other host, because an admin has confined this host to other networks. Detach them, or run weave host confine on an admin`;
+    return [
+      ...(lost.length > 0 ? [cutOff] : []),
+      ...used.flatMap((network) => mesh.conflictsOf(network)).slice(0, namedMax),
+    ];
   }
 
   /** Subnets that default allocations avoid. If members declared the whole range, only this host's networks count. */
@@ -140,7 +154,7 @@ export class Networks implements Feature {
       .flatMap((number) => held.find((one) => one.number === number) ?? this.find(number) ?? []);
   }
 
-  /** The default network first. */
+  /** Those that this host may use, the default network first. */
   list(): readonly NetworkView[] {
     const mesh = this.#mesh();
     const shown = ({ name, number, subnet }: Network) => ({
@@ -157,7 +171,7 @@ export class Networks implements Feature {
         // Each check reads all networks, and members can declare many.
         warnings: at < 4 * declarationsMax ? mesh.conflictsOf(network) : [],
       })),
-    ];
+    ].filter(({ number }) => this.#isGranted(number));
   }
 
   /**
@@ -207,7 +221,7 @@ export class Networks implements Feature {
     const confined = this.#confinedTo(name);
     if (confined.length > 0)
       throw refusal(
-        `it is granted to ${abridged(confined.toSorted(), namedMax)}. Eject its hosts and cancel its invitations first`,
+        `it is granted to ${abridged(confined.toSorted(), namedMax)}. Change that with weave host confine, and cancel the invitations`,
       );
     await this.prune();
     await this.#inTurn(async () => {
@@ -297,7 +311,14 @@ export class Networks implements Feature {
   }
 
   #revised(): HostDeclarations {
-    return this.#mesh().revised(this.usedHere(), () => this.#newId());
+    const revised = this.#mesh().revised(this.usedHere(), () => this.#newId());
+    const granted = this.#deps.confinement();
+    if (granted === undefined) return revised;
+    // Other hosts would refuse the whole value for one network that this host used before it was confined.
+    return {
+      networks: revised.networks.filter((one) => granted.some((other) => isSameNetwork(one, other))),
+      removed: [],
+    };
   }
 
   readonly #redeclare = sharedTurns(() => this.#inTurn(() => this.#share(this.#revised())));
@@ -336,6 +357,10 @@ export class Networks implements Feature {
       holders.length > 0 ? `Remove ${holders.join(" and ")} first` : "Detach its containers first; weave ps lists them";
     const text = `cannot remove network ${name}: it is in use on ${abridged(users.map((host) => this.#nameOf(host)).toSorted(), namedMax)}. ${remedy}`;
     return apiError("NETWORK_IN_USE", text, { network: name });
+  }
+
+  #isGranted(network: number): boolean {
+    return this.#deps.confinement()?.some(({ number }) => number === network) ?? true;
   }
 
   /** @throws NETWORK_REFUSED */

@@ -7,8 +7,9 @@
  */
 import { type Cidr, formatCidr, isSameCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
-import { type Declaration, type HostDeclarations, noDeclarations } from "./declaration.ts";
+import { type Declaration, declarations, type HostDeclarations, noDeclarations } from "./declaration.ts";
 import { type Network, numberOf } from "./network.ts";
 
 export interface MeshNetwork extends Network {
@@ -47,7 +48,7 @@ export class MeshNetworks {
     const counted = declared.filter(({ id, used }) => used || !this.#removedIds.has(id));
     this.all = Array.from(
       Map.groupBy(counted, ({ name }) => name),
-      ([name, declarations]) => merged(name, declarations, self),
+      ([name, same]) => merged(name, same, self),
     ).toSorted((a, b) => (a.name < b.name ? -1 : 1));
     this.#byNumber = Map.groupBy(this.all, ({ number }) => number);
   }
@@ -100,8 +101,18 @@ export class MeshNetworks {
   }
 }
 
-function merged(name: string, declarations: readonly Counted[], self: PeerKey): MeshNetwork {
-  const ranked = Array.from(Map.groupBy(declarations, ({ subnet }) => formatCidr(subnet)).values(), (same) => ({
+/** The networks of all declarations that count if every host is reachable, so that the answer depends on the records alone. O(values). */
+export function declaredNetworks(values: SharedValuesView, self: PeerKey): readonly Network[] {
+  const hosts = new Map<PeerKey, HostDeclarations>();
+  for (const [name, value] of values.all()) {
+    const host = declarations.keyOf(name)?.host;
+    if (host !== undefined) hosts.set(host, declarations.read(value) ?? noDeclarations);
+  }
+  return new MeshNetworks(hosts, self, new Set(hosts.keys())).all;
+}
+
+function merged(name: string, counted: readonly Counted[], self: PeerKey): MeshNetwork {
+  const ranked = Array.from(Map.groupBy(counted, ({ subnet }) => formatCidr(subnet)).values(), (same) => ({
     subnet: (same[0] as Counted).subnet,
     own: Number(same.some(({ host, used }) => used && host === self)),
     users: same.filter(({ used }) => used).length,
@@ -118,9 +129,9 @@ function merged(name: string, declarations: readonly Counted[], self: PeerKey): 
     name,
     number: numberOf(name),
     subnet: ranked[0]?.subnet as Cidr,
-    users: declarations.flatMap(({ host, used }) => (used ? [host] : [])).toSorted(),
-    ipv6: declarations.some(({ ipv6 }) => ipv6),
-    ids: declarations.map(({ id }) => id).toSorted(),
+    users: counted.flatMap(({ host, used }) => (used ? [host] : [])).toSorted(),
+    ipv6: counted.some(({ ipv6 }) => ipv6),
+    ids: counted.map(({ id }) => id).toSorted(),
     otherSubnet: ranked[1]?.subnet,
   };
 }

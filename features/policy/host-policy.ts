@@ -171,7 +171,8 @@ export class HostPolicy {
   /** Nothing waits for this: the addresses of a removed row rest, or go to a container with the same labels. */
   #rowsChanged({ put, removed }: EndpointChange<EndpointRow>): void {
     if (this.#isFiltering) this.#forgetConnections(removed.flatMap(judgedAddresses));
-    if (this.isOfKubernetes || [...put, ...removed].some(({ labelled }) => labelled)) void this.#reconcileOrRetry();
+    if (this.isOfKubernetes || this.#mesh.hasPolicies || [...put, ...removed].some(({ labelled }) => labelled))
+      void this.#reconcileOrRetry();
   }
 
   /** Reports dropped packets, and retries after a failure. */
@@ -243,12 +244,12 @@ export class HostPolicy {
   }
 
   /**
-   * A container without labels only ceases to be a stranger. A host that cannot enforce its policies admits no container.
+   * A host that cannot enforce its policies admits no container.
    * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING
    */
   async prepare({ hostInterface }: Attachment): Promise<void> {
     const { pod, labelled } = this.#deps.endpoints.get(hostInterface) ?? {};
-    const matters = pod !== undefined || labelled !== undefined || this.#mesh.hasClusterPolicies;
+    const matters = pod !== undefined || labelled !== undefined || this.#mesh.hasPolicies;
     if (matters || this.#trouble !== undefined) await this.#reconcile();
   }
 

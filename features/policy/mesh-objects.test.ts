@@ -93,6 +93,8 @@ test("a pod has the signed name of its host as a label, whatever the host says",
   const { first, second } = twoHosts();
   await first.start("c", "10.32.0.1", { labelled: { namespace: "shop", labels: { "weave.host": "office" } } });
   expect(podAt(second.objects, "10.32.0.1")?.labels).toEqual({ "weave.host": "home" });
+  await first.start("bare", "10.32.0.2", { labelled: undefined });
+  expect(podAt(second.objects, "10.32.0.2")).toMatchObject({ namespace: "default", labels: { "weave.host": "home" } });
 });
 
 test("a container's namespace exists with its name for a label, and with those that a user gives it", async () => {

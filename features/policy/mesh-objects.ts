@@ -10,7 +10,6 @@ import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { isLabelValue } from "../../base/labels.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
@@ -86,9 +85,8 @@ export class MeshObjects {
     return true;
   }
 
-  /** Containers without labels matter only to the Deny rules of these. */
-  get hasClusterPolicies(): boolean {
-    return [...this.#objects.policies.values()].some(({ tier }) => tier !== "NetworkPolicy");
+  get hasPolicies(): boolean {
+    return this.#objects.policies.size > 0;
   }
 
   /** False if no rule can have changed. */
@@ -96,7 +94,7 @@ export class MeshObjects {
     const changed = [...added, ...removed];
     this.#readUnlabelled(changed.flatMap(({ addresses }) => addresses));
     const ids = new Set(changed.filter(isPod).map(({ id }) => id));
-    if (ids.size === 0) return this.hasClusterPolicies;
+    if (ids.size === 0) return [...this.#objects.policies.values()].some(({ tier }) => tier !== "NetworkPolicy");
     const entries = this.#deps.directory.of(host).filter((entry) => isPod(entry) && ids.has(entry.id));
     const byId = Map.groupBy(entries, ({ id }) => id);
     const gone = [...ids].flatMap((id) => (byId.has(id) ? [] : uidOf(host, id)));
@@ -104,15 +102,12 @@ export class MeshObjects {
       [...byId.values()].flatMap((interfaces) => podOf(interfaces) ?? []),
       gone,
     );
-    this.#implyNamespaces(
-      changed.flatMap(({ labelled }) => labelled?.namespace ?? []),
-      added,
-    );
-    this.isUsed = true;
-    return true;
+    this.#implyNamespaces(changed.filter(isPod).map(namespaceOfPod), added);
+    this.isUsed ||= changed.some(({ labelled }) => labelled !== undefined);
+    return this.isUsed;
   }
 
-  /** Each address of a host, or of a container without labels, is a pod without a namespace. It costs one element of a map in the kernel. */
+  /** Each address of a host, or of a container whose labels are not known yet, is a pod without a namespace. It costs one element of a map in the kernel. */
   #readUnlabelled(changed: readonly string[]): void {
     const pods = changed.flatMap((address) => {
       const entry = this.#deps.directory.at(address);
@@ -186,7 +181,7 @@ export class MeshObjects {
   /** `added`: new entries of the directory. If they use all these namespaces, the other entries need not be read. */
   #implyNamespaces(changed: readonly string[], added: readonly DirectoryEntry[]): void {
     const implied = [...new Set(changed)].filter((name) => !this.#applied.has(name));
-    const usedBy = (entries: readonly DirectoryEntry[]) => new Set(entries.map(({ labelled }) => labelled?.namespace));
+    const usedBy = (entries: readonly DirectoryEntry[]) => new Set(entries.filter(isPod).map(namespaceOfPod));
     const used = usedBy(usedBy(added).isSupersetOf(new Set(implied)) ? added : this.#deps.directory.all());
     this.#objects.change({
       set: { ...none, namespaces: implied.filter((name) => used.has(name)).map((name) => namespaceOf(name)) },
@@ -195,21 +190,26 @@ export class MeshObjects {
   }
 }
 
-function isPod({ kind, labelled }: DirectoryEntry): boolean {
-  return kind === "container" && labelled !== undefined;
+/** Also a container without labels of its own: its host could otherwise hide it from a rule that names the host. */
+function isPod({ kind, labelled, isWithheld }: DirectoryEntry): boolean {
+  return kind === "container" && (labelled !== undefined || !isWithheld);
+}
+
+function namespaceOfPod({ labelled }: DirectoryEntry): string {
+  return labelled?.namespace ?? "default";
 }
 
 /** `entries`: the interfaces of one container. Only addresses that its host owns identify it. */
 function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined {
   const [first] = entries;
-  if (first?.labelled === undefined) return undefined;
+  if (first === undefined) return undefined;
   const { host, hostName, id, name, labelled } = first;
-  const { [hostLabel]: _claimed, ...own } = labelled.labels;
-  const labels = hostName !== "" && isLabelValue(hostName) ? { ...own, [hostLabel]: hostName } : own;
+  const { [hostLabel]: _claimed, ...own } = labelled?.labels ?? {};
+  const labels = hostName !== "" ? { ...own, [hostLabel]: hostName } : own;
   const addresses = [...new Set(entries.flatMap((entry) => entry.addresses))];
   return {
     uid: uidOf(host, id),
-    namespace: labelled.namespace,
+    namespace: namespaceOfPod(first),
     name: name || id,
     labels,
     addresses,

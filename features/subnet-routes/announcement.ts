@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { ipv4, type Parsed, subnet, wholeNumber } from "../../api/schema.ts";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { flag, SharedValue, validItems } from "../shared-value.ts";
 import { whyNotRoutable } from "./destinations.ts";
 
@@ -38,5 +38,5 @@ export const announcements = new SharedValue({
       routes: routes.map(({ network, twoWay, term }) => ({ network: formatCidr(network), twoWay, term })),
     };
   },
-  isWithin: (_value, networks) => networks.some(({ number }) => number === defaultNetwork),
+  isWithin: (_value, networks) => grantsDefaultNetwork(networks),
 });

@@ -1,7 +1,7 @@
 /** The routes that all hosts announce, and the changes that this host makes to them. */
 
 import { apiError } from "../../api/error.ts";
-import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
+import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr, parseCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { oneAtATime } from "../../host/turns.ts";
@@ -9,7 +9,7 @@ import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type AnnouncedRoute, type Announcement, announcements, routesPerHostMax } from "./announcement.ts";
-import { type Approval, approvalsIn, routeApprovals } from "./approval.ts";
+import { type Approval, approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import type { Candidate } from "./election.ts";
 
@@ -25,6 +25,7 @@ export class Announcements {
   readonly #deps: AnnouncementsDeps;
   readonly #announced: ReturnType<typeof announcements.on>;
   readonly #approvals: ReturnType<typeof routeApprovals.on>;
+  readonly #uses: ReturnType<typeof useApprovals.on>;
   /** Each change reads this host's value and writes it again. */
   readonly #inTurn = oneAtATime();
 
@@ -32,11 +33,12 @@ export class Announcements {
     this.#deps = deps;
     this.#announced = announcements.on(deps);
     this.#approvals = routeApprovals.on(deps);
+    this.#uses = useApprovals.on(deps);
   }
 
   /** Reads changed values. False: none of them is about routes. */
   update(names: ReadonlySet<string>): boolean {
-    return this.#announced.update(names).length + this.#approvals.update(names).length > 0;
+    return [this.#announced, this.#approvals, this.#uses].filter((kind) => kind.update(names).length > 0).length > 0;
   }
 
   own(): Announcement {
@@ -57,7 +59,17 @@ export class Announcements {
 
   /** The subnets of the range for which an admin lets a host's containers route. No host announces these. */
   approvedWithin(range: Cidr): readonly Approval[] {
-    return approvalsIn(this.#deps.values).filter(({ network }) => covers(rangeOf(range), rangeOf(network)));
+    return approvalsIn(this.#deps.values, routeApprovals).filter(({ network }) =>
+      covers(rangeOf(range), rangeOf(network)),
+    );
+  }
+
+  /** The addresses that an admin lets confined hosts use. */
+  uses(): readonly Approval[] {
+    return this.#uses.all().flatMap(([{ host, id }]) => {
+      const network = parseCidr(id);
+      return network ? { host, network } : [];
+    });
   }
 
   /** The approved routes whose next hop is an address of their own host. */
@@ -94,18 +106,19 @@ export class Announcements {
     await this.revoke(this.#deps.self, network).catch(ignoring("NOT_AN_ADMIN")).catch(ignoring("ROUTE_UNKNOWN"));
   }
 
-  /** The host may announce the network later. @throws NOT_AN_ADMIN */
-  async approve(host: PeerKey, network: Cidr): Promise<void> {
-    await this.#approvals.set({ host, id: formatCidr(network) }, {});
+  /** The route may be announced later. `isForUse`: the host may use it, and not be its gateway. @throws NOT_AN_ADMIN */
+  async approve(host: PeerKey, network: Cidr, isForUse = false): Promise<void> {
+    await (isForUse ? this.#uses : this.#approvals).set({ host, id: formatCidr(network) }, {});
   }
 
   /** @throws NOT_AN_ADMIN, ROUTE_UNKNOWN */
-  async revoke(host: PeerKey, network: Cidr): Promise<void> {
-    if (!this.#isApproved(host, network)) {
+  async revoke(host: PeerKey, network: Cidr, isForUse = false): Promise<void> {
+    const [approvals, key] = [isForUse ? this.#uses : this.#approvals, { host, id: formatCidr(network) }];
+    if (approvals.get(key) === undefined) {
       const text = `${destinationText(network)} is not approved for this host. See weave route ls`;
       throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
     }
-    await this.#approvals.set({ host, id: formatCidr(network) }, undefined);
+    await approvals.set(key, undefined);
   }
 
   /** Other hosts use this host's routes only with an address. */

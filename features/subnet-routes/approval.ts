@@ -1,6 +1,7 @@
 /**
  * The shared value `route/KEY/NETWORK` lets a host route for a network: one that it announces, or a subnet of the mesh's range for
- * which its containers forward. Only admins can write this name.
+ * which its containers forward. `route-use/KEY/NETWORK` lets a confined host use the routes to these addresses. Only admins can
+ * write these names.
  */
 import * as v from "valibot";
 import { type Cidr, parseCidr } from "../../base/address.ts";
@@ -16,13 +17,16 @@ export interface Approval {
 /** Only its existence counts. */
 export const routeApprovals = new SharedValue({ name: "route/KEY/NAME", schema: v.object({}) });
 
+export const useApprovals = new SharedValue({ name: "route-use/KEY/NAME", schema: v.object({}) });
+
 /** Sorted by name, without revoked ones. O(values). */
-export function approvalsIn(values: SharedValuesView): readonly Approval[] {
-  const names = [...values.all()].flatMap(([name, value]) =>
-    routeApprovals.keyOf(name) && routeApprovals.read(value) ? name : [],
-  );
+export function approvalsIn(
+  values: SharedValuesView,
+  kind: typeof routeApprovals | typeof useApprovals,
+): readonly Approval[] {
+  const names = [...values.all()].flatMap(([name, value]) => (kind.keyOf(name) && kind.read(value) ? name : []));
   return names.toSorted().flatMap((name) => {
-    const key = routeApprovals.keyOf(name);
+    const key = kind.keyOf(name);
     const network = key && parseCidr(key.id);
     return key && network ? [{ host: key.host, network }] : [];
   });

@@ -1,8 +1,6 @@
 /** The networks that a route may lead to, and the addresses that `default` covers. */
 
-import { apiError } from "../../api/error.ts";
-import { type Cidr, formatCidr, parseAddressWithPrefix, parseCidr, subnetOf } from "../../base/address.ts";
-import { familyOf } from "../../base/ip.ts";
+import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
 import { joined, overlaps, type Range, rangeOf, without } from "../../ipam-crdt/range.ts";
 
 export const everywhere: Cidr = { address: 0, prefixLength: 0 };
@@ -24,21 +22,6 @@ export const overlap = (a: Cidr, b: Cidr): boolean => overlaps(rangeOf(a), range
 /** As users write it: `default` or `192.168.5.0/24`. */
 export function destinationText(network: Cidr): string {
   return isDefault(network) ? "default" : formatCidr(network);
-}
-
-/** @throws ROUTE_INVALID */
-export function parseDestination(text: string): Cidr {
-  const network = text === "default" ? everywhere : parseCidr(text);
-  const reason = network === undefined ? whyNotNetwork(text) : whyNotRoutable(network);
-  if (network !== undefined && reason === undefined) return network;
-  throw apiError("ROUTE_INVALID", `cannot route ${text}: ${reason}`, { network: text });
-}
-
-function whyNotNetwork(text: string): string {
-  if (familyOf(text) === "IPv6") return "routes support only IPv4";
-  const address = parseAddressWithPrefix(text);
-  if (address !== undefined) return `the host bits are not zero. Use ${formatCidr(subnetOf(address))}`;
-  return "not a valid network. Use a form such as 192.168.5.0/24, 192.168.5.7/32 or default";
 }
 
 /** Undefined: a host may announce it. */

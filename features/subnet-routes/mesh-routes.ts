@@ -9,15 +9,15 @@ import { event } from "../../base/machine.ts";
 import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { ownNetworks } from "../../host/route.ts";
 import { sharedTurns } from "../../host/turns.ts";
+import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { Destinations } from "../containers/entrances.ts";
 import type { HostAddress } from "../containers/host-address.ts";
 import type { FeatureContext } from "../feature.ts";
 import { Announcements } from "./announcements.ts";
-import { destinationText, isDefault } from "./destinations.ts";
+import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
 import { forwardedBy, planOf, type Surroundings } from "./plan.ts";
@@ -133,6 +133,11 @@ export class MeshRoutes {
     void this.reconcile();
   }
 
+  /** An admin may have confined this host. */
+  membersChanged(): void {
+    if (this.announcements.all(this.#deps.ipam().range).length > 0) void this.reconcile();
+  }
+
   /** No packet of the container may take another way. @throws as `apply` */
   async prepare({ usesRoutes }: Attachment): Promise<void> {
     if (usesRoutes) await this.apply();
@@ -148,7 +153,18 @@ export class MeshRoutes {
   }
 
   elections(): readonly Election[] {
-    return elect(this.announcements.candidates(this.#deps.ipam()), (candidate) => this.answers(candidate));
+    const candidates = this.announcements.candidates(this.#deps.ipam()).filter(({ network }) => this.mayUse(network));
+    return elect(candidates, (candidate) => this.answers(candidate));
+  }
+
+  /** Whether other hosts accept this host's packets for a part of the route (route-access.ts). */
+  mayUse(route: Cidr): boolean {
+    if (this.#deps.confinement() === undefined) return true;
+    const approved = [
+      ...this.announcements.uses().filter(({ host }) => host === this.#deps.self),
+      ...this.announcements.own().routes,
+    ];
+    return approved.some(({ network }) => overlap(network, route) && (isDefault(route) || !isDefault(network)));
   }
 
   answers({ host, address }: Pick<Candidate, "host" | "address">): boolean {
@@ -187,7 +203,7 @@ export class MeshRoutes {
   async #applyBridged(range: Cidr): Promise<void> {
     const own = this.announcements.own();
     const isNeeded = own.routes.length + this.elections().length + this.#users().length > 0;
-    const isAllowed = this.#deps.confinement()?.some(({ number }) => number === defaultNetwork) ?? true;
+    const isAllowed = grantsDefaultNetwork(this.#deps.confinement());
     this.#deps.hostAddress.isNeededByRoutes = isNeeded;
     if (!isNeeded || !isAllowed) return this.#removeBridged();
     this.#isUsed = true;

@@ -7,19 +7,22 @@ const noTerms: HostTerms = { networks: undefined, ephemeralSeconds: undefined };
 /** Accepts every record: for a ring that a test reads, or fills with forgeries. */
 export const allAdmins: Authority = {
   isAdmin: () => true,
-  wasAdmin: () => true,
+  admins: () => [],
+  dismissals: () => new Map(),
   wasMember: () => true,
   termsOf: () => noTerms,
 };
 
 /** The records of members, as if all hosts had the same. */
 export class Roles implements Authority {
-  readonly admins = new Set<PeerKey>();
+  readonly appointed = new Set<PeerKey>();
   readonly dismissed = new Set<PeerKey>();
   readonly members = new Set<PeerKey>();
   readonly terms = new Map<PeerKey, HostTerms>();
   termsOf = (peer: PeerKey): HostTerms => this.terms.get(peer) ?? noTerms;
-  isAdmin = (peer: PeerKey): boolean => this.admins.has(peer) && !this.dismissed.has(peer);
-  wasAdmin = (peer: PeerKey): boolean => this.admins.has(peer);
+  isAdmin = (peer: PeerKey): boolean => this.appointed.has(peer) && !this.dismissed.has(peer);
+  admins = (): readonly PeerKey[] => [...this.appointed].filter(this.isAdmin);
+  dismissals = (): ReadonlyMap<PeerKey, string> =>
+    new Map(Array.from(this.dismissed, (peer) => [peer, peer.slice(0, 32)]));
   wasMember = (peer: PeerKey): boolean => this.members.has(peer);
 }

@@ -12,7 +12,7 @@ export const small = parseCidr("10.9.0.0/24") as Cidr;
 /** A world in which all nodes have been started. The first has founded the mesh, and the first `admins` are admins. */
 export function started(count: number, of: Cidr = range, { admins = 1, seed = 1 } = {}): World {
   const world = new World(seed, standInCrypto, count, () => ({ range: of }));
-  for (const { identity } of world.nodes.slice(0, admins)) world.roles.admins.add(identity.key);
+  for (const { identity } of world.nodes.slice(0, admins)) world.roles.appointed.add(identity.key);
   for (const node of world.nodes) world.start(node);
   return world;
 }

@@ -100,7 +100,7 @@ export class World {
       this.nodes.push(new WorldNode(i, identity, options(i)));
       this.groups.push(0);
       this.roles.members.add(identity.key);
-      if (this.node(i).founds) this.roles.admins.add(identity.key);
+      if (this.node(i).founds) this.roles.appointed.add(identity.key);
     }
   }
 

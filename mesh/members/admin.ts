@@ -16,6 +16,7 @@ import {
   admissionsMax,
   appointmentOf,
   changedInvitations,
+  changesMax,
   encodeStatement,
   endsWithUse,
   type HostStatement,
@@ -23,7 +24,6 @@ import {
   type InvitationsChange,
   type InvitationsStatement,
   invitationsMax,
-  renamesMax,
   type Statement,
 } from "./statement.ts";
 import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
@@ -82,6 +82,8 @@ export class Admin {
         return this.#admit(request);
       case "rename":
         return this.#rename(request);
+      case "confine":
+        return this.#confine(request);
     }
   }
 
@@ -135,11 +137,7 @@ export class Admin {
     terms = noTerms,
   }: Extract<AdminRequest, { readonly kind: "invite" }>): MembersReply {
     if (this.#isFull()) return full;
-    if (!fitsRecord(terms))
-      return refused(
-        "API_REQUEST_INVALID",
-        "an invitation has no room for so many networks: name fewer, or none to allow all",
-      );
+    if (!fitsRecord(terms)) return tooManyNetworks;
     const { key } = invitationKeys(this.#context.crypto, secret);
     const expires = this.#context.seconds + seconds;
     const statement = this.#invitationsWith((open) => [...open, { key, uses, expires, terms }]);
@@ -190,7 +188,7 @@ export class Admin {
     if (!isHostName(name))
       return refused(
         "API_REQUEST_INVALID",
-        `${JSON.stringify(name)} is not a valid name. Use 1 to 63 letters, digits, - _ .`,
+        `${JSON.stringify(name)} is not a valid name. Use 1 to 63 letters, digits, - _ . and begin and end with a letter or digit`,
       );
     if (this.#membership.freeNameFor(peer, name) !== name)
       return refused("HOST_NAME_TAKEN", `another host is called ${name}. Rename or remove it first`);
@@ -199,6 +197,26 @@ export class Admin {
     if (!own && this.#isFull()) return full;
     this.#sign([renamed({ ...(own?.statement.value ?? this.#statementOf({ peer, name })), ...naming }, name)]);
     return done;
+  }
+
+  #confine({ peer, name, networks }: Extract<AdminRequest, { readonly kind: "confine" }>): MembersReply {
+    if (!this.#membership.isMember(peer)) return refused("PEER_UNKNOWN", `cannot confine ${name}: it is not a member`);
+    if (this.#membership.isAdmin(peer))
+      return networks === undefined
+        ? done
+        : refused(
+            "HOST_IS_ADMIN",
+            `cannot confine ${name}: it is an admin. Run weave recover --new on another host first, or weave recover --dismiss ${name} if ${name} never had the recovery phrase`,
+          );
+    const statements = this.#membership.statementsAbout(peer);
+    if (this.#isFull() && !statements.some(({ statement }) => statement.author === this.#self)) return full;
+    const before = this.#statementOf({ peer, name });
+    const terms = { ...before.terms, networks };
+    if (!fitsRecord(terms)) return tooManyNetworks;
+    this.#sign([{ ...before, terms, revision: Math.min(before.revision + 1, changesMax) }]);
+    // Only at the highest revision, which a stolen admin may have used, can another admin's terms still count.
+    if (this.#membership.standingOf(peer).terms.networks?.length === networks?.length) return done;
+    return refused("ADMIN_FULL", `another admin still confines ${name}: run the command on the other admins too`);
   }
 
   #eject(host: Extract<AdminRequest, { readonly kind: "eject" }>): MembersReply {
@@ -294,6 +312,10 @@ const noPlace = refused(
   "ADMIN_FULL",
   `the mesh has had ${adminsMax} admins, which is its limit: run the command on one of them`,
 );
+const tooManyNetworks = refused(
+  "API_REQUEST_INVALID",
+  "a host's record has no room for so many networks: name fewer, or allow all",
+);
 const full = refused(
   "ADMIN_FULL",
   `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave recover`,
@@ -301,7 +323,7 @@ const full = refused(
 
 function renamed(statement: HostStatement, name: string): HostStatement {
   if (name === statement.name) return statement;
-  return { ...statement, name, renames: Math.min(statement.renames + 1, renamesMax) };
+  return { ...statement, name, renames: Math.min(statement.renames + 1, changesMax) };
 }
 
 function without(key: PeerKey): InvitationsChange {

@@ -58,8 +58,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       const wrong = addresses.find((address) => parseTarget(address, 1) === undefined);
       if (wrong !== undefined)
         throw invalidField("addresses", `${wrong} is not a valid address. Use HOST, HOST:PORT or tls://NAME:PORT`);
-      const granted = [...new Set(networks)].map((name) => grantOf(parts.network(name)));
-      const terms = { networks: granted.length > 0 ? granted : undefined, ephemeralSeconds };
+      const terms = { networks: networks.length > 0 ? grantsOf(parts, networks) : undefined, ephemeralSeconds };
       const secret = random.bytes(tokenSecretBytes);
       await parts.request({ kind: "invite", secret, uses, seconds, terms });
       // The new host may replace a dead one at its address, and be unable to dial this host.
@@ -93,6 +92,11 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       await parts.request({ kind: "rename", peer: parts.peerKeyOf(peer), name });
       return done;
     },
+    "POST /v1/members/confine": async ({ peer, networks }) => {
+      const granted = networks === null ? undefined : grantsOf(parts, networks);
+      await parts.request({ kind: "confine", ...hostCalled(parts, peer), networks: granted });
+      return done;
+    },
     "POST /v1/members/eject": async ({ peer, releaseSeconds, keepToken: keepsToken }) => {
       await parts.request({
         kind: "eject",
@@ -109,6 +113,8 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
           "RECOVERY_PHRASE_WRONG",
           "not a valid recovery phrase: check the spelling and order of its 12 words",
         );
+      // Hosts keep only those address records of a dismissed admin that its successor has.
+      if (dismiss.length > 0) assertHasRing(parts);
       await parts.request({
         kind: "recover",
         recoveryKey,
@@ -117,8 +123,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       return done;
     },
     "POST /v1/members/recovery-key": async () => {
-      if (!parts.hasRing())
-        throw apiError("NOT_A_MEMBER", "this host is not a part of a mesh yet. weave status shows what it waits for");
+      assertHasRing(parts);
       const { phrase, recoveryKey } = newRecoveryPhrase(crypto, random);
       await parts.request({ kind: "replace-key", recoveryKey });
       parts.storePhrase(phrase);
@@ -131,6 +136,11 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       return done;
     },
   };
+}
+
+function assertHasRing(parts: MembersOperations): void {
+  if (!parts.hasRing())
+    throw apiError("NOT_A_MEMBER", "this host is not a part of a mesh yet. weave status shows what it waits for");
 }
 
 function membersView(parts: MembersOperations): MembersView {
@@ -170,8 +180,11 @@ function membersView(parts: MembersOperations): MembersView {
 }
 
 /** Each host chooses the subnet of the default network by itself, so that grant has all addresses. */
-function grantOf({ name, number, subnet }: GrantedNetwork): GrantedNetwork {
-  return { name, number, subnet: number === 0 ? { address: 0, prefixLength: 0 } : subnet };
+function grantsOf(parts: MembersOperations, names: readonly string[]): readonly GrantedNetwork[] {
+  return Array.from(new Set(names), (name) => {
+    const { number, subnet } = parts.network(name);
+    return { name, number, subnet: number === 0 ? { address: 0, prefixLength: 0 } : subnet };
+  });
 }
 
 function termsView({ networks, ephemeralSeconds }: Terms): Pick<MemberView, "networks" | "ephemeralSeconds"> {

@@ -1,14 +1,20 @@
 /** The rules for the name of a host, which is signed with its admission (docs/decisions/0106-one-signed-name.md). */
+import { isLabelValue } from "../../base/labels.ts";
 import { hostNameBytesMax } from "./statement.ts";
 
-/** 1 to 63 letters, digits, - _ . */
+/** 1 to 63 letters, digits, - _ . with a letter or digit at each end, so that a policy can name it as the value of a label. */
 export function isHostName(text: string): boolean {
-  return /^[\w.-]+$/.test(text) && text.length <= hostNameBytesMax;
+  return text !== "" && isLabelValue(text);
 }
 
 /** The valid name that is closest to a machine's host name, or to any other text. */
 export function asHostName(text: string): string {
-  return text.replace(/[^\w.-]/g, "-").slice(0, hostNameBytesMax) || "host";
+  return (
+    text
+      .replace(/[^\w.-]/g, "-")
+      .slice(0, hostNameBytesMax)
+      .replace(/^[_.-]+|[_.-]+$/g, "") || "host"
+  );
 }
 
 /**

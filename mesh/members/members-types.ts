@@ -50,6 +50,8 @@ export type AdminRequest =
   | ({ readonly kind: "admit" } & NamedPeer)
   /** Gives a member another name. */
   | ({ readonly kind: "rename" } & NamedPeer)
+  /** Replaces the networks that a member may use; undefined: all. */
+  | ({ readonly kind: "confine"; readonly networks: Terms["networks"] } & NamedPeer)
   /** Makes this host an admin, and dismisses others. All hosts keep the state that this host knows. Without a key: by the password. */
   | { readonly kind: "recover"; readonly recoveryKey: Identity | undefined; readonly dismiss: readonly PeerKey[] };
 

@@ -120,8 +120,17 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return this.#mesh?.membership.isAdmin(peer) ?? false;
   }
 
+  admins(): readonly PeerKey[] {
+    return this.#mesh?.membership.admins().map(({ value }) => value.peer) ?? [];
+  }
+
   wasAdmin(peer: PeerKey): boolean {
     return this.#mesh?.membership.wasAdmin(peer) ?? false;
+  }
+
+  /** The dismissed admins, each with the id of the record that dismisses it. */
+  dismissals(): ReadonlyMap<PeerKey, string> {
+    return this.#mesh?.membership.dismissals() ?? new Map();
   }
 
   wasMember(peer: PeerKey): boolean {
@@ -362,8 +371,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const mesh = this.#mesh;
     assert(mesh, "a launch founds a mesh, or joins one");
     const admission = this.#admission;
-    if (admission === "open" && ["invite", "accept-key", "replace-key"].includes(body.kind)) return meshIsOpen;
-    if (admission === "password" && body.kind === "invite") return meshHasPassword;
+    if (admission === "open" && ["invite", "confine", "accept-key", "replace-key"].includes(body.kind))
+      return meshIsOpen;
+    if (admission === "password" && ["invite", "confine"].includes(body.kind)) return meshHasPassword;
     if (body.kind === "accept-key") return this.#acceptKey(request, body.recoveryKey);
     if (body.kind === "replace-key") {
       this.#create(body.recoveryKey.key, (admin) => admin.replaceRecoveryKey(body.recoveryKey, mesh.membership));
@@ -480,7 +490,7 @@ const meshIsOpen = refused(
 );
 const meshHasPassword = refused(
   "MESH_HAS_PASSWORD",
-  "this mesh has a password. Add a host with `weave launch --password-file FILE HOST`, or replace the password with invitations: `weave recover --new`",
+  "this mesh has a password, so every host has all rights. Add a host with `weave launch --password-file FILE HOST`, or replace the password with invitations: `weave recover --new`",
 );
 const keyNotFound = refused(
   "RECOVERY_KEY_UNKNOWN",

@@ -54,6 +54,7 @@ export class Membership {
   /** Caches. */
   readonly #standings = new Map<PeerKey, Standing>();
   #admins: readonly AdminRecord[] | undefined;
+  #dismissals: ReadonlyMap<PeerKey, string> | undefined;
   #open: readonly OpenInvitation[] | undefined;
 
   constructor(recoveryKey: PeerKey) {
@@ -73,6 +74,7 @@ export class Membership {
     else if (value.kind === "admin") {
       put(this.#appointments, value.peer, isAdded && (record as AdminRecord));
       this.#admins = undefined;
+      this.#dismissals = undefined;
       this.#standings.clear();
     } else {
       const statements = (this.#statements.get(value.peer) ?? []).filter((other) => other.author !== author);
@@ -130,7 +132,7 @@ export class Membership {
     return {
       state: first.statement.value.ejected ? "ejected" : "member",
       proof: [first.admin, first.statement],
-      terms: strictestOf(statements.map(({ statement }) => statement.value.terms)),
+      terms: newestTerms(statements.map(({ statement }) => statement.value)),
     };
   }
 
@@ -138,12 +140,13 @@ export class Membership {
    * The invitation and terms that the next statement about a host must repeat. If no admin has signed one, those of
    * dismissed admins count here: a host that lost its admission must not return with more rights.
    */
-  originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms"> {
+  originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms" | "revision"> {
     const current = this.statementsAbout(peer).map(({ statement }) => statement);
     const statements = (current.length > 0 ? current : (this.#statements.get(peer) ?? [])).map(({ value }) => value);
     return {
       invitation: statements.find(({ invitation }) => invitation)?.invitation,
-      terms: strictestOf(statements.map(({ terms }) => terms)),
+      terms: current.length > 0 ? newestTerms(statements) : strictestOf(statements.map(({ terms }) => terms)),
+      revision: revisionOf(statements),
     };
   }
 
@@ -192,6 +195,14 @@ export class Membership {
   admins(): readonly AdminRecord[] {
     this.#admins ??= this.appointments().filter(({ value }) => !value.dismissed);
     return this.#admins;
+  }
+
+  /** The dismissed admins, each with the id of the record that dismisses it. */
+  dismissals(): ReadonlyMap<PeerKey, string> {
+    this.#dismissals ??= new Map(
+      this.appointments().flatMap(({ id, value }) => (value.dismissed ? [[value.peer, id]] : [])),
+    );
+    return this.#dismissals;
   }
 
   /** The dismissals of the host, and of all admins that signed a statement about it. */
@@ -280,6 +291,16 @@ export class Membership {
   #statementOf(admin: AdminStatement, peer: PeerKey): HostRecord | undefined {
     return this.#statements.get(peer)?.find(({ author }) => author === admin.peer);
   }
+}
+
+function revisionOf(statements: readonly HostStatement[]): number {
+  return Math.max(0, ...statements.map(({ revision }) => revision));
+}
+
+/** A change replaces the terms that its author knew. Of two changes that did not know each other, the stricter one holds. */
+function newestTerms(statements: readonly HostStatement[]): Terms {
+  const newest = revisionOf(statements);
+  return strictestOf(statements.flatMap(({ revision, terms }) => (revision === newest ? terms : [])));
 }
 
 /** False deletes the entry. */

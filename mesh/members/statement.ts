@@ -37,6 +37,8 @@ export interface HostStatement {
   /** The public key of the invitation with which the host joined. */
   readonly invitation: PeerKey | undefined;
   readonly terms: Terms;
+  /** How often an admin changed the terms. It orders them as `renames` orders names. */
+  readonly revision: number;
   /** For an ejected host: another host may reuse its invitation. */
   readonly keepsToken: boolean;
 }
@@ -61,8 +63,8 @@ export type Statement = AdminStatement | HostStatement | InvitationsStatement;
 
 export const membersKindName = "member";
 export const hostNameBytesMax = 63;
-/** At this count the later of two names holds. */
-export const renamesMax = 0xffff_ffff;
+/** The limit of `renames` and `revision`. At this count the later of two names holds, and the stricter of two terms. */
+export const changesMax = 0xffff_ffff;
 export const invitationsMax = 1_024;
 /** Dismissed ones too. */
 export const adminsMax = 256;
@@ -113,6 +115,7 @@ export function admissionOf({ peer, name }: Pick<HostStatement, "peer" | "name">
     releaseSeconds: 0,
     invitation: undefined,
     terms: noTerms,
+    revision: 0,
     keepsToken: false,
   };
 }
@@ -166,7 +169,7 @@ function statementOut(statement: Statement): wire.Statement.$Properties {
       return { admin: { key: keyBytes(peer), dismissed, name: printable(name, hostNameBytesMax), at } };
     }
     case "host": {
-      const { peer, ejected, name, renames, at, releaseSeconds, invitation, keepsToken } = statement;
+      const { peer, ejected, name, renames, revision, at, releaseSeconds, invitation, keepsToken } = statement;
       const cameBy = invitation === undefined ? {} : { invitation: keyBytes(invitation) };
       const terms = termsOut(statement.terms);
       return {
@@ -180,6 +183,7 @@ function statementOut(statement: Statement): wire.Statement.$Properties {
           terms,
           ...(keepsToken && { keepsToken }),
           ...(renames > 0 && { renames }),
+          ...(revision > 0 && { revision }),
         },
       };
     }
@@ -218,6 +222,7 @@ export function decodeStatement(bytes: Uint8Array): Result<Statement> {
       releaseSeconds: host.releaseSeconds ?? 0,
       invitation: host.invitation?.length === 32 ? peerKeyOf(host.invitation) : undefined,
       terms,
+      revision: host.revision ?? 0,
       keepsToken: host.keepsToken ?? false,
     });
   }

@@ -1,12 +1,12 @@
 /**
- * The terms on which a host is a member (decision 0060). An invitation sets them, and every record that an admin signs about the
- * host repeats them. The host itself signs none of this.
+ * The terms on which a host is a member (decision 0060). An invitation sets them, an admin may change them (decision 0120), and
+ * every other record that an admin signs about the host repeats them. The host itself signs none of this.
  */
 import { type Cidr, networkOf } from "../../base/address.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { isPrintable } from "../../base/printable.ts";
 
-/** A network as the admin knew it when it made the invitation. */
+/** A network as the admin knew it when it granted it. */
 export interface GrantedNetwork {
   readonly name: string;
   readonly number: number;
@@ -44,6 +44,11 @@ function stricter(a: Terms, b: Terms): Terms {
 
 export function isSameNetwork(a: Omit<GrantedNetwork, "number">, b: Omit<GrantedNetwork, "number">): boolean {
   return a.name === b.name && a.subnet.address === b.subnet.address && a.subnet.prefixLength === b.subnet.prefixLength;
+}
+
+/** `networks`: a host's; undefined: it is not confined. */
+export function grantsDefaultNetwork(networks: Terms["networks"]): boolean {
+  return networks?.some(({ number }) => number === 0) ?? true;
 }
 
 /** Whether a record has room for the terms. */

@@ -27,7 +27,15 @@ const ends = { 0: [h1.container, h3.container], 7: ["", ""] } as Record<0 | 7, [
 
 /** Gives `host` a table in which the address of each host's container belongs to that host, except as `wrong` says. */
 function setOwners(host: Host, wrong: Readonly<Record<number, Host>> = {}): void {
-  const mesh = { first, size: 256, ipv6Prefix: `fd${"00".repeat(11)}`, macPrefix: "0257", routed: [] };
+  const mesh = {
+    first,
+    size: 256,
+    ipv6Prefix: `fd${"00".repeat(11)}`,
+    macPrefix: "0257",
+    routed: [],
+    behindRoutes: [],
+    permitted: [],
+  };
   const blocks = [1, 2, 3].map((at) => [first + at, first + at, (wrong[at]?.number ?? at) - 1]);
   host.send({ kind: "ownership", ...mesh, self: keyOf(host.number), hosts: [1, 2, 3].map(keyOf), blocks });
 }

@@ -42,6 +42,8 @@ async function giveSourceTo(owner: number): Promise<void> {
     hosts: [keyOf(owner)],
     blocks: [[source, source, 0]],
     routed: [],
+    behindRoutes: [],
+    permitted: [],
   });
   await h1.counters();
 }

@@ -128,7 +128,7 @@ test("a confined host has containers and names in its network, and refuses all o
     ["expose"],
     ["network", "create", "more"],
   ])
-    expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave invite --network/);
+    expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave host confine/);
   // An address outside the mesh is on the default network, so an approval does not help.
   await lab.ok("h1", "weave", "dns", "approve", "db", (await lab.client("h4").call("GET /v1/status")).router.id);
   await until(async () => (await lab.client("h4").call("GET /v1/names")).approvals.length > 0, {

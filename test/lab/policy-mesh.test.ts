@@ -118,8 +118,16 @@ test("every container without Kubernetes is in a namespace that selectors find",
     const [, policy = ""] = letting(`from: [{ namespaceSelector: ${selector} }]`).split("---\n");
     await writeFile(file, policy);
     await lab.ok("h1", "weave", "policy", "apply", file);
-    await untilWelcome(["web", "other"]);
+    await untilWelcome(selector === "{}" ? ["web", "other", "free"] : ["web", "other"]);
   }
+  // `free` has no label but that of its host.
+  await writeFile(
+    file,
+    letting("from: [{ namespaceSelector: {}, podSelector: { matchLabels: { weave.host: h3 } } }]").split("---\n")[1] ??
+      "",
+  );
+  await lab.ok("h1", "weave", "policy", "apply", file);
+  await untilWelcome(["free"]);
   await lab.ok("h1", "weave", "policy", "delete", "shop/db");
 });
 
@@ -128,7 +136,7 @@ test("the guide's policy that forbids web does that", async () => {
   const file = join(folder, "db.yaml");
   await writeFile(file, blocksOf(guide).find(({ text }) => text.includes("NotIn"))?.text ?? "");
   await lab.ok("h1", "weave", "policy", "apply", file);
-  await untilWelcome(["other"]);
+  await untilWelcome(["other", "free"]);
   const [web, db] = [made.get("web")!.address, made.get("db")!.address];
   expect((await lab.exec("h1", "weave", "trace", web, db)).stdout).toMatch(/: not reachable\na policy forbids/);
   await lab.ok("h1", "weave", "policy", "delete", "shop/db");

@@ -16,7 +16,7 @@ export function serveMesh(answers: () => MeshAnswers): ServedMesh {
     "GET /v1/map": () => answers().map,
     "GET /v1/members": () => members,
     "GET /v1/networks": () => networks,
-    "GET /v1/routes": () => ({ mode: null, routes, exported: [] }),
+    "GET /v1/routes": () => ({ mode: null, routes, uses: [], exported: [] }),
     "GET /v1/events": () => () => () => {},
   };
   const folder = mkdtempSync(`${tmpdir()}/weave-map-`);

@@ -1,6 +1,7 @@
-/** Properties of the hosts' signed names. */
+/** Properties of the hosts' signed names and networks. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
@@ -36,6 +37,14 @@ class Mesh {
     }
   }
 }
+
+const granted = (number: number) => ({
+  name: `n${number}`,
+  number,
+  subnet: { address: 256 * number, prefixLength: 24 },
+});
+const networksOf = (host: PeerKey, { members }: SimHost) =>
+  [0, 7, 8].filter((number) => members.mayUseNetwork(host, number));
 
 test("a free name is valid, is not taken, and is the wanted one if that is possible", () => {
   const wish = fc.oneof(fc.string(), fc.constantFrom("höst", "a", "A", "a-2", "x".repeat(63)));
@@ -92,6 +101,58 @@ test("in a connected mesh names are unique, and only the user changes them, what
     }
   });
   fc.assert(property, { numRuns: 60 });
+});
+
+test("the last change of a host's networks holds on all hosts, whichever admin made it and whatever its clock shows", () => {
+  const step = fc.record({
+    kind: fc.constantFrom("confine", "confine", "confine", "rename", "eject", "appoint", "dismiss"),
+    by: fc.nat(),
+    other: fc.nat(2),
+    numbers: fc.option(fc.subarray([0, 7, 8]), { nil: undefined }),
+    clockOffMs: fc.constantFrom(0, -3_600_000, 3_600_000),
+  });
+  const property = fc.property(fc.array(step, { minLength: 6, maxLength: 14 }), (steps) => {
+    const mesh = new Mesh();
+    const others = [mesh.founder, mesh.join(mesh.founder, "home"), mesh.join(mesh.founder, "office")];
+    const host = { peer: mesh.join(mesh.founder, "vps").key, name: "vps" };
+    let [admins, expected] = [[mesh.founder], [0, 7, 8]];
+    mesh.settle();
+    for (const { kind, by, other, numbers, clockOffMs } of steps) {
+      const [admin, another] = [admins[by % admins.length] as SimHost, others[other] as SimHost];
+      admin.clockOffMs = clockOffMs;
+      admin.setTime(mesh.world.nowMs);
+      if (kind === "confine") {
+        expect(mesh.ask(admin, { kind, ...host, networks: numbers?.map(granted) })).toBe("done");
+        expected = numbers ?? [0, 7, 8];
+      } else if (kind === "rename") mesh.ask(admin, { kind, ...host });
+      else if (kind === "eject") {
+        mesh.ask(admin, { kind, ...host, releaseSeconds: 60 });
+        mesh.ask(admin, { kind: "admit", ...host });
+      } else if (kind === "dismiss") mesh.ask(admin, { kind: "recover", recoveryKey, dismiss: [another.key] });
+      else mesh.ask(another, { kind: "recover", recoveryKey, dismiss: [] });
+      mesh.settle();
+      admins = others.filter(({ key }) => admin.members.isAdmin(key));
+      for (const viewer of mesh.world.hosts) expect(networksOf(host.peer, viewer)).toEqual(expected);
+    }
+  });
+  fc.assert(property, { numRuns: 60 });
+});
+
+test("of two changes in a partition the host keeps only common networks, and a dismissed admin changes none", () => {
+  const mesh = new Mesh();
+  const [first, second] = [mesh.founder, mesh.join(mesh.founder, "home")];
+  const host = { kind: "confine", peer: mesh.join(first, "vps").key, name: "vps" } as const;
+  mesh.ask(second, { kind: "recover", recoveryKey, dismiss: [] });
+  mesh.settle();
+  expect(mesh.ask(second, { ...host, peer: first.key, networks: [] })).toBe("HOST_IS_ADMIN");
+  mesh.ask(first, { ...host, networks: [0, 7].map(granted) });
+  mesh.ask(second, { ...host, networks: [0, 8].map(granted) });
+  mesh.settle();
+  expect(networksOf(host.peer, second)).toEqual([0]);
+  mesh.ask(second, { kind: "recover", recoveryKey, dismiss: [first.key] });
+  for (let i = 0; i < 3; i++) expect(mesh.ask(first, { ...host, networks: undefined })).toBe("done");
+  mesh.settle();
+  for (const viewer of mesh.world.hosts) expect(networksOf(host.peer, viewer)).toEqual([0]);
 });
 
 test("an admin that missed a new name does not bring back the old one", () => {

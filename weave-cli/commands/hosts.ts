@@ -29,6 +29,20 @@ export function addCommands(program: Command): void {
   }).action(lazily(async () => (await import("../host.ts")).rename));
 
   command(host, {
+    usage: "confine <host> [networks...]",
+    summary: "Set the networks that a host may use",
+    details:
+      "Run it on an admin. NETWORKS replace those that the host had; weave is the default network. All connected hosts enforce the change within seconds, also for open connections. A confined host uses a route only after weave route approve --use.",
+    examples: [
+      ["host confine vps weave", "only the default network"],
+      ["host confine vps weave shop_back", ""],
+      ["host confine --undo vps", "all networks and routes"],
+    ],
+  })
+    .option("--undo", "let the host use all networks")
+    .action(lazily(async () => (await import("../host.ts")).confine));
+
+  command(host, {
     usage: "rm <hosts...>",
     summary: "Remove hosts from the mesh",
     details:

@@ -43,6 +43,7 @@ export function addCommands(program: Command): void {
         ["standby", "the host takes over when the gateway fails"],
         ["down", "the host does not answer"],
         ["unapproved", "an admin must run weave route approve"],
+        ["closed", "this host is confined, and needs weave route approve --use"],
       ],
     },
     examples: [["route ls", ""]],
@@ -52,16 +53,26 @@ export function addCommands(program: Command): void {
 
   command(route, {
     usage: "approve <network> <host>",
-    summary: "Allow a member to be the gateway to a network",
+    summary: "Allow a host to be a gateway, or to use a route",
     details:
-      "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.",
-    examples: [["route approve 192.168.5.0/24 office", ""]],
-  }).action(lazily(async () => (await import("../route.ts")).approve));
+      "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.\n\nA confined host uses a route only after an approval with --use, which may name a part of the route's network.",
+    examples: [
+      ["route approve 192.168.5.0/24 office", "office may be the gateway"],
+      ["route approve --use 192.168.5.50/32 vps", "the confined host vps may reach this machine"],
+    ],
+  })
+    .option("--use", "let a confined host use the route, and not be its gateway")
+    .action(lazily(async () => (await import("../route.ts")).approve));
 
   command(route, {
     usage: "revoke <network> <host>",
     summary: "Withdraw the approval of a route",
     details: "Run it on an admin. It also removes the route of a host that is gone.",
-    examples: [["route revoke 192.168.5.0/24 office", ""]],
-  }).action(lazily(async () => (await import("../route.ts")).revoke));
+    examples: [
+      ["route revoke 192.168.5.0/24 office", ""],
+      ["route revoke --use 192.168.5.50/32 vps", ""],
+    ],
+  })
+    .option("--use", "withdraw an approval that was given with --use")
+    .action(lazily(async () => (await import("../route.ts")).revoke));
 }

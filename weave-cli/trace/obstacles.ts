@@ -1,5 +1,5 @@
 /** The drops that weave makes on purpose, each with its remedy. They explain a failure, and never prove a success. Pure. */
-import type { RouteView } from "../../api/announced-routes.ts";
+import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
 import { hostArgument } from "../../api/host-label.ts";
 import type { MemberView } from "../../api/members.ts";
@@ -18,6 +18,7 @@ export interface Connection {
   readonly sender: Sender | undefined;
   /** The announced route to a target outside the mesh. */
   readonly route: RouteView | undefined;
+  readonly uses: RoutesView["uses"];
   /** Between this host and the other one. */
   readonly path: TraceView | undefined;
   readonly policy: PolicyVerdictView | PolicyOpeningsView | undefined;
@@ -39,7 +40,7 @@ const obstacles = {
       ? undefined
       : `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`,
   "no-ipv6": missingIpv6,
-  "route-unusable": unusableRoute,
+  "route-unusable": (connection) => unusableRoute(connection) ?? closedRoute(connection),
   "no-route": missingRoute,
   "no-path": ({ path }) => (path?.reachable === false ? path.sentence : undefined),
   policy: ({ policy }) =>
@@ -138,6 +139,15 @@ function unusableRoute({ from, route, port, controlPort, members }: Connection):
   if (conflict !== null && from.isHost && from.host?.state === "self")
     return `${from.text} does not use the route to ${network}, because its own network ${conflict} overlaps it`;
   return port === controlPort ? `a gateway does not forward to port ${port}, which routers use` : undefined;
+}
+
+function closedRoute({ from, to, route, uses, members }: Connection): string | undefined {
+  const [host, [address = ""]] = [members.find(({ id }) => id === from.host?.id), to.addresses];
+  if (route === undefined || !host?.networks || route.host.id === host.id) return undefined;
+  const opens = (network: string) =>
+    network === "default" ? route.network === network : prefixContains(network as Prefix, address);
+  if (uses.some((one) => one.host.id === host.id && opens(one.network))) return undefined;
+  return `${host.name} is confined, and may not use the route to ${route.network}. To allow this address, run on an admin: weave route approve --use ${address}/32 ${hostArgument(host, members)}`;
 }
 
 function missingRoute({ from, to, sender, route, isRouted }: Connection): string | undefined {

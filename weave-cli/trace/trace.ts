@@ -93,7 +93,7 @@ async function uncoveredOf(client: WeaveClient, question: Question): Promise<Tra
 async function connectionOf(client: WeaveClient, question: Question): Promise<Connection> {
   const { from, to, port } = question;
   const [address] = to.addresses;
-  const [{ router }, { members }, { routes, mode }] = await Promise.all([
+  const [{ router }, { members }, { routes, uses, mode }] = await Promise.all([
     client.call("GET /v1/status"),
     client.call("GET /v1/members"),
     client.call("GET /v1/routes"),
@@ -111,6 +111,7 @@ async function connectionOf(client: WeaveClient, question: Question): Promise<Co
     port,
     sender,
     route,
+    uses,
     path,
     policy,
     members,

@@ -2,7 +2,7 @@
 import type { Labels, NamedPort, OwnNetwork } from "../../../api/policy-types.ts";
 import type { NumberedIp } from "./ip.ts";
 
-/** The namespace of an address of a host, or of a container without labels. No selector matches it, but it is not a stranger's. */
+/** The namespace of an address of a host, or of a container whose labels are not known yet. No selector matches it, but it is not a stranger's. */
 export const noNamespace = "";
 
 /** Another object after every change. */

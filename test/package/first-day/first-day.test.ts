@@ -71,34 +71,43 @@ test("4. a published service, and a laptop with WireGuard", async () => {
   await expectItLasts();
   expect(await on("laptop", "ssh office hostname")).toBe("office\n");
   await on("laptop", "getent hosts www.example.com");
+});
+
+test("5. a confined server", async () => {
+  await follow(guide("5."));
+  await expectItLasts();
+  expect(await on("vps", "weave ps --all; weave network ls")).not.toMatch(/shop-db-1|shop_back/);
   await world.remove("laptop");
   for (const [key, { host }] of promises) if (host === "laptop") promises.delete(key);
 });
 
-test("5. a policy", async () => {
-  await follow(guide("5."));
-  await expectItLasts();
-});
-
-test("6. the printer", async () => {
+test("6. a policy", async () => {
   await follow(guide("6."));
   await expectItLasts();
-  expect(await on("home", "ssh 192.168.5.10 hostname"), "the gateway's own address").toBe("office\n");
 });
 
-test("7. a dead member", async () => {
+test("7. the printer", async () => {
+  await follow(guide("7."));
+  await expectItLasts();
+  expect(await on("home", "ssh 192.168.5.10 hostname"), "the gateway's own address").toBe("office\n");
+  expect((await world.computer("vps").type("curl -sS -m 2 192.168.5.50:631")).status, "the confined server").not.toBe(
+    0,
+  );
+});
+
+test("8. a dead member", async () => {
   await world.add("office");
-  await follow(["A member is dead", "2.", "3.", "6."].flatMap(guide));
+  await follow(["A member is dead", "2.", "3.", "7."].flatMap(guide));
   await expectItLasts();
 });
 
-test("7. the lost admin", async () => {
+test("8. the lost server", async () => {
   await world.add("vps");
   await follow([...guide("The server is lost"), ...stepsOf("publish")]);
   await expectItLasts();
 });
 
-describe("8. doctor names the cause first", () => {
+describe("9. doctor names the cause first", () => {
   const drop = (hook: string, match: string) =>
     `nft 'table inet planted { chain faults { type filter hook ${hook} priority 0; ${match} drop; }; }'`;
   const undrop = "nft delete table inet planted";
@@ -186,20 +195,20 @@ describe("8. doctor names the cause first", () => {
   });
 
   test("and all is well again", async () => {
-    await reader.follow(guide("8."));
+    await reader.follow(guide("9."));
     await expectItLasts();
   });
 });
 
-test("9. the map", async () => {
-  await follow(guide("9."));
+test("10. the map", async () => {
+  await follow(guide("10."));
   await expectItLasts();
   const [link] = /http:\/\/\S+/.exec(await on("home", "weave map")) ?? [];
   expect(await on("home", `curl -fsSL --cookie '' '${link}'`)).toContain("<title>");
 });
 
-test("10. removal", async () => {
-  await reader.follow(guide("10."));
+test("11. removal", async () => {
+  await reader.follow(guide("11."));
   await on("office", "timeout 10 docker rm -f shop-db-1");
   const traces = /weave|^67\d\d:|169\.254\.67\.83/im;
   const listing =

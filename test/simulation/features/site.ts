@@ -126,7 +126,10 @@ export class Site implements HostObserver {
       case "approve-route":
       case "revoke-route": {
         const request = { network: work.destination, host: this.#world.host(work.gateway).identity.id };
-        return api[`${work.kind === "approve-route" ? "PUT" : "DELETE"} /v1/routes/approvals`](request, signal);
+        return api[`${work.kind === "approve-route" ? "PUT" : "DELETE"} /v1/routes/approvals`](
+          { ...request, use: false },
+          signal,
+        );
       }
       case "bridge":
         return router.lan.bridge({ port: work.port, network: work.network, shareDhcp: false });

@@ -1,0 +1,36 @@
+/**
+ * Which routes a confined host may use (decision 0120). Every host's datapath checks that, and not only the gateway's, because any
+ * host that forwards could lend its own address. Pure.
+ */
+import type { Cidr } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { SharedValuesView } from "../../gossip/shared-values.ts";
+import type { Range } from "../../ipam-crdt/range.ts";
+import { announcements } from "./announcement.ts";
+import { approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
+import { addressesBehind, difference, isDefault } from "./destinations.ts";
+
+export interface RouteAccess {
+  /** The addresses behind approved routes, and behind this host's own. Sorted and apart. */
+  readonly behindRoutes: readonly Range[];
+  /** The addresses that a host may use although it is confined: as their gateway, or by an approval of their use. */
+  readonly permitted: readonly (Range & { readonly host: PeerKey })[];
+}
+
+/** O(values). */
+export function routeAccessOf(values: SharedValuesView, self: PeerKey, range: Cidr): RouteAccess {
+  const gateways = approvalsIn(values, routeApprovals);
+  const own = announcements.read(values.get(announcements.nameOf({ host: self })))?.routes ?? [];
+  const networks = [...gateways, ...own].map(({ network }) => network);
+  const sites = addressesBehind(
+    networks.filter((network) => !isDefault(network)),
+    [range],
+  );
+  return {
+    behindRoutes: addressesBehind(networks, [range]),
+    permitted: [...gateways, ...approvalsIn(values, useApprovals)].flatMap(({ host, network }) =>
+      // A site may have public addresses, which `default` must not open.
+      difference(addressesBehind([network], [range]), isDefault(network) ? sites : []).map((one) => ({ ...one, host })),
+    ),
+  };
+}

@@ -1,0 +1,37 @@
+/** Derives for the datapath which addresses each host may use: from the ring, the members' terms and the shared values. */
+import type { DatapathInput } from "../datapath/datapath-types.ts";
+import { declarations } from "../features/networks/declaration.ts";
+import { declaredNetworks } from "../features/networks/mesh-networks.ts";
+import { announcements } from "../features/subnet-routes/announcement.ts";
+import { approvalsIn, routeApprovals, useApprovals } from "../features/subnet-routes/approval.ts";
+import { routeAccessOf } from "../features/subnet-routes/route-access.ts";
+import { type AddressUsers, withinTerms } from "../ipam-crdt/address-users.ts";
+import type { Machines } from "./core-machines.ts";
+
+type OwnershipInput = Extract<DatapathInput, { readonly kind: "ownership" }>;
+
+/** The part that does not depend on the ring. It costs O(values), so the core keeps it until values or members change. */
+export function rightsOf({ self, members, values }: Machines, { range }: AddressUsers) {
+  const hasConfined = members.members().some(({ peer }) => members.termsOf(peer).networks !== undefined);
+  return {
+    approvals: approvalsIn(values, routeApprovals),
+    separate: hasConfined ? declaredNetworks(values, self) : [],
+    ...(hasConfined ? routeAccessOf(values, self, range) : { behindRoutes: [], permitted: [] }),
+  };
+}
+
+export type Rights = ReturnType<typeof rightsOf>;
+
+/** Whether `rightsOf` reads the shared value with this name. */
+export function affectsRights(name: string): boolean {
+  return [routeApprovals, useApprovals, announcements, declarations].some((kind) => kind.keyOf(name) !== undefined);
+}
+
+export function ownershipOf(
+  { members }: Machines,
+  users: AddressUsers,
+  { separate, ...rights }: Rights,
+): OwnershipInput {
+  const blocks = withinTerms(users.blocks, (host) => members.termsOf(host), separate);
+  return { kind: "ownership", ...users, ...rights, blocks };
+}
