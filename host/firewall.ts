@@ -64,12 +64,33 @@ export function allowForwarding(bridge: string, netns?: string, isRouted = false
       const first = isRouted && chain.family === "ip" ? routedRulesFor(bridge) : [ruleFor(bridge)];
       await allowIn({ ...chain, netns }, bridge, { first, last });
     }
+    if (netns === undefined && bridge === overlayBridge) await leadToDockerUser();
     // After the administrator's rules, which may restrict a published port.
     const found = !isRouted && bridge === overlayBridge ? await rulesIn({ ...dockerUser, netns }) : undefined;
     if (found?.includes(publishedPortsRule.join(" ")) === false)
       await append({ ...dockerUser, netns }, [publishedPortsRule]);
     if (netns === undefined) await allowInFirewalld(bridge);
   });
+}
+
+/** `iptables -F` deletes Docker's rule that leads to our exceptions, and leaves its policy, which drops all forwarded packets. */
+async function leadToDockerUser(): Promise<void> {
+  for (const chain of forwardChains.filter(({ name }) => name === dockerUser.name))
+    if (!(await forwardingTargets(chain.family)).includes(chain.name) && (await rulesIn(chain)) !== undefined)
+      await iptables(chain, ["-I", "FORWARD", "1", "-j", chain.name]);
+}
+
+/** The chains to which iptables' chain FORWARD leads. It starts a program only for iptables-legacy. */
+export async function forwardingTargets(family: Chain["family"] = "ip"): Promise<readonly string[]> {
+  const legacy = (await usesLegacyTables([family])) ? await rulesIn({ family, name: "FORWARD" }) : undefined;
+  const rules = await listRules({ family, name: "filter", chain: "FORWARD" });
+  const verdicts = rules.flatMap(({ expressions }) =>
+    expressions.flatMap((one) => (one.name === "immediate" ? [one.data] : [])),
+  );
+  return [
+    ...(legacy ?? []).flatMap((rule) => /-j (\S+)$/.exec(rule)?.[1] ?? []),
+    ...verdicts.flatMap((data) => (data && "chain" in data && data.chain) || []),
+  ];
 }
 
 /** Changes when Docker, ufw or firewalld starts, or a program changes a chain that holds our rules. It starts no program. */

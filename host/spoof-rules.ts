@@ -8,16 +8,18 @@
  */
 
 import { namePrefix } from "./attachment.ts";
-import { linkLocalAddress, overlayBridge } from "./bridge.ts";
+import { linkLocalAddress, overlayBridge, priorityFor } from "./bridge.ts";
 import { chainsFrom, type TableSpec } from "./kernel/state.ts";
-import { anyBridge, separateBridgePrefix } from "./network-devices.ts";
+import { anyBridge, separateBridgePrefix, wayOutBridge } from "./network-devices.ts";
 import {
   accept,
   add,
+  assign,
   counterNamed,
   drop,
   type Element,
   goto,
+  jump,
   limitPerSecond,
   match,
   type NamedSet,
@@ -88,6 +90,12 @@ const dhcpv6Client = 546;
 /** They change the path MTU and end connections of the host that gets them (RFC 792, RFC 4443). */
 const errors4 = ["destination-unreachable", "source-quench", "redirect", "time-exceeded", "parameter-problem"] as const;
 const errors6 = ["destination-unreachable", "packet-too-big", "time-exceeded", "parameter-problem"] as const;
+
+/**
+ * The priority of a packet for one receiver in a frame for all. The host must not get its copy: br_netfilter would take that for the
+ * beginning of a connection, although a policy has dropped the others, and the rules accept the answers.
+ */
+const misaddressed = priorityFor(0x01);
 
 const chains = {
   arriving: [
@@ -209,6 +217,7 @@ const chains = {
   ],
   /** To the host itself. Every host has the link-local address, for its own containers only. */
   delivered: [
+    [match("meta priority", "==", misaddressed), drop],
     [fromOverlay, isArp, match("arp daddr ip", "==", linkLocalAddress), drop],
     [fromOverlay, isIpv4, toLinkLocal, drop],
     // This source passes the reverse-path filter, so a broadcast would reach the UDP services of a host without an address.
@@ -223,6 +232,7 @@ const hooks: Readonly<Record<string, Hook>> = {
 };
 
 const portRules: readonly Rule[] = [
+  [match("meta pkttype", "!=", "host"), jump("flooded")],
   [fromPort, drop],
   [fromOverlay, match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop],
   // The kernel takes them where `route_localnet` is set, as kube-proxy does (CVE-2020-8558).
@@ -230,6 +240,11 @@ const portRules: readonly Rule[] = [
   // Before address translation, which would lead to the ports that Docker publishes on all addresses of the host.
   [toLinkLocal, goto("dns")],
 ];
+const floodedRules: readonly Rule[] = [anyBridge, wayOutBridge].map((bridge) => [
+  match("iifname", "==", bridge),
+  match("fib daddr type", "!=", ["broadcast", "multicast"]),
+  assign("meta priority", misaddressed),
+]);
 const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", 53)];
 const dnsClients: NamedSet = { name: "dns_clients", key: "ipv4_addr", timeoutMs: 10_000, ...filledByPackets };
 /** Bounds the processor time that one container costs the server. */
@@ -264,7 +279,7 @@ export function spoofTables(
     arriving: [...chains.arriving, ...frames.arriving],
     returning: [...chains.returning, ...frames.between],
   };
-  const packetRules = { dns: dnsRules, ports: [...packets.arriving, ...portRules] };
+  const packetRules = { dns: dnsRules, flooded: floodedRules, ports: [...packets.arriving, ...portRules] };
   return [
     {
       ...portTable,

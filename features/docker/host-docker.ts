@@ -27,6 +27,7 @@ import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
 import { interfacePrefix } from "./addresses.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
+import { areDockersRulesGone, dockerRulesWarning } from "./docker-rules.ts";
 import { containerNamed } from "./labels.ts";
 import { type DockerContainer, inspectContainer } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
@@ -60,6 +61,7 @@ export class HostDocker {
   readonly name = "docker";
   readonly tasks: readonly Task[] = [
     { everyMs: reconcileEveryMs, run: () => this.#reconcile() },
+    { everyMs: reconcileEveryMs, run: (changed) => this.#checkRules(changed) },
     { everyMs: sweepMs, run: (changed) => this.#sweep(changed) },
     { everyMs: sweepMs, run: () => this.#reconcileStopped() },
   ];
@@ -83,6 +85,8 @@ export class HostDocker {
   #usedAt: Millis | undefined;
   /** The redirection in force, as JSON. */
   #redirected = "";
+  /** Undefined: not checked since Docker started. */
+  #areRulesGone: boolean | undefined;
   #isClosed = false;
 
   /** `socket`: the path of the router's API. */
@@ -130,7 +134,11 @@ export class HostDocker {
   }
 
   warnings(): readonly string[] {
-    return [this.#network.trouble ?? [], this.#resolvers?.warnings() ?? []].flat();
+    return [
+      this.#areRulesGone ? dockerRulesWarning : [],
+      this.#network.trouble ?? [],
+      this.#resolvers?.warnings() ?? [],
+    ].flat();
   }
 
   /** For `weave reset`, while the API still answers Docker's calls. */
@@ -158,6 +166,11 @@ export class HostDocker {
       this.#deps.event(event("warn", "docker-network-missing", { reason }));
   }
 
+  async #checkRules({ rules }: KernelChanges): Promise<void> {
+    if (this.overlay.isDockerUp() && (rules || this.#areRulesGone === undefined))
+      this.#areRulesGone = await areDockersRulesGone();
+  }
+
   /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
   #subnet(): string | undefined {
     const { isRouted, defaultSubnet } = this.#deps.settings();
@@ -172,6 +185,7 @@ export class HostDocker {
     this.#unsubscribe = subscription.end;
     void subscription.ended.then(() => {
       this.#unsubscribe = undefined;
+      this.#areRulesGone = undefined;
     });
     this.#network.doubt();
     void this.#retrying(async () => {

@@ -49,6 +49,7 @@ export class Enforcement {
     const { entered, copies } = before ?? { entered: "b" as const, copies: { a: nothing, b: nothing } };
     const next = entered === "a" ? "b" : "a";
     let update = newUpdate();
+    if (before === null || !isKnown) update.addGateTables();
     if (how === "replace") update.deleteTable();
     if (before === null || !isKnown) update.addTable();
     for (const { hook, group } of hostEntries) {

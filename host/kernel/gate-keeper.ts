@@ -7,14 +7,15 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { namePrefix } from "../attachment.ts";
 import { acceptedMark, overlayBridge } from "../bridge.ts";
 import { networkOfBridge, separateBridgePrefix, wayOutBridge } from "../network-devices.ts";
-import { commit, generation } from "../nftables/kernel.ts";
-import { hasTable } from "../nftables/listing.ts";
+import { check, commit, generation } from "../nftables/kernel.ts";
+import { hasChain } from "../nftables/listing.ts";
 import { accept, addToMark, labelConnection, match, type NamedSet, set } from "../nftables/rules.ts";
+import { gateTableName as name } from "../nftables/transaction.ts";
 import { assertProtected, recordProtection } from "../protections.ts";
 import { forgetUnlabelled } from "../tracked-connections.ts";
 import { oneAtATime } from "../turns.ts";
 import { type ChainSpec, setOf, type TableSpec } from "./state.ts";
-import { tableChanges } from "./tables.ts";
+import { namesIn, tableChanges } from "./tables.ts";
 import { type KernelWatch, linkSummaries, watchKernel } from "./watch.ts";
 
 export interface GateDeps {
@@ -24,7 +25,6 @@ export interface GateDeps {
   judged(): (address: string) => boolean;
 }
 
-const name = "weave_gate";
 const protection = "the rules that open its ports";
 /** One of the kernel's 128 labels for connections. Administrators count theirs from 0. */
 const judgedLabel = 103;
@@ -84,7 +84,7 @@ export class GateKeeper {
   open(): Promise<void> {
     return this.#inTurn(async () => {
       this.#written = await this.#marking();
-      await commit(tableChanges(undefined, this.#written), this.#netns);
+      await commit(tableChanges(await namesIn(this.#written, this.#netns), this.#written), this.#netns);
     });
   }
 
@@ -107,7 +107,7 @@ export class GateKeeper {
   /** False: another program has changed our tables meanwhile. */
   async #attempt(deps: GateDeps, watch: KernelWatch): Promise<boolean> {
     watch.take();
-    const isShut = !(await hasTable(marking([])));
+    const isShut = !(await hasChain(marking([]), "input"));
     if (isShut) await deps.restore();
     if (isShut) assertProtected(protection);
     if (isShut) this.trouble = await forgetUnlabelled(judgedLabel, deps.judged()).then(() => undefined, messageOf);
@@ -148,15 +148,19 @@ export class GateKeeper {
 const messageOf = ({ message }: Error) => message;
 
 /**
- * Replaces a table, unless another program has changed one of ours since the last `take`. A restart of nftables flushes twice, so this
+ * Writes a table, unless another program has changed one of ours since the last `take`. A restart of nftables flushes twice, so this
  * must be one step: the kernel refuses a transaction for an older generation of the rules.
  */
 async function writeUnlessChanged(table: TableSpec, watch: KernelWatch): Promise<boolean> {
   for (;;) {
     const seen = await generation();
-    if (watch.take().ownTables) return false;
     try {
-      await commit(tableChanges(undefined, table, seen));
+      // The table keeps its place as the oldest.
+      const changes = tableChanges(await namesIn(table), table, seen);
+      // It waits for a transaction that has raised the generation, but has not sent its notices yet.
+      await check(changes);
+      if (watch.take().ownTables) return false;
+      await commit(changes);
       return true;
     } catch (error) {
       if ((await generation()) === seen) throw error;

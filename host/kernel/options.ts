@@ -65,7 +65,7 @@ const table = {
   btf: { name: "CONFIG_DEBUG_INFO_BTF", loss: noOffload },
   ingressPrograms: {
     name: "CONFIG_NET_CLS_BPF or CONFIG_NET_SCH_INGRESS",
-    loss: `weave doctor cannot check the firewall, and ${noOffload}`,
+    loss: `ports stay open if another program deletes the rules, weave doctor cannot check the firewall, and ${noOffload}`,
   },
 } as const satisfies Record<string, KernelOption>;
 

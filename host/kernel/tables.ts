@@ -42,13 +42,13 @@ const succeeds = (work: Promise<void>) =>
   );
 
 /** A table whose chains and sets have unknown contents. */
-interface Names {
+export interface Names {
   readonly chains: readonly { readonly name: string; readonly rules?: undefined }[];
   readonly sets: readonly { readonly name: string; readonly elements?: undefined }[];
   readonly counters?: undefined;
 }
 
-async function namesIn(table: Table, netns: string | undefined): Promise<Names> {
+export async function namesIn(table: Table, netns?: string): Promise<Names> {
   const chains = (await listChains(netns)).filter((chain) => tableId(chain.table) === tableId(table));
   // Anonymous sets go with their rules.
   return { chains, sets: (await listSets(table, netns)).filter(({ name }) => !name.startsWith("__")) };
@@ -62,6 +62,7 @@ export function tableChanges(
 ): Transaction {
   const to = new Transaction(wanted.family, wanted.name, generation);
   const isKnown = present !== undefined && "family" in present;
+  if (!isKnown) to.addGateTables();
   if (present === undefined) to.deleteTable();
   if (!isKnown) to.addTable();
   const chains = new Map((present?.chains ?? []).map((chain) => [chain.name, chain]));

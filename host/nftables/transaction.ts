@@ -31,6 +31,8 @@ export const families = { inet: 1, ip: 2, arp: 3, netdev: 5, bridge: 7, ip6: 10 
 /** NF_INET_*, NF_BR_* and NF_NETDEV_* */
 export const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4, ingress: 0, egress: 1 } as const;
 
+export const gateTableName = "weave_gate";
+
 export const subsystem = 10;
 /** NFT_MSG_*, and the attribute that names the object. */
 const messages = {
@@ -114,6 +116,15 @@ export class Transaction {
     // NFT_TABLE_F_OWNER. 0 wakes a table that another program made dormant.
     this.#to.u32(nfta.table.flags, isOwned ? 2 : 0);
     this.#needs(isOwned ? ["ownedTables"] : optionsOfTable(this.table.family));
+  }
+
+  /**
+   * Creates the gate's tables, empty, unless they exist. Call it before `addTable` for each table that protects containers: a flush
+   * deletes tables one after the other, the oldest first, and the gate must shut before other rules go (kernel/gate-keeper.ts).
+   */
+  addGateTables(): void {
+    for (const family of ["bridge", "inet"] as const)
+      this.#message("table", "add", gateTableName, { family, name: gateTableName });
   }
 
   /** Deletes the table with its contents. A missing table is not an error. */
@@ -233,8 +244,8 @@ export class Transaction {
   }
 
   /** Begins a message with the names of the table and of the object. */
-  #message(what: keyof typeof messages, how: "add" | "delete", name: string): void {
-    const { family, name: table } = this.table;
+  #message(what: keyof typeof messages, how: "add" | "delete", name: string, of = this.table): void {
+    const { family, name: table } = of;
     this.#changes.push(
       `${how} ${what === "rule" ? "rules of chain" : what === "element" ? "elements of set" : what} ${name}`,
     );

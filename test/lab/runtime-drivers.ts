@@ -1,9 +1,9 @@
 /** Starts the same containers with each runtime of docs/runtimes.md, as its user would. All runtimes share the hosts of one lab. */
-import { cp, mkdir, writeFile } from "node:fs/promises";
+import { cp, mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { RunResult } from "../../host/run.ts";
-import { dockerClient, startDocker } from "./docker-host.ts";
+import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 import { podman5Configure, webImage, writeConfiguration } from "./podman-host.ts";
 
@@ -69,6 +69,16 @@ export async function installRuntimes(lab: MeshLab, host: string, folder: string
   for (const client of [[dockerClient], ["podman"], podman4(folder, host)])
     await lab.ok(host, ...client, "load", "--quiet", "--input", join(folder, "busybox.tar"));
   await lab.ok(host, "podman", "network", "create", "--driver=weave", "weave");
+}
+
+/** Ends the lab, and removes the folder. */
+export async function removeRuntimes(lab: MeshLab, hosts: readonly string[], folder: string): Promise<void> {
+  // podman's control groups would outlive the lab.
+  const commands = hosts.flatMap((host) => [["podman"], podman4(folder, host)].map((client) => ({ host, client })));
+  await Promise.allSettled(commands.map(({ host, client }) => lab.exec(host, ...client, "rm", "-af", "--time=0")));
+  await lab.lab("down");
+  await endContainers(folder);
+  await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
 }
 
 /** The command of Debian 12's podman, which calls CNI plugins. */

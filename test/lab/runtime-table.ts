@@ -12,7 +12,7 @@ import { approveName, approveRoute } from "./admin.ts";
 import { dockerClient, endContainers } from "./docker-host.ts";
 import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { makeBusyboxImage } from "./podman-host.ts";
-import { bootRuntimes, installRuntimes, podman4, type Runtime, runtimesOf } from "./runtime-drivers.ts";
+import { bootRuntimes, installRuntimes, type Runtime, removeRuntimes, runtimesOf } from "./runtime-drivers.ts";
 import { machine, type Site, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
 
 const hosts = ["h1", "h2"] as const;
@@ -147,7 +147,7 @@ export function testRuntimeTable(rows: readonly Row[]): void {
   const folder = mkdtempSync(join(tmpdir(), "weave-table-"));
   const runtimes = runtimesOf(lab, folder);
   beforeAll(() => setUp(lab, site, folder, Object.values(runtimes)));
-  afterAll(() => tearDown(lab, folder));
+  afterAll(() => removeRuntimes(lab, hosts, folder));
 
   test("the page has each runtime and each feature, and a reason for each cell that is not tested", () => {
     expect(headings.slice(1)).toEqual(Object.keys(runtimes));
@@ -202,13 +202,4 @@ async function reboot(lab: MeshLab, host: string, folder: string): Promise<void>
   await rm(join(folder, host, "run"), { recursive: true });
   await labStart(lab.name, host, { connected: true });
   await bootRuntimes(lab, host, folder);
-}
-
-async function tearDown(lab: MeshLab, folder: string): Promise<void> {
-  // podman's control groups would outlive the lab.
-  const commands = hosts.flatMap((host) => [["podman"], podman4(folder, host)].map((client) => ({ host, client })));
-  await Promise.allSettled(commands.map(({ host, client }) => lab.exec(host, ...client, "rm", "-af", "--time=0")));
-  await lab.lab("down");
-  await endContainers(folder);
-  await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
 }
