@@ -6,6 +6,7 @@
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { namePrefix } from "../attachment.ts";
 import { acceptedMark, overlayBridge } from "../bridge.ts";
+import { dropWaitingPackets } from "../netlink/neighbour.ts";
 import { networkOfBridge, separateBridgePrefix, wayOutBridge } from "../network-devices.ts";
 import { check, commit, generation } from "../nftables/kernel.ts";
 import { hasChain } from "../nftables/listing.ts";
@@ -108,9 +109,11 @@ export class GateKeeper {
   async #attempt(deps: GateDeps, watch: KernelWatch): Promise<boolean> {
     watch.take();
     const isShut = !(await hasChain(marking([]), "input"));
-    if (isShut) await deps.restore();
-    if (isShut) assertProtected(protection);
-    if (isShut) this.trouble = await forgetUnlabelled(judgedLabel, deps.judged()).then(() => undefined, messageOf);
+    if (isShut) {
+      await deps.restore();
+      assertProtected(protection);
+      await this.#forgetGap(deps);
+    }
     // On a kernel without labels, all connections count as unjudged.
     const isWritten = await writeUnlessChanged(labelling(true), watch).catch(() =>
       writeUnlessChanged(labelling(false), watch),
@@ -122,6 +125,14 @@ export class GateKeeper {
       this.#written = table;
       return true;
     });
+  }
+
+  /** Removes what the kernel has kept from the time without rules. */
+  async #forgetGap({ judged }: GateDeps): Promise<void> {
+    this.trouble = await forgetUnlabelled(judgedLabel, judged()).then(() => undefined, messageOf);
+    const links = [...(await linkSummaries()).values()];
+    const bridges = links.filter((one) => one.name === wayOutBridge || networkOfBridge(one.name) !== undefined);
+    await dropWaitingPackets((index) => bridges.some((one) => one.index === index));
   }
 
   /** Call it after a LAN port has joined its bridge, and with new `wayOuts`. It does not open a gate that is shut. */

@@ -25,7 +25,9 @@ const table: TableSpec = {
 
 /** Sorted, because the order of chains and sets depends on the history. */
 async function listing(host: ScratchNamespace): Promise<string> {
-  const { stdout } = await host.run("nft", "-s", "list", "ruleset");
+  const listed = await host.run("nft", "-s", "list", "ruleset");
+  // These empty tables come with the first other one.
+  const stdout = listed.stdout.replace(/table \w+ weave_gate {\n}\n/g, "");
   return (stdout.match(/^(\tflags|table)[^\n]*|^\t\w.*?^\t}$/gms) ?? []).toSorted().join("\n");
 }
 

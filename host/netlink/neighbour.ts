@@ -6,6 +6,7 @@ import {
   attributesOf,
   decodeIp,
   decodeMac,
+  deletionOf,
   dump,
   encodeIp,
   encodeMac,
@@ -19,7 +20,7 @@ import {
 const RTM = { NEWNEIGH: 28, DELNEIGH: 29, GETNEIGH: 30, GETMDB: 86 };
 const NDA = { DST: 1, LLADDR: 2, MASTER: 9 };
 const NTF = { USE: 1, SELF: 2, MASTER: 4, EXT_LEARNED: 0x10, STICKY: 0x40 };
-const NUD = { REACHABLE: 2, NOARP: 0x40, PERMANENT: 0x80 };
+const NUD = { INCOMPLETE: 1, REACHABLE: 2, NOARP: 0x40, PERMANENT: 0x80 };
 const MDBA_MDB = 1;
 const ndmsgBytes = 12;
 const brPortMsgBytes = 8;
@@ -97,6 +98,13 @@ export async function resolveNeighbours(device: string, addresses: readonly stri
     ];
   });
   await send(requests);
+}
+
+/** Drops the packets that wait for the MAC of a neighbour on these devices. @throws HOST_NETLINK_REFUSED */
+export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boolean): Promise<void> {
+  const all = await dump({ what: "list neighbours", type: RTM.GETNEIGH, header: struct(ndmsgBytes, []) });
+  const waiting = all.filter(({ body }) => body.readUInt16LE(8) === NUD.INCOMPLETE && isMeant(body.readUInt32LE(4)));
+  await send(waiting.map((message) => deletionOf(message, "a neighbour")));
 }
 
 export interface ForwardingEntry {
