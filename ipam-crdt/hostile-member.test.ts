@@ -1,7 +1,7 @@
 /** Records that a member signs to stop routers or to take addresses. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { networkOf } from "../base/address.ts";
+import { networkOf, parseAddressWithPrefix } from "../base/address.ts";
 import { concatBytes } from "../base/bytes.ts";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
@@ -15,7 +15,7 @@ import type { RingContent, RingRecord } from "./record.ts";
 import { genesisKey } from "./replica.ts";
 import { Ring } from "./ring.ts";
 import { allAdmins } from "./testing/roles.ts";
-import { allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
+import { addressIn, allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
 import { MemoryDisk, type World, type WorldNode } from "./testing/world.ts";
 import { encodeRingDelta } from "./wire.ts";
 
@@ -231,10 +231,10 @@ test("a dismissed founder takes no address of another host, whatever it signs an
   fc.assert(property, { numRuns: 60 });
 });
 
-test("a token that the successor has not seen goes, and all hosts agree again", () => {
+test("a token that the successor has not seen goes: its victim keeps its containers' addresses, and all hosts agree again", () => {
   const world = divided(4, small);
   const [{ identity }, victim] = [world.node(0), world.node(2)];
-  const before = victim.ipam?.status().owned;
+  const address = parseAddressWithPrefix(addressIn(allocated(world, 2, "db")))?.address ?? 0;
   world.crash(world.node(0));
   world.partition([0, 0, 1, 0]);
   attack(world, identity, [{ content: token(small.address, 24, identity.key), epoch: 7, version: 1 }], [victim]);
@@ -242,7 +242,20 @@ test("a token that the successor has not seen goes, and all hosts agree again", 
   dismissFounder(world);
   world.partition([0, 0, 0, 0]);
   world.runFor(30_000);
-  expect([victim.ipam?.status().owned, world.agrees()]).toEqual([before, true]);
+  expect([world.node(1).ipam?.status().ownerOf(address), world.agrees()]).toEqual([victim.identity.key, true]);
+});
+
+test("gifts that an honest admin signed and confirmed while its successor dismissed it elsewhere stay with their receivers", () => {
+  const world = started(4, small);
+  world.runFor(5_000);
+  world.partition([0, 1, 0, 0]);
+  for (let i = 0; i < 120; i++) allocated(world, [2, 3, 0, 3][i % 4] as number, `c${i}`, undefined, 500);
+  const owned = () => [0, 2, 3].map((index) => world.node(index).ipam?.status().owned);
+  const before = owned();
+  dismissFounder(world);
+  world.partition([0, 0, 0, 0]);
+  world.runFor(60_000);
+  expect([owned(), world.violations, world.agrees()]).toEqual([before, [], true]);
 });
 
 test("a host that joins later gets those tokens of a dismissed admin that no other has replaced", () => {

@@ -275,6 +275,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       if (this.#storeCheck.mayGive) this.#allocator.caughtUp(this.#moment(now));
     }
     if (!this.#mayGive) return;
+    this.#reconciler.repeatVoided();
     this.#ringAdmin.advance(now);
     this.#reconciler.yieldDisputed();
     this.#reclaim(now);

@@ -6,8 +6,18 @@ import type { Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import type { Ownership } from "./ownership.ts";
-import { alignedBlocks, contains, isWithinAny, joined, overlapping, type Range, rangeOf, without } from "./range.ts";
+import { compareAge, type Ownership } from "./ownership.ts";
+import {
+  alignedBlocks,
+  contains,
+  isWithinAny,
+  joined,
+  overlapping,
+  type Range,
+  rangeOf,
+  within,
+  without,
+} from "./range.ts";
 import { blockSize, type Usage, usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
@@ -18,6 +28,8 @@ export class Reconciler {
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
   #foreign: { readonly ownership: Ownership; readonly addresses: readonly Ipv4[] } | undefined;
+  /** The ring in which `repeatVoided` last found nothing more to give. */
+  #repeatedIn: Ownership | undefined;
 
   constructor(replica: Replica, assigned: AssignedAddresses) {
     this.#replica = replica;
@@ -81,6 +93,25 @@ export class Reconciler {
       this.#replica.assign(unused, first, 0, claims);
       if (++yielded === yieldedMax) return;
     }
+  }
+
+  /**
+   * A dismissed admin may have signed or confirmed transfers that its successor missed. The addresses are then ours again by older
+   * records, while the receiver's containers have them. So we give them once more, except those of our own containers.
+   */
+  repeatVoided(): void {
+    const { voided, identity } = this.#replica;
+    if (voided.length === 0 || this.#repeatedIn === this.#replica.ownership) return;
+    for (const claim of voided) {
+      const { claims = [] } = this.#replica.ownership ?? {};
+      const older = overlapping(claims, claim).filter(
+        (one) => one.owners.join() === identity.key && compareAge(one, claim) < 0,
+      );
+      if (older.length === 0 || claim.owners.includes(identity.key)) continue;
+      const unused = within(older, claim).flatMap((range) => without(range, this.#assigned.usedRanges()));
+      this.#replica.assign(unused, claim.owners[0] as PeerKey, 0, claims);
+    }
+    this.#repeatedIn = this.#replica.ownership;
   }
 
   /** Call it after addresses were given or freed, and after a decision that did not know us removed the record. */

@@ -15,7 +15,7 @@ import { authorOf, decodeRecords, encodeRecords, isSigned } from "../gossip/sign
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
-import { compareAge, type Ownership } from "./ownership.ts";
+import { type Claim, compareAge, type Ownership } from "./ownership.ts";
 import { alignedBlocks, joined, overlapping, overlaps, type Range, rangeOf, sizeOf, without } from "./range.ts";
 import {
   crowdedRecords,
@@ -59,6 +59,8 @@ export class Replica {
   ring: Ring | undefined;
   /** Records merged since launch. */
   merges = 0;
+  /** The owners by tokens that a seal has made void, since launch. */
+  voided: readonly Claim[] = [];
   readonly #refused: RefusedRecord[] = [];
   #newerUsage: Usage | undefined;
   #unixMs = 0;
@@ -119,7 +121,16 @@ export class Replica {
 
   /** The authority answers differently: records that waited may count now. */
   reviewAuthors(): void {
-    this.#take(this.identity.key, (ring) => ring.reviewAuthors());
+    this.#take(this.identity.key, (ring) => {
+      const { claims } = ring.ownership;
+      const changes = ring.reviewAuthors();
+      const lost = joined(
+        changes.removed.flatMap(({ value }) => (value.kind === "token" ? rangeOf(value.prefix) : [])),
+      );
+      if (lost.length > 0)
+        this.voided = [...claims.filter((claim) => overlapping(lost, claim).length > 0), ...this.voided];
+      return changes;
+    });
   }
 
   #take(source: PeerKey, merge: (ring: Ring) => RecordChanges<RingContent>): void {

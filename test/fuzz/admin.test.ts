@@ -26,7 +26,6 @@ import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore, type RouterCore } from "../../router/core.ts";
 import type { RouterInput, RouterOptions, RouterRequest } from "../../router/core-types.ts";
 import { validateValue } from "../../router/shared-values.ts";
-import { peerKeyOf } from "../../router/status/peer-lookup.ts";
 import { Disk } from "../simulation/durable.ts";
 import { Member } from "./member.ts";
 
@@ -293,14 +292,9 @@ describe("a dismissed admin", () => {
     expect(victim.writes).toBe(0);
   });
 
-  it.each([1, 2])("gives all addresses to %i invented hosts with a member's help, until these are ejected", (count) => {
+  it.each([1, 2])("gives no address to %i invented hosts, even with a member's help", (count) => {
     const { victim, member, send } = afterDismissal();
-    const invented = Array.from({ length: count }, newIdentity);
-    send(member.unicast("ipam", handOver(victim, stolen, ...invented)));
-    expect(victim.owned).toBe(0);
-    for (const { key } of invented) expect(peerKeyOf(victim.router.status(), key.slice(0, 12))).toBe(key);
-    for (const host of [hostile, ...invented]) victim.eject(host);
-    victim.pass(20_000);
-    expect(victim.owned).toBe(rangeSize);
+    send(member.unicast("ipam", handOver(victim, stolen, ...Array.from({ length: count }, newIdentity))));
+    expect([victim.owned, victim.router.status().ipam.owners.length]).toEqual([rangeSize, 1]);
   });
 });

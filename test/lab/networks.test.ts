@@ -252,10 +252,14 @@ test("a container of a separate network cannot forge its address, and policies a
   await using temporary = await mkdtempDisposable(join(tmpdir(), "weave-networks-"));
   const folder = temporary.path;
   const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "closed" } };
-  await writeFile(join(folder, "closed.yaml"), JSON.stringify({ ...policy, spec: { podSelector: {} } }));
+  await writeFile(
+    join(folder, "closed.yaml"),
+    JSON.stringify({ ...policy, spec: { podSelector: { matchLabels: { "weave.host": "h1" } } } }),
+  );
   await lab.ok("h1", "weave", "policy", "apply", folder);
   await until(async () => !(await pings(db2, db1.address)), { what: "the policy" });
   await reaches(db1, db2.address);
+  await lab.ok("h1", "weave", "policy", "rm", "default/closed");
 });
 
 test("any host removes a network after its last container", async () => {
