@@ -23,7 +23,7 @@ import { containerOfEndpoint, type Joining } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { firstRoutes, groupDestinations, reconcileRoutes } from "./network-routes.ts";
 import { lesseeOfStarting } from "./starting.ts";
-import { serversAskedInside } from "./upstream-servers.ts";
+import { serversAskedInside, serversOfStarting } from "./upstream-servers.ts";
 import { ensureWayOut } from "./way-out.ts";
 
 /** The shortest prefix of `routeToServer`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
@@ -131,7 +131,8 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   // Programs join their groups at once. `reconcileMulticast` corrects a guess after the start.
   const isFirst = container === undefined || (!container.isGuest && container.firstNetwork === network);
   const hasMulticast = isFirst && !siblings().some((one) => one.hasMulticast);
-  overlay.containers.note(attachment.hostInterface, { hasMulticast, resolvers: await serversAskedInside() });
+  const resolvers = await serversAskedInside(container === undefined ? [] : serversOfStarting(container.id));
+  overlay.containers.note(attachment.hostInterface, { hasMulticast, resolvers });
   const destinations = await openIfKnown(container, attachment, overlay);
   const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
   // Docker may give the container its way out as soon as it has this answer.

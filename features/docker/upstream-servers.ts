@@ -2,7 +2,7 @@
  * The DNS servers that Docker's resolver asks from inside a container, where egress rules would apply (decision 0119). The container can
  * write its own resolv.conf, so that file is no source.
  */
-import { isFields, listAt, parseJson } from "../../base/fields.ts";
+import { type Fields, isFields, listAt, parseJson } from "../../base/fields.ts";
 import { parseIp } from "../../base/ip.ts";
 import { dockerPid, readDocker } from "../../host/docker.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
@@ -19,9 +19,9 @@ const versionMsMax = 500;
 let known: { readonly pid: number; readonly release: number } | undefined;
 
 /** `given`: the container's `--dns`. */
-export async function serversAskedInside(given: readonly unknown[] = []): Promise<readonly string[]> {
+export async function serversAskedInside(given: readonly unknown[]): Promise<readonly string[]> {
   const pid = dockerPid();
-  const chosen = given.length > 0 ? given : serversOfDaemon(pid);
+  const chosen = given.length > 0 ? given : optionOfDaemon(pid, "dns");
   if (chosen.length > 0) return withoutLoopback(chosen);
   const listed = serversIn(resolvConf);
   // Docker looks behind systemd-resolved.
@@ -34,16 +34,28 @@ function withoutLoopback(servers: readonly unknown[]): readonly string[] {
   return servers.flatMap((one) => parseIp(String(one)) ?? []).filter((ip) => !ip.startsWith("127.") && ip !== "::1");
 }
 
-/** dockerd's `--dns`, which its API does not report. */
-function serversOfDaemon(pid: number | undefined): readonly unknown[] {
+/**
+ * The `--dns` of a container that is starting. Docker's API reports it only after the start, too late for the first question. Empty also
+ * if Docker keeps its files elsewhere.
+ */
+export function serversOfStarting(id: string): readonly unknown[] {
+  const pid = dockerPid();
+  const [root = "/var/lib/docker"] = optionOfDaemon(pid, "data-root");
+  return listAt(fileOfDaemon(pid, `${String(root)}/containers/${id}/hostconfig.json`), "Dns");
+}
+
+/** The values of an option of dockerd, from its command line and its configuration. */
+function optionOfDaemon(pid: number | undefined, name: string): readonly unknown[] {
   const words = (readText(`/proc/${pid}/cmdline`) ?? "").split(/[\0=]/);
-  const valuesOf = (flag: string) => words.filter((_, at) => words[at - 1] === flag);
-  const [file = "/etc/docker/daemon.json"] = valuesOf("--config-file");
-  const settings = parseJson(readText(`/proc/${pid}/root${file}`) ?? "");
-  return [
-    ...valuesOf("--dns").flatMap((list) => list.split(",")),
-    ...(isFields(settings) ? listAt(settings, "dns") : []),
-  ];
+  const valuesOf = (flag: string) =>
+    words.filter((_, at) => words[at - 1] === `--${flag}`).flatMap((list) => list.split(","));
+  const [file = "/etc/docker/daemon.json"] = valuesOf("config-file");
+  return [valuesOf(name), fileOfDaemon(pid, file)[name] ?? []].flat();
+}
+
+function fileOfDaemon(pid: number | undefined, path: string): Fields {
+  const parsed = parseJson(readText(`/proc/${pid}/root${path}`) ?? "");
+  return isFields(parsed) ? parsed : {};
 }
 
 /** 0: unknown. */

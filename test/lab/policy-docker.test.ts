@@ -254,6 +254,8 @@ test("a container that may send nothing asks its resolver, and no other DNS serv
   ] as const;
   const found = await Promise.all(cases.map(([name, to]) => finds(name, `@${to}`, "www.example.com")));
   expect(found).toEqual(cases.map(([, , passes]) => (passes ? "192.0.2.99" : undefined)));
+  const first = `run --rm --network weave --label weave.namespace=n0 --dns ${internet} ${busyboxImage} nslookup -retry=1 -timeout=2 -type=a www.example.com`;
+  expect(await docker("h2", first), "the first question").toContain("192.0.2.99");
   for (const to of ["127.0.0.11", "169.254.67.83"])
     expect(await finds("web1", `@${to}`, "web2")).toBe(box("web2").ipv4);
   for (const [from, to, passes] of [...cases.slice(2), ["web1", "169.254.67.83", true] as const]) {
