@@ -136,6 +136,7 @@ export class HostDocker {
   warnings(): readonly string[] {
     return [
       this.#areRulesGone ? dockerRulesWarning : [],
+      this.#wayOuts.trouble ?? [],
       this.#network.trouble ?? [],
       this.#resolvers?.warnings() ?? [],
     ].flat();

@@ -27,6 +27,8 @@ import type { Overlay } from "../containers/overlay.ts";
 
 /** A container starts some 50 ms after its port appears. The kernel's notices would come too late. */
 const pollMs: Millis = 10;
+/** After so many polls the port is late, and a second more does no harm. */
+const fastRounds = 1_000;
 /** A Docker that starts does not answer. */
 const answerMsMax: Millis = 1_000;
 
@@ -35,6 +37,8 @@ export class WayOutPorts {
   readonly reconcile = sharedTurns(() => this.#reconcile());
   /** The same, only for the hold. It does not wait for Docker. */
   readonly hold = sharedTurns(() => this.#hold());
+  /** Why the last reconciliation failed. */
+  trouble: string | undefined;
   readonly #overlay: Overlay;
   readonly #kernel: Kernel;
   /** The ports that have the gate's programs and their rules, by name. Undefined: a foreign port. */
@@ -44,6 +48,7 @@ export class WayOutPorts {
   #gatedBridge: number | undefined;
   /** The hold in force, as JSON. */
   #held = "";
+  #hasUnknown = false;
   #isPolling = false;
   #isClosed = false;
 
@@ -53,11 +58,11 @@ export class WayOutPorts {
   }
 
   async begin(): Promise<void> {
-    this.#kernel.watch(({ interfaces }) => (interfaces ? this.reconcile() : undefined), pollMs);
+    this.#kernel.watch(({ interfaces }) => void (interfaces && this.#poll()), pollMs);
     this.#overlay.endpoints.watch(({ put, removed }) => {
       if ([...put, ...removed].some(({ sandbox }) => sandbox !== undefined)) void this.#poll();
     });
-    await this.reconcile().catch(() => ignoreError("way-out-is-retried"));
+    await this.#attempt();
     void this.#poll();
   }
 
@@ -65,24 +70,29 @@ export class WayOutPorts {
     this.#isClosed = true;
   }
 
-  /** Reconciles once, and then for as long as a port may come or is still shut. */
+  /** Reconciles once, and then for as long as a port may come, is unknown or is still shut. */
   async #poll(): Promise<void> {
-    const isDue = () => this.#rows().some((row) => row.awaitsWayOut || isIncomplete(row));
-    const run = () =>
-      this.reconcile().catch(() => {
-        ignoreError("way-out-is-retried");
-        return sleep(answerMsMax, undefined, { ref: false });
-      });
-    if (this.#isPolling) return run();
+    const isDue = () =>
+      this.trouble !== undefined ||
+      this.#hasUnknown ||
+      this.#rows().some((row) => row.awaitsWayOut || isIncomplete(row));
+    if (this.#isPolling) return this.#attempt();
     this.#isPolling = true;
     for (let rounds = 0; !this.#isClosed && (rounds === 0 || isDue()); rounds++) {
       // New ports of other bridges must not wait for Docker's answer.
       const holding = setInterval(() => this.hold().catch(() => ignoreError("way-out-is-retried")), pollMs).unref();
-      await run();
-      await sleep(rounds < 1_000 ? pollMs : answerMsMax, undefined, { ref: false });
+      await this.#attempt();
+      await sleep(rounds < fastRounds && this.trouble === undefined ? pollMs : answerMsMax, undefined, { ref: false });
       clearInterval(holding);
     }
     this.#isPolling = false;
+  }
+
+  async #attempt(): Promise<void> {
+    this.trouble = await this.reconcile().then(
+      () => undefined,
+      ({ message }: Error) => `new containers of Docker cannot reach the internet or publish ports: ${message}`,
+    );
   }
 
   #rows(): readonly EndpointRow[] {
@@ -104,15 +114,24 @@ export class WayOutPorts {
       for (const address of row.wayOut.addresses)
         forgetConnections(address).catch(() => ignoreError("way-out-is-gone"));
     }
-    const taken = new Set(wayOutsOf(this.#rows()).map(({ port }) => port));
-    const unknown = ports.filter((port) => !taken.has(port) && !this.#isForeign(port));
+    const taken = this.#portsOfRows();
+    // A container that was foreign may join one of our networks.
+    const isUnknown = (port: string) => !taken.has(port) && (wasAwaited || !this.#isForeign(port));
+    const unknown = (await Promise.all(ports.filter(isUnknown).map((port) => getLink(port)))).flatMap(
+      (one) => one ?? [],
+    );
     await this.#identify(unknown);
-    const ours = wayOutsOf(this.#rows());
-    const isOurs = new Set(ours.map(({ port }) => port));
-    const mayBeOurs = wasAwaited || isAwaited();
-    const foreign = ports.filter((port) => !isOurs.has(port) && (this.#isForeign(port) || !mayBeOurs));
-    await this.#guard(ours, foreign);
+    // Until Docker has moved a port's other end into a container, it may be for one of ours.
+    const moved = wasAwaited || isAwaited() ? [] : unknown.filter((one) => netnsOf(one) !== undefined);
+    const isForeign = (port: string) => this.#isForeign(port) || moved.some(({ name }) => name === port);
+    const foreign = [...new Set(ports.filter(isForeign)).difference(this.#portsOfRows())];
+    await this.#guard(wayOutsOf(this.#rows()), foreign);
+    this.#hasUnknown = ports.some((port) => !this.#guarded.has(port));
     await this.hold();
+  }
+
+  #portsOfRows(): ReadonlySet<string> {
+    return new Set(this.#rows().flatMap(({ wayOut }) => wayOut?.port ?? []));
   }
 
   #isForeign(port: string): boolean {
@@ -120,17 +139,15 @@ export class WayOutPorts {
   }
 
   /** Notes the ways out among these ports in their rows, and completes those that lack addresses. */
-  async #identify(unknown: readonly string[]): Promise<void> {
-    const without = unknown.length === 0 ? [] : this.#rows().filter(({ wayOut }) => wayOut === undefined);
-    const links =
-      without.length === 0 ? [] : (await Promise.all(unknown.map((port) => getLink(port)))).flatMap((one) => one ?? []);
+  async #identify(links: readonly Link[]): Promise<void> {
+    const without = this.#rows().filter(({ wayOut }) => wayOut === undefined);
     // The kernel knows whose a port is once Docker has moved both interfaces into the container.
     for (const row of links.some((one) => netnsOf(one) !== undefined) ? without : []) {
       const netns = netnsOf(await getLink(row.hostInterface));
       const link = links.find((one) => netns !== undefined && netnsOf(one) === netns);
       if (link !== undefined) await this.#note(row, { port: link.name, mac: link.mac, addresses: [] });
     }
-    const outside = links.filter((one) => netnsOf(one) === undefined);
+    const outside = without.length === 0 ? [] : links.filter((one) => netnsOf(one) === undefined);
     if (outside.length === 0 && !this.#rows().some(isIncomplete)) return;
     const listed = await readDocker(`/networks/${wayOutBridge}`, answerMsMax);
     const endpoints = fieldsAt(isFields(listed) ? listed : {}, "Containers");

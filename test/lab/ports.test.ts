@@ -121,6 +121,18 @@ test("no hostile frame passes, and the way out works", async () => {
   expect(await status()).not.toMatch(/Restart Docker|deletes weave's rules/);
 });
 
+test("a way out that Docker adds to a running container is guarded too", async () => {
+  const jailed = ["--label=weave.namespace=docker", "--label=app=docker-jailed"];
+  await docker("run", "--detach", "--name=late", ...jailed, webImage);
+  await docker("network", "connect", "weave", "late");
+  await docker("network", "disconnect", "bridge", "late");
+  const rows = () => lab.ok("h1", "sh", "-c", "cat /run/weave/endpoints/*");
+  const address = /172\.[\d.]+/.exec(await docker("exec", "late", "ip", "-4", "address"))?.[0];
+  await until(async () => (await rows()).includes(`"${address}"`), { what: "the new way out" });
+  expect(await pings("late", await gateway())).toBe(false);
+  await docker("rm", "--force", "late");
+});
+
 test("a mark that another program overwrites shuts no port", async () => {
   const overwrite =
     "add table ip other; add chain ip other late { type filter hook postrouting priority 300; }; add rule ip other late meta mark set 1";
