@@ -29,9 +29,9 @@ const policy = {
 };
 
 async function attach(host: string, network: string, name: string, ...words: string[]) {
-  const { path, run } = await newPod();
-  const printed = await weave(host, "attach", `--network=${network}`, `--name=${name}`, ...words, path);
-  const pings = async (address: string) => (await run("ping", "-c1", "-W0.5", address)).status === 0;
+  const pod = await newPod();
+  const printed = await weave(host, "attach", `--network=${network}`, `--name=${name}`, ...words, pod.path);
+  const pings = async (address: string) => (await pod.run("ping", "-c1", "-W0.5", address)).status === 0;
   return { address: /[\d.]{7,}/.exec(printed)?.[0] ?? "", pings };
 }
 
