@@ -80,7 +80,10 @@ export class WayOutPorts {
     this.#isPolling = true;
     for (let rounds = 0; !this.#isClosed && (rounds === 0 || isDue()); rounds++) {
       // New ports of other bridges must not wait for Docker's answer.
-      const holding = setInterval(() => this.hold().catch(() => ignoreError("way-out-is-retried")), pollMs).unref();
+      const holding = setInterval(
+        () => void this.hold().catch(() => ignoreError("way-out-is-retried")),
+        pollMs,
+      ).unref();
       await this.#attempt();
       await sleep(rounds < fastRounds && this.trouble === undefined ? pollMs : answerMsMax, undefined, { ref: false });
       clearInterval(holding);

@@ -21,9 +21,9 @@ import { type KernelWatch, linkSummaries, watchKernel } from "./watch.ts";
 
 export interface GateDeps {
   /** Resolves when all other rules are in force. */
-  restore(): Promise<void>;
+  readonly restore: () => Promise<void>;
   /** Returns a function that tells whether the rules judge the connections of an address. */
-  judged(): (address: string) => boolean;
+  readonly judged: () => (address: string) => boolean;
 }
 
 const protection = "the rules that open its ports";

@@ -129,6 +129,19 @@ test("a policy drops new connections, and lets replies pass", async () => {
   await reaches(lab, "h1c2", lab.address("h2c1"));
 });
 
+test("no packet passes after a flush, until the router has restored its rules", async () => {
+  const signal = (name: string) => lab.ok("h1", "sh", "-c", `kill -${name} $(cat /run/weave/router.pid)`);
+  await signal("STOP");
+  try {
+    await lab.ok("h1", "nft", "flush", "ruleset");
+    await isSilent(lab, "h1c1", lab.address("h1c2"));
+  } finally {
+    await signal("CONT");
+  }
+  await reaches(lab, "h1c1", lab.address("h2c1"));
+  await isSilent(lab, "h1c1", lab.address("h1c2"));
+});
+
 test("doctor finds a firewall rule and no other problem, and names what the kernel lacks", async () => {
   const chain = "chain in { type filter hook input priority 0; tcp dport 6783 ct state new drop; }";
   await lab.ok("h2", "nft", `table inet wall { ${chain}; }`);
