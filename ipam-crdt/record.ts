@@ -5,7 +5,7 @@
  *   gift         the same, by a member: counts where its author was the owner
  *   usage        the addresses that the author gave to its containers, and the floating ones that it reserves and borrows
  *   decision     an admin is about to take the addresses of removed hosts (ring-admin.ts)
- *   seal         the tokens and decisions of dismissed admins that count, says an admin (decision 0120)
+ *   seal         an admin's list of the tokens and decisions of dismissed admins that count (decision 0120)
  *
  * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the decision
  * before it, and the usage of peers that own nothing. So the ring grows with the mesh and not with its history.

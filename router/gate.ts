@@ -32,7 +32,7 @@ export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies
         ...(devices.length === 0
           ? []
           : [
-              `${flush}, forbidden packets pass ${shown} until they are restored, because the kernel refuses a BPF program there. It needs CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS, and Linux 6.6 beside the CNI plugin bandwidth`,
+              `the kernel refuses a BPF program on ${shown}. So ${flush}, forbidden packets pass there until the router has restored the rules. Use a kernel with CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS; with the CNI plugin bandwidth, use Linux 6.6 or later`,
             ]),
         ...(kernel.gate.trouble === undefined
           ? []

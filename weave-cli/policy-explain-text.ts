@@ -127,7 +127,7 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
   const floating = ends
     .filter((end) => end.floating)
     .map(
-      ({ address, pod }) => `  ! ${address} can move. This holds while ${pod} has it, and no podSelector matches it`,
+      ({ address, pod }) => `  ! ${address} can move to another container. This answer holds while ${pod} has it, and no podSelector matches it`,
     );
   const published = (view.published ?? []).map(
     ({ protocol, hostPort, pod, port, proxy }) =>
@@ -143,7 +143,7 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
   ];
 }
 
-/** Hints about addresses without labels, whose host or containers the router does not know. */
+/** Hints about an address that no known container has. */
 function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: boolean): readonly string[] {
   const [outsider, pod] = from.pod === null ? [from, to] : [to, from];
   const isStranger = pod.clusterRules?.some(({ unknownPeer }) => unknownPeer);
@@ -162,7 +162,7 @@ function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: bool
       : []),
     ...(source === "mesh" && !isAllowed && outsider.pod === null && !isStranger
       ? [
-          `  ! no podSelector matches ${outsider.address}. For a host, use an ipBlock with this address. To label a container: weave attach --label KEY=VALUE CONTAINER`,
+          `  ! no podSelector matches ${outsider.address}. To allow this address, name it in an ipBlock`,
         ]
       : []),
     ...(source === "mesh" && isAllowed && to.pod === null && !to.here

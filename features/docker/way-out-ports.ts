@@ -27,9 +27,9 @@ import type { Overlay } from "../containers/overlay.ts";
 
 /** A container starts some 50 ms after its port appears. The kernel's notices would come too late. */
 const pollMs: Millis = 10;
-/** After so many polls the port is late, and a second more does no harm. */
+/** After this many polls the router polls only once a second. */
 const fastRounds = 1_000;
-/** A Docker that starts does not answer. */
+/** Docker does not answer while it starts. */
 const answerMsMax: Millis = 1_000;
 
 export class WayOutPorts {
@@ -104,7 +104,7 @@ export class WayOutPorts {
 
   async #reconcile(): Promise<void> {
     if (this.#isClosed) return;
-    // Before the ports are read: a container that awaits none has its port by then.
+    // Checked before the ports are listed, because a row stops waiting only after its port exists.
     const isAwaited = () => this.#rows().some(({ awaitsWayOut }) => awaitsWayOut);
     const wasAwaited = isAwaited();
     const { bridge, ports } = await portsOfBridge();
@@ -144,7 +144,7 @@ export class WayOutPorts {
   /** Notes the ways out among these ports in their rows, and completes those that lack addresses. */
   async #identify(links: readonly Link[]): Promise<void> {
     const without = this.#rows().filter(({ wayOut }) => wayOut === undefined);
-    // The kernel knows whose a port is once Docker has moved both interfaces into the container.
+    // Once Docker has moved both interfaces into the container, their namespace identifies the port.
     for (const row of links.some((one) => netnsOf(one) !== undefined) ? without : []) {
       const netns = netnsOf(await getLink(row.hostInterface));
       const link = links.find((one) => netns !== undefined && netnsOf(one) === netns);

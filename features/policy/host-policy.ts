@@ -149,7 +149,7 @@ export class HostPolicy {
     const contested = Object.values(subjectsOf(this.#shared)).flatMap(contestedBy);
     const shared = contested.map(
       ({ text }) =>
-        `policies allow no connections of ${text}, because containers with different policies share it. Give them the same policies`,
+        `policies allow no connection from or to ${text}, because containers with different policies share it. Give them the same policies`,
     );
     const networks = rows
       .filter(

@@ -100,7 +100,7 @@ export class GateKeeper {
       while (!(await this.#attempt(deps, this.#watch)));
       recordProtection(protection, undefined);
     } catch (error) {
-      recordProtection(protection, "they wait for its other rules, so no packet of a container passes");
+      recordProtection(protection, "the router writes them after all other rules, and no packet of a container passes until then");
       throw error;
     }
   }

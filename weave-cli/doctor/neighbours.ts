@@ -64,7 +64,7 @@ async function flushFindings(): Promise<readonly Finding[]> {
     warn(
       "neighbour",
       "nftables.service deletes weave's rules when it starts, reloads or stops",
-      "policies and the guards of the host are then off for about a second, or until the next launch if no router runs",
+      "no packet of a container then passes for up to 2 seconds, or until the next launch if no router runs",
       `in ${places.join(" and ")}, replace "flush ruleset" with "add table inet filter; delete table inet filter", and the same for your other tables`,
     ),
   ];
