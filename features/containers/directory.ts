@@ -6,7 +6,9 @@
  * This is the one place that checks what a host may say: it must be a member that may use the network, and own the addresses in the
  * ring. A confined host leaves out the networks that it may not use itself. A change costs O(entries of that host), and O(entries) if owners or members have changed.
  */
+
 import type { PeerKey } from "../../base/host-id.ts";
+import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRecord } from "./host-record.ts";
 import { type RecordEntry, recordPages, textOf } from "./record-entry.ts";
@@ -164,7 +166,7 @@ export class Directory {
   #check(host: PeerKey, signed: RecordEntry): DirectoryEntry | undefined {
     const isOwn = host === this.#deps.self;
     if (!isOwn && !this.#deps.mayUseNetwork(host, signed.network)) return undefined;
-    if (!isOwn && this.#deps.confinement()?.some(({ number }) => number === signed.network) === false) return undefined;
+    if (!isOwn && !grantsNetwork(this.#deps.confinement(), signed.network)) return undefined;
     const verdictOn = (address: string) => String(this.#owners?.isOwner(host, address) ?? "outside");
     const { true: addresses = [], outside = [] } = Object.groupBy(signed.addresses, verdictOn);
     const hasLostAll = signed.addresses.length > 0 && addresses.length + outside.length === 0;

@@ -14,6 +14,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
+import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -171,8 +172,7 @@ export class MeshNames {
   /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
   refusalOf(name: string, addresses: readonly string[]): Error | undefined {
     const { self } = this.#deps;
-    const isGranted = (address: string) =>
-      this.#deps.confinement()?.some(({ number }) => number === this.networkAt(address)) ?? true;
+    const isGranted = (address: string) => grantsNetwork(this.#deps.confinement(), this.networkAt(address));
     const other = addresses.find((address) => !isGranted(address));
     if (other !== undefined)
       return apiError(

@@ -2,18 +2,18 @@
  * The DNS servers that Docker's resolver asks from inside a container, where egress rules would apply (decision 0119). The container can
  * write its own resolv.conf, so that file is no source.
  */
-import { type Fields, isFields, listAt, parseJson } from "../../base/fields.ts";
-import { parseIp } from "../../base/ip.ts";
+import { isFields, listAt } from "../../base/fields.ts";
+import { isLoopback, parseIp } from "../../base/ip.ts";
 import { dockerPid, readDocker } from "../../host/docker.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { resolvedConf } from "../../host/resolved.ts";
-import { readText } from "../../host/text-file.ts";
+import { fileOfDaemon, optionOfDaemon } from "./daemon-options.ts";
 
 /** Docker's choice on a host without servers. */
 const fallback = ["8.8.8.8", "8.8.4.4", "2001:4860:4860::8888", "2001:4860:4860::8844"];
 /** From this release on, Docker asks the host's servers from the host's namespace. */
 const asksFromHostSince = 28;
-/** A Docker that starts does not answer. */
+/** Docker does not answer while it starts. */
 const versionMsMax = 500;
 
 let known: { readonly pid: number; readonly release: number } | undefined;
@@ -31,7 +31,7 @@ export async function serversAskedInside(given: readonly unknown[]): Promise<rea
 }
 
 function withoutLoopback(servers: readonly unknown[]): readonly string[] {
-  return servers.flatMap((one) => parseIp(String(one)) ?? []).filter((ip) => !ip.startsWith("127.") && ip !== "::1");
+  return servers.flatMap((one) => parseIp(String(one)) ?? []).filter((ip) => !isLoopback(ip));
 }
 
 /**
@@ -42,20 +42,6 @@ export function serversOfStarting(id: string): readonly unknown[] {
   const pid = dockerPid();
   const [root = "/var/lib/docker"] = optionOfDaemon(pid, "data-root");
   return listAt(fileOfDaemon(pid, `${String(root)}/containers/${id}/hostconfig.json`), "Dns");
-}
-
-/** The values of an option of dockerd, from its command line and its configuration. */
-function optionOfDaemon(pid: number | undefined, name: string): readonly unknown[] {
-  const words = (readText(`/proc/${pid}/cmdline`) ?? "").split(/[\0=]/);
-  const valuesOf = (flag: string) =>
-    words.filter((_, at) => words[at - 1] === `--${flag}`).flatMap((list) => list.split(","));
-  const [file = "/etc/docker/daemon.json"] = valuesOf("config-file");
-  return [valuesOf(name), fileOfDaemon(pid, file)[name] ?? []].flat();
-}
-
-function fileOfDaemon(pid: number | undefined, path: string): Fields {
-  const parsed = parseJson(readText(`/proc/${pid}/root${path}`) ?? "");
-  return isFields(parsed) ? parsed : {};
 }
 
 /** 0: unknown. */

@@ -5,11 +5,11 @@
 import { fieldsAt, isFields } from "../../base/fields.ts";
 import { askDocker, readDocker } from "../../host/docker.ts";
 import { getLink } from "../../host/netlink/link.ts";
+import { wayOutBridge as name } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { dockerError } from "./error.ts";
 import { mtuOption } from "./network-names.ts";
 
-const name = "docker_gwbridge";
 const usualMtu = 1_500;
 const inTurn = oneAtATime();
 

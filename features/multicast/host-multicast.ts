@@ -9,6 +9,7 @@ import { Pacing } from "../../base/pacing.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
 import { listGroupEntries } from "../../host/netlink/neighbour.ts";
 import { networkOfBridge } from "../../host/network-devices.ts";
+import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
@@ -108,7 +109,7 @@ export class HostMulticast implements Feature {
 
   #granted(networks: readonly NetworkGroups[] | undefined): readonly NetworkGroups[] | undefined {
     const granted = this.#deps.confinement();
-    return networks?.filter(({ network }) => granted?.some(({ number }) => number === network) ?? true);
+    return networks?.filter(({ network }) => grantsNetwork(granted, network));
   }
 
   #share(): void {

@@ -20,7 +20,7 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime, sharedTurns } from "../../host/turns.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
-import { isSameNetwork, type Terms } from "../../mesh/members/terms.ts";
+import { grantsNetwork, isSameNetwork, type Terms } from "../../mesh/members/terms.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { declarations, declarationsMax, type HostDeclarations, removalsMax } from "./declaration.ts";
 import { MeshNetworks } from "./mesh-networks.ts";
@@ -360,7 +360,7 @@ export class Networks implements Feature {
   }
 
   #isGranted(network: number): boolean {
-    return this.#deps.confinement()?.some(({ number }) => number === network) ?? true;
+    return grantsNetwork(this.#deps.confinement(), network);
   }
 
   /** @throws NETWORK_REFUSED */

@@ -1,11 +1,11 @@
 /** For `weave status`: the published ports that policies close to all clients outside the mesh, with rules that open them. */
-import { familyOf, ipFromValue } from "../../base/ip.ts";
+import { familyOf, ipFromValue, isLoopback } from "../../base/ip.ts";
 import { intervalsOf } from "./compiler/blocks.ts";
 import { policiesOn } from "./compiler/subjects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import type { NumberedIp } from "./objects/ip.ts";
 import type { Policy } from "./objects/policy.ts";
-import { type HostView, ipsOf, isLoopback, type Publication } from "./published-ports.ts";
+import { type HostView, ipsOf, type Publication } from "./published-ports.ts";
 import { isInRange, openingsOf, podAt, relationOf, type Service } from "./verdict.ts";
 
 export function closedPortWarnings(cluster: Cluster, host: HostView): readonly string[] {
@@ -59,7 +59,7 @@ function openAmong(cluster: Cluster, same: readonly Publication[], policies: rea
 
 /** The only client that the container of a port on loopback sees. */
 function onlyClientOf({ hostAddress, target, gateway }: Publication, { hasProxy }: HostView): NumberedIp | undefined {
-  const bound = ipsOf([hostAddress]).find(isLoopback);
+  const bound = ipsOf([hostAddress]).find(({ text }) => isLoopback(text));
   return bound && (hasProxy || bound.family !== target.family ? gateway : bound);
 }
 

@@ -16,7 +16,7 @@ import type { Hook } from "../../host/nftables/transaction.ts";
 import { judgedAddresses, wayOutAddresses, withFloating } from "./pod-interface.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
-const confined: NamedSet = { name: "confined", key: "ifname" };
+const restricted: NamedSet = { name: "restricted", key: "ifname" };
 const own4: NamedSet = { name: "own", key: ["ifname", "ipv4_addr"] };
 const own6: NamedSet = { name: "own6", key: ["ifname", "ipv6_addr"] };
 /** The all-nodes group, and the solicited-node groups of neighbour discovery. */
@@ -36,7 +36,7 @@ const receiving = (isMesh: boolean): readonly Rule[] => [
 
 /** DHCP and duplicate address detection send without an address. */
 const arriving: readonly Rule[] = [
-  [match("iifname", "!=", set(confined.name)), accept],
+  [match("iifname", "!=", set(restricted.name)), accept],
   [match("ip saddr", "!=", "0.0.0.0"), match(["iifname", "ip saddr"], "!=", set(own4.name)), drop],
   [match("ip6 saddr", "!=", "::"), match(["iifname", "ip6 saddr"], "!=", set(own6.name)), drop],
 ];
@@ -46,7 +46,7 @@ export interface Guarded {
   /** The interfaces of containers that refuse some peers. */
   readonly closed: readonly Attachment[];
   /** The interfaces of containers that may not connect to some peers, and may send from a network. */
-  readonly confined: readonly Attachment[];
+  readonly restricted: readonly Attachment[];
 }
 
 type Elements = Readonly<Record<"ports" | IpFamily, readonly Element[]>>;
@@ -67,7 +67,7 @@ function elementsOf(row: Attachment, isMesh: boolean): Elements {
 
 export function groupGuard(guarded: Guarded): TableSpec {
   const { isMesh } = guarded;
-  const all = [...new Set([...guarded.closed, ...guarded.confined])];
+  const all = [...new Set([...guarded.closed, ...guarded.restricted])];
   const elements = (rows: readonly Attachment[], kind: keyof Elements) =>
     rows.flatMap((row) => elementsOf(row, isMesh)[kind]);
   const chain = (name: string, hook: Hook["hook"], rules: readonly Rule[]) =>
@@ -79,8 +79,8 @@ export function groupGuard(guarded: Guarded): TableSpec {
     sets: [
       { ...closed, elements: elements(guarded.closed, "ports") },
       setOf(
-        confined,
-        guarded.confined.map(({ hostInterface }) => hostInterface),
+        restricted,
+        guarded.restricted.map(({ hostInterface }) => hostInterface),
       ),
       { ...own4, elements: elements(all, "IPv4") },
       { ...own6, elements: elements(all, "IPv6") },
@@ -88,7 +88,7 @@ export function groupGuard(guarded: Guarded): TableSpec {
     chains: [
       ...(isClosed ? [chain("delivering", "forward", receiving(isMesh))] : []),
       ...(isClosed && isMesh ? [chain("sending", "output", receiving(isMesh))] : []),
-      ...(guarded.confined.length > 0 ? [chain("arriving", "prerouting", arriving)] : []),
+      ...(guarded.restricted.length > 0 ? [chain("arriving", "prerouting", arriving)] : []),
     ],
   };
 }

@@ -154,7 +154,7 @@ export class HostPolicy {
     const networks = rows
       .filter(
         (row) =>
-          mayUseNetwork(row) && [this.#compiled?.closed, this.#compiled?.confined].some((all) => isAmong(row, all)),
+          mayUseNetwork(row) && [this.#compiled?.closed, this.#compiled?.restricted].some((all) => isAmong(row, all)),
       )
       .map(
         ({ name }) =>
@@ -385,12 +385,12 @@ export class HostPolicy {
     return (this.#compiled?.rules.size ?? 0) > 0;
   }
 
-  #guardedPorts({ closed, confined }: Compiled): Guarded {
+  #guardedPorts({ closed, restricted }: Compiled): Guarded {
     const [rows, isMesh] = [this.#deps.endpoints.all(), !this.isOfKubernetes];
     return {
       isMesh,
       closed: rows.filter((row) => isAmong(row, closed)),
-      confined: rows.filter((row) => isMesh && mayUseNetwork(row) && isAmong(row, confined)),
+      restricted: rows.filter((row) => isMesh && mayUseNetwork(row) && isAmong(row, restricted)),
     };
   }
 

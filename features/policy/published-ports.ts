@@ -3,6 +3,7 @@
  * accepts the others and connects itself: the client's rules see the host as the server, and the container's see it as the client.
  */
 import { networkInterfaces } from "node:os";
+import { isLoopback } from "../../base/ip.ts";
 import { wayOutBridge } from "../../host/network-devices.ts";
 import { readText } from "../../host/text-file.ts";
 import { ownAddresses } from "../../host/underlay-devices.ts";
@@ -34,7 +35,6 @@ export interface Leg extends Ends {
 }
 
 export const ipsOf = (texts: readonly string[]) => texts.flatMap((text) => readIp(text) ?? []);
-export const isLoopback = ({ text }: NumberedIp) => text.startsWith("127.") || text === "::1";
 
 export function readHost(rows: readonly EndpointRow[]): HostView {
   const gateways = ipsOf((networkInterfaces()[wayOutBridge] ?? []).flatMap((one) => (one.scopeid ? [] : one.address)));
@@ -68,7 +68,7 @@ const textOf = ({ hostAddress, hostPort, protocol }: PublishedPort) => `${hostAd
 
 /** The ports that this host publishes at an address: all, or the one of `service`. */
 export function publishedAt(to: NumberedIp, host: HostView, service?: Service): readonly Publication[] {
-  if (!isLoopback(to) && !host.addresses.includes(to.text)) return [];
+  if (!isLoopback(to.text) && !host.addresses.includes(to.text)) return [];
   const bound = [to.text, to.family === "IPv4" ? "0.0.0.0" : "::"];
   return host.publications.filter(
     ({ hostAddress, hostPort, protocol }) =>
@@ -90,7 +90,7 @@ export function legsOf(
   const wayOut = client?.addresses.find(({ family, text }) => family === to.family && host.waysOut.includes(text));
   const isNeighbour = wayOut !== undefined || client?.ownNetworks?.some(({ isWayOut }) => isWayOut) === true;
   const last = { to: target, dialled: to, service: { protocol, port } };
-  if (target.family !== to.family || (host.hasProxy && (isNeighbour || isLoopback(to))))
+  if (target.family !== to.family || (host.hasProxy && (isNeighbour || isLoopback(to.text))))
     return { first: direct, last: { ...last, from: gateway } };
   const translated = { ...last, from: wayOut ?? from };
   return { first: translated, last: translated };

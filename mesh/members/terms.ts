@@ -47,8 +47,12 @@ export function isSameNetwork(a: Omit<GrantedNetwork, "number">, b: Omit<Granted
 }
 
 /** `networks`: a host's; undefined: it is not confined. */
+export function grantsNetwork(networks: Terms["networks"], network: number): boolean {
+  return networks?.some(({ number }) => number === network) ?? true;
+}
+
 export function grantsDefaultNetwork(networks: Terms["networks"]): boolean {
-  return networks?.some(({ number }) => number === 0) ?? true;
+  return grantsNetwork(networks, 0);
 }
 
 /** Whether a record has room for the terms. */

@@ -23,7 +23,7 @@ export interface Compiled {
   /** Addresses of pods that refuse some connections to them. */
   readonly closed: ReadonlySet<string>;
   /** Addresses of pods that may not make some connections. */
-  readonly confined: ReadonlySet<string>;
+  readonly restricted: ReadonlySet<string>;
   /** Pods with too many rules, as `namespace/name`; the rules beyond the limit allow nothing. */
   readonly cut: readonly string[];
 }
@@ -49,7 +49,7 @@ export class Compiler {
   }
 
   compile(cluster: Cluster): Compiled {
-    const { subjects, ruleGroup, hostRules, closed, confined, cut } = this.#isolatedIn(cluster);
+    const { subjects, ruleGroup, hostRules, closed, restricted, cut } = this.#isolatedIn(cluster);
     const rules = new Map<string, RuleGroup>();
     // Without isolated pods there are no rules, so packets cost nothing.
     if (subjects.egress.length + subjects.ingress.length > 0) {
@@ -58,7 +58,7 @@ export class Compiler {
       if (hostRules !== undefined) rules.set(toHost, hostRules);
       for (const direction of directions) this.#rulesOf(direction, subjects, cluster).compile(cluster, rules);
     } else this.#directions.clear();
-    return { rules, closed, confined, cut };
+    return { rules, closed, restricted, cut };
   }
 
   #isolatedIn({ here, policies, namespaces, judgesHost, waysOut }: Cluster): Isolated {
@@ -97,7 +97,7 @@ function isolatedOf(subjects: Subjects, { judgesHost, waysOut }: Pick<Cluster, "
     ruleGroup: { tables: [...subjectTables(subjects), ...(judgesHost ? dockerTables(subjects, waysOut) : [])] },
     hostRules: senders.length === 0 ? undefined : judgesHost ? toHostRules : toNodeOf(sendersOf),
     closed: refusing("ingress"),
-    confined: refusing("egress"),
+    restricted: refusing("egress"),
     cut: [...new Set(cut.map(({ pod }) => pod.id))],
   };
 }
