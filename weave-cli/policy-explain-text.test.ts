@@ -58,7 +58,7 @@ test("a verdict says what policies do not decide, and what the router cannot kno
   expect(notes(end(null), web)).toEqual([]);
   expect(notes(web, elsewhere)).toEqual([]);
   const withoutKubernetes = linesOf(web, end(null), { allowed: false, source: "mesh" }).slice(3);
-  expect(withoutKubernetes).toEqual([expect.stringMatching(/ipBlock.*weave attach --label/)]);
+  expect(withoutKubernetes).toEqual([expect.stringMatching(/no podSelector matches.*ipBlock/)]);
   expect(linesOf(web, web, { state: "failing", trouble: "nft" }).at(-1)).toMatch(/^ {2}! .*nft$/);
 });
 
