@@ -127,7 +127,8 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
   const floating = ends
     .filter((end) => end.floating)
     .map(
-      ({ address, pod }) => `  ! ${address} can move to another container. This answer holds while ${pod} has it, and no podSelector matches it`,
+      ({ address, pod }) =>
+        `  ! ${address} can move to another container. This answer holds while ${pod} has it, and no podSelector matches it`,
     );
   const published = (view.published ?? []).map(
     ({ protocol, hostPort, pod, port, proxy }) =>
@@ -161,9 +162,7 @@ function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: bool
         ]
       : []),
     ...(source === "mesh" && !isAllowed && outsider.pod === null && !isStranger
-      ? [
-          `  ! no podSelector matches ${outsider.address}. To allow this address, name it in an ipBlock`,
-        ]
+      ? [`  ! no podSelector matches ${outsider.address}. To allow this address, name it in an ipBlock`]
       : []),
     ...(source === "mesh" && isAllowed && to.pod === null && !to.here
       ? [`  ! if ${to.address} is another host that publishes the port, run this command there too`]

@@ -100,7 +100,10 @@ export class GateKeeper {
       while (!(await this.#attempt(deps, this.#watch)));
       recordProtection(protection, undefined);
     } catch (error) {
-      recordProtection(protection, "the router writes them after all other rules, and no packet of a container passes until then");
+      recordProtection(
+        protection,
+        "the router writes them after all other rules, and no packet of a container passes until then",
+      );
       throw error;
     }
   }
