@@ -29,7 +29,9 @@ class BpfAssembler {
   void load(uint8_t size, uint8_t target, uint8_t base, int16_t offset) {
     put(BPF_LDX | BPF_MEM | size, target, base, offset, 0);
   }
-  void store(uint8_t size, uint8_t base, int16_t offset, uint8_t source) { put(BPF_STX | BPF_MEM | size, base, source, offset, 0); }
+  void store(uint8_t size, uint8_t base, int16_t offset, uint8_t source) {
+    put(BPF_STX | BPF_MEM | size, base, source, offset, 0);
+  }
   void call(int32_t helper) { put(BPF_JMP | BPF_CALL, 0, 0, 0, helper); }
   void exit(int32_t result) {
     withValue(BPF_MOV, BPF_REG_0, result);

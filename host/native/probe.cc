@@ -54,7 +54,8 @@ napi_value openInjector(napi_env env, napi_callback_info) {
   if (ioctl(tap, TUNSETIFF, &request) != 0) return integer(env, closeWith(tap, errno));
   const unsigned index = if_nametoindex(request.ifr_name);
   Netlink netlink;
-  if (!program.attachByFilter(netlink, index, Direction::ingress) && !program.attachByTcx(index, Direction::ingress)) return integer(env, closeWith(tap, ENOTSUP));
+  if (!program.attachByFilter(netlink, index, Direction::ingress) && !program.attachByTcx(index, Direction::ingress))
+    return integer(env, closeWith(tap, ENOTSUP));
   // Too small for IPv6, so that the device gets no address.
   constexpr uint32_t mtu = 1000;
   Message up(RTM_NEWLINK, 0, ifinfomsg{AF_UNSPEC, 0, 0, static_cast<int>(index), IFF_UP, IFF_UP});

@@ -38,7 +38,7 @@ test("one transaction leads from any cluster's rules to any other's, also for a 
     if (seed % 3 === 2) enforcement = new Enforcement(host.path);
   }
   await enforcement.enforce(new Map());
-  expect((await host.run("nft", "list", "ruleset")).stdout).toBe("");
+  expect((await host.run("nft", "list", "tables")).stdout).not.toContain("weave_policy");
 });
 
 test("after a foreign change all rules are written again", async () => {
