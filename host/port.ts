@@ -8,7 +8,7 @@ import type { PortIdentity } from "./spoof.ts";
 export function portIdentityOf(attachment: Attachment): PortIdentity {
   return {
     mac: attachment.mac,
-    addresses: attachment.addresses.map((cidr) => cidr.address),
+    addresses: attachment.addresses,
     ipv6: attachment.ipv6.map(ipOf),
     allowed: attachment.allowed ?? [],
   };

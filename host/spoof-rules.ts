@@ -36,13 +36,17 @@ export const spoofTable = { family: "bridge", name: "weave" } as const;
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
 export const portTable = { family: "inet", name: "weave" } as const;
 
-/** The source addresses that each port may use. */
+/** The addresses that each port may use. */
 export const identitySets = {
   macs: { name: "macs", key: ["ifname", "ether_addr"] },
   addresses4: { name: "addresses4", key: ["ifname", "ipv4_addr"] },
   addresses6: { name: "addresses6", key: ["ifname", "ipv6_addr"] },
   networks4: { name: "networks4", key: ["ifname", "ipv4_addr"], flags: ["interval"] },
   networks6: { name: "networks6", key: ["ifname", "ipv6_addr"], flags: ["interval"] },
+  /** The broadcast addresses of the port's subnets. */
+  broadcasts4: { name: "broadcasts4", key: ["ifname", "ipv4_addr"] },
+  /** The ports with further IPv4 addresses, whose subnets are unknown. */
+  floating4: { name: "floating4", key: "ifname" },
   /** The routers whose advertisements the port gets. */
   routers6: { name: "routers6", key: ["ifname", "ipv6_addr"], flags: ["interval"] },
 } as const satisfies Record<string, NamedSet>;
@@ -67,9 +71,12 @@ export const refusedMaps = {
   },
 } as const satisfies Record<string, NamedSet>;
 
-const { macs, addresses4, addresses6, networks4, networks6, routers6 } = identitySets;
+const { macs, addresses4, addresses6, networks4, networks6, broadcasts4, floating4, routers6 } = identitySets;
 /** Matches if the set has this field's value for the frame's port. */
 const mayUse = (field: Selector, { name }: NamedSet): Statement => match(["iifname", field], "==", set(name));
+/** The same for the port by which the frame leaves. */
+const isAt = (field: Selector, operator: "==" | "!=", { name }: NamedSet) =>
+  match(["oifname", field], operator, set(name));
 const overlayPorts = "weave-*";
 const fromOverlay = match("iifname", "==", overlayPorts);
 const fromPort = match("iifname", "==", `${namePrefix}*`);
@@ -199,19 +206,31 @@ const chains = {
     [isIpv6, add("refused6", "iifname", ["ether saddr", "ip6 saddr"])],
     [counterNamed("spoofed"), drop],
   ],
+  /** From port to port. */
   returning: [
-    // Docker's containers accept them, and any member could become their router.
-    [
-      match("icmpv6 type", "==", "nd-router-advert"),
-      match("oifname", "==", `${namePrefix}*`),
-      match(["oifname", "ip6 saddr"], "!=", set(routers6.name)),
-      drop,
-    ],
-    [fromOverlay, accept],
     [match("oifname", "==", overlayPorts), accept],
+    [match("oifname", "==", `${namePrefix}*`), goto("received")],
+  ],
+  /** By a container. Policies judge a packet's address, so another MAC must not lead it to another receiver. */
+  received: [
+    [isAt("ip daddr", "==", addresses4), accept],
+    // Its own flooded frames, which a port with hairpin gets back.
+    [match("iifname", "!=", overlayPorts), isAt("ether saddr", "==", macs), isAt("ether daddr", "!=", macs), drop],
+    [isIpv6, goto("received6")],
+    [match("ether type", "!=", "ip"), accept],
+    ...["224.0.0.0/4", "255.255.255.255"].map((group) => [match("ip daddr", "==", group), accept]),
+    [isAt("ip daddr", "==", broadcasts4), accept],
+    [isAt("ip daddr", "==", networks4), accept],
+    [match("meta pkttype", "==", "broadcast"), match("oifname", "==", set(floating4.name)), accept],
+    [drop],
+  ],
+  received6: [
+    // Docker's containers accept them, and any member could become their router.
+    [match("icmpv6 type", "==", "nd-router-advert"), isAt("ip6 saddr", "!=", routers6), drop],
     [
-      match(["oifname", "ether saddr"], "==", set(macs.name)),
-      match(["oifname", "ether daddr"], "!=", set(macs.name)),
+      match("ip6 daddr", "!=", "ff00::/8"),
+      isAt("ip6 daddr", "!=", addresses6),
+      isAt("ip6 daddr", "!=", networks6),
       drop,
     ],
   ],

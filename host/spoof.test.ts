@@ -93,6 +93,28 @@ test("what a router advertisement left on a port before is taken away at launch"
   expect((await host.run("ip", "addr", "show", "dev", hostInterface)).stdout).not.toContain("inet6");
 });
 
+test("a container receives no packet for another address, whatever the frame's MAC is", async () => {
+  await using host = await hostWithBridge();
+  await using a = await scratchNamespace("a");
+  await using b = await scratchNamespace("b");
+  await attach(a, host, 1);
+  const { mac } = await attach(b, host, 2);
+  const [own, others] = [
+    ["10.32.0.2", "10.47.255.255"],
+    ["10.32.0.9", "192.0.2.7"],
+  ];
+  const counting = [...own, ...others].map((address) => `ip daddr ${address} counter;`).join(" ");
+  await b.run("nft", `table netdev t { chain in { type filter hook ingress device ethwe priority 0; ${counting} }; }`);
+  for (const address of [...own, ...others])
+    for (const target of [mac, "ff:ff:ff:ff:ff:ff", "02:00:00:00:99:99"]) {
+      await a.run("ip", "route", "replace", address, "via", "10.32.0.99");
+      await a.run("ip", "neighbour", "replace", "10.32.0.99", "lladdr", target, "dev", "ethwe");
+      await a.run("ping", "-b", "-c1", "-W0.01", address);
+    }
+  const { stdout } = await b.run("nft", "list", "table", "netdev", "t");
+  expect(Array.from(stdout.matchAll(/daddr (\S+) counter packets [1-9]/g), ([, address]) => address)).toEqual(own);
+});
+
 test("a container does not take a neighbour's IPv6 address, in however many fragments it says so", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");

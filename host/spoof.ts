@@ -2,13 +2,14 @@
  * Anti-spoofing: a container sends only with the MAC and the addresses it was given (IPv4, ARP, IPv6 with the link-local
  * address of its MAC, duplicate address detection; DHCP asks without an address) or was allowed besides
  * (allowed-address.ts), and nothing but IPv4, ARP and IPv6. The rules are in spoof-rules.ts, nftables' table `bridge weave`.
+ * It also receives no unicast for other addresses.
  *
  * Storm protection starts here: broadcast and multicast frames of one port beyond 10,000 a second (bursts of 20,000)
  * are dropped before they can fill the TAP device's queue, which all containers share, and counted in `stormed`. The
  * packet thread limits the sum of all containers of a host.
  *
  * A port with hairpin gets back the frames that it sends to itself, and also its own broadcasts and its frames for
- * unknown MACs. Those copies are dropped (chain `returning`), because a container's stack would take them for another
+ * unknown MACs. Those copies are dropped (chain `received`), because a container's stack would take them for another
  * host's frames (duplicate address detection without RFC 7527; multicast received twice).
  *
  * Each port is an interface of the host with an IP stack. The bridge hands it frames for the addresses that no bridge forwards
@@ -16,7 +17,7 @@
  * weave` drops those packets. Bridged ones come there as the bridge's.
  */
 
-import { formatIpv4, type Ipv4, parseIpv4 } from "../base/address.ts";
+import { type Cidr, cidrSize, formatIpv4, networkOf, parseAddressWithPrefix } from "../base/address.ts";
 import { familyOf, type IpFamily, parseIp } from "../base/ip.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
 import { getOrCreate } from "../base/maps.ts";
@@ -31,7 +32,7 @@ import type { WayOutPorts } from "./way-out-rules.ts";
 /** The source addresses that a port may use. */
 export interface PortIdentity {
   readonly mac: string;
-  readonly addresses: readonly Ipv4[];
+  readonly addresses: readonly Cidr[];
   /** Without prefix length. */
   readonly ipv6: readonly string[];
   /** As `parseAllowedAddress` takes them. */
@@ -105,7 +106,7 @@ function declare(netns: string | undefined): Promise<void> {
 function elementsOfWayOut(wayOut: WayOut): PortElements {
   const { port, mac, addresses } = wayOut;
   const ipv6 = addresses.filter((one) => familyOf(one) === "IPv6");
-  const ipv4 = addresses.flatMap((one) => parseIpv4(one) ?? []);
+  const ipv4 = addresses.flatMap((one) => parseAddressWithPrefix(`${one}/32`) ?? []);
   return getOrCreate(elementsByWayOut, wayOut, () => elementsOf(port, { mac, addresses: ipv4, ipv6, allowed: [] }));
 }
 
@@ -123,7 +124,9 @@ function elementsOf(port: string, { mac, addresses, ipv6, allowed }: PortIdentit
   const ofPort = (values: readonly Value[]) => values.map((value) => ({ key: [port, value] }));
   return {
     macs: ofPort(macs),
-    addresses4: ofPort(addresses.map(formatIpv4)),
+    addresses4: ofPort(addresses.map(({ address }) => formatIpv4(address))),
+    broadcasts4: ofPort(addresses.map((one) => formatIpv4(networkOf(one) + cidrSize(one.prefixLength) - 1))),
+    floating4: networks("IPv4").length > 0 ? [{ key: port }] : [],
     addresses6: ofPort(addresses6),
     networks4: ofPort(networks("IPv4")),
     networks6: ofPort(networks("IPv6")),
