@@ -2,6 +2,7 @@
  * Tasks that a router repeats, because other programs change the host's network too. Reading the kernel's state starts programs,
  * which costs an idle host more than everything else in the router. So each task learns what changed, and decides whether to read.
  */
+import { WeaveError } from "../base/error.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import { everythingChanged, type KernelChanges, watchKernel } from "./kernel/watch.ts";
@@ -33,6 +34,8 @@ function startTask(task: Task, report: (event: EventOutput) => void, signal: Abo
       await task.run(changed);
     } catch (error) {
       isComplete = false;
+      // A router refuses requests before it has ended its tasks.
+      if (error instanceof WeaveError && error.code === "API_ROUTER_ENDING") return;
       report(event("warn", "task-failed", { reason: (error as Error).message }));
     }
     runLater();

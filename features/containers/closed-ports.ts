@@ -23,5 +23,5 @@ export function closedPortsState(rows: readonly EndpointRow[]): KernelState {
     sets: [setOf(closed, ports)],
     chains: ports.length === 0 ? [] : [chain("prerouting", "iifname"), chain("postrouting", "oifname")],
   };
-  return { tables: [table] };
+  return { protection: "the rules that close the ports of starting containers", tables: [table] };
 }

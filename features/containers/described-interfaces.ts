@@ -8,6 +8,7 @@ import { event } from "../../base/machine.ts";
 import { interfacesIn, reconcileAllowed, routeThroughHost } from "../../host/attached-interface.ts";
 import { identityOf } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
+import { dropWaitingPackets } from "../../host/netlink/neighbour.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type ContainerNames, withNames } from "./container-names.ts";
@@ -74,6 +75,8 @@ export class DescribedInterfaces {
     // Also if the rest fails, these packets then end at the closed port, and do not take another way.
     if (isRunning && before.isPending) {
       const isOnWeave = await this.#route(before, container, destinations);
+      // Its first packets wait at Docker's way out, which they would take as soon as that opens.
+      if (destinations.length > 0 && isDockers(ownerBy(before))) await dropWaitingPackets(() => true, container.netns);
       if (hasRoutes && !isOnWeave) throw routesNeedDefaultNetwork(container.name);
     }
     const aliases = this.#names.ofTexts(names, "settings");

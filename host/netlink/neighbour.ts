@@ -101,10 +101,13 @@ export async function resolveNeighbours(device: string, addresses: readonly stri
 }
 
 /** Drops the packets that wait for the MAC of a neighbour on these devices. @throws HOST_NETLINK_REFUSED */
-export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boolean): Promise<void> {
-  const all = await dump({ what: "list neighbours", type: RTM.GETNEIGH, header: struct(ndmsgBytes, []) });
+export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boolean, netns?: string): Promise<void> {
+  const all = await dump({ what: "list neighbours", type: RTM.GETNEIGH, header: struct(ndmsgBytes, []) }, netns);
   const waiting = all.filter(({ body }) => body.readUInt16LE(8) === NUD.INCOMPLETE && isMeant(body.readUInt32LE(4)));
-  await send(waiting.map((message) => deletionOf(message, "a neighbour")));
+  await send(
+    waiting.map((message) => deletionOf(message, "a neighbour")),
+    netns,
+  );
 }
 
 export interface ForwardingEntry {

@@ -67,7 +67,7 @@ describe("a container that floods as fast as it can", () => {
     await restorePorts(new Map(), netns);
     const identity = {
       mac: "02:00:00:00:00:01",
-      addresses: [parseIpv4(h1.overlay) as Ipv4],
+      addresses: [{ address: parseIpv4(h1.overlay) as Ipv4, prefixLength: 12 }],
       ipv6: ["fd00::1"],
       allowed: [],
     };
