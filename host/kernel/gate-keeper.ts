@@ -9,7 +9,7 @@ import { acceptedMark, overlayBridge } from "../bridge.ts";
 import { dropWaitingPackets } from "../netlink/neighbour.ts";
 import { networkOfBridge, separateBridgePrefix, wayOutBridge } from "../network-devices.ts";
 import { check, commit, generation } from "../nftables/kernel.ts";
-import { hasChain } from "../nftables/listing.ts";
+import { listRules } from "../nftables/listing.ts";
 import { accept, addToMark, labelConnection, match, type NamedSet, set } from "../nftables/rules.ts";
 import { gateTableName as name } from "../nftables/transaction.ts";
 import { assertProtected, recordProtection } from "../protections.ts";
@@ -73,6 +73,7 @@ export class GateKeeper {
   readonly #netns: string | undefined;
   #watch: KernelWatch | undefined;
   readonly #inTurn = oneAtATime();
+  #isLaunch = true;
   #wayOuts: readonly string[] = [];
   /** The marking table as we wrote it last. */
   #written: TableSpec | undefined;
@@ -90,7 +91,7 @@ export class GateKeeper {
   }
 
   /**
-   * Opens the gate when all other rules are in force, or leaves it open. Call it at the launch, and after each foreign change of our
+   * Opens the gate when all other rules are in force, or leaves it open. Call it at the launch, and after each foreign change of its
    * tables. Only in the process's own namespace.
    * @throws HOST_NOT_PROTECTED, and the errors of `restore`. The gate then stays as it is
    */
@@ -111,8 +112,10 @@ export class GateKeeper {
   /** False: another program has changed our tables meanwhile. */
   async #attempt(deps: GateDeps, watch: KernelWatch): Promise<boolean> {
     watch.take();
-    const isShut = !(await hasChain(marking([]), "input"));
-    if (isShut) {
+    // Only at the launch can it be open: it then stays so, even if a protection is missing.
+    const isOpen = this.#isLaunch && (await listRules({ family: "bridge", name, chain: "input" })).length > 0;
+    this.#isLaunch = false;
+    if (!isOpen) {
       await deps.restore();
       assertProtected(protection);
       await this.#forgetGap(deps);

@@ -11,6 +11,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
+import { gateTableName } from "../nftables/transaction.ts";
 import { recordProtection } from "../protections.ts";
 import { sharedTurns } from "../turns.ts";
 import { type GateDeps, GateKeeper } from "./gate-keeper.ts";
@@ -73,7 +74,7 @@ export class Reconciler implements Kernel {
       await this.gate.reconcile({ restore: restoreAll, judged });
       isOpen = true;
     });
-    this.watch(({ ownTables }) => (ownTables || !isOpen ? reconcile() : undefined));
+    this.watch((changed) => (changed.table(gateTableName) || !isOpen ? reconcile() : undefined));
     await reconcile().catch(announceUnknownChanges);
   }
 
