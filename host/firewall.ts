@@ -49,13 +49,19 @@ const dnsRules: Rules = ["udp", "tcp"].map((protocol) =>
  */
 const publishedPortsRule = "-i docker_gwbridge -o docker_gwbridge -m conntrack --ctstate DNAT -j ACCEPT".split(" ");
 /** Two changes at once would each add the missing rules. */
-const inTurn = oneAtATime();
+const [inTurn, firewalldsTurn] = [oneAtATime(), oneAtATime()];
 
 /**
  * Makes other firewalls accept traffic between ports of the bridge, or to and from the bridge; `isRouted`: also between
  * the bridge and other interfaces, where our own guard lets nothing but the mesh's traffic pass (routed-rules.ts).
  */
-export function allowForwarding(bridge: string, netns?: string, isRouted = false): Promise<void> {
+export async function allowForwarding(bridge: string, netns?: string, isRouted = false): Promise<void> {
+  await allowInIptables(bridge, netns, isRouted);
+  if (netns === undefined) await allowInFirewalld(bridge);
+}
+
+/** The same without firewalld, whose command takes seconds during a reload. A reload keeps our zone, but deletes Docker's chains. */
+export function allowInIptables(bridge: string, netns?: string, isRouted = false): Promise<void> {
   return inTurn(async () => {
     if (bridge === overlayBridge) await insertMissing({ ...ufwInput, netns }, dnsRules);
     const isGateway = !isRouted && (await hasAddress(bridge, netns));
@@ -69,7 +75,6 @@ export function allowForwarding(bridge: string, netns?: string, isRouted = false
     const found = !isRouted && bridge === overlayBridge ? await rulesIn({ ...dockerUser, netns }) : undefined;
     if (found?.includes(publishedPortsRule.join(" ")) === false)
       await append({ ...dockerUser, netns }, [publishedPortsRule]);
-    if (netns === undefined) await allowInFirewalld(bridge);
   });
 }
 
@@ -245,12 +250,14 @@ async function mayExist({ family, name }: Chain): Promise<boolean> {
   return (await usesLegacyTables([family])) || hasChain({ family, name: "filter" }, name);
 }
 
-async function allowInFirewalld(bridge: string): Promise<void> {
-  if (!(await firewalldIsOurs())) return;
-  const asked = [...trustedZone, `--query-interface=${bridge}`];
-  if ((await run("firewall-cmd", asked, { acceptStatus: [0, 1] })).status === 1)
-    for (const where of firewalldsMemories)
-      await run("firewall-cmd", [...where, ...trustedZone, `--change-interface=${bridge}`]);
+export function allowInFirewalld(bridge: string): Promise<void> {
+  return firewalldsTurn(async () => {
+    if (!(await firewalldIsOurs())) return;
+    const asked = [...trustedZone, `--query-interface=${bridge}`];
+    if ((await run("firewall-cmd", asked, { acceptStatus: [0, 1] })).status === 1)
+      for (const where of firewalldsMemories)
+        await run("firewall-cmd", [...where, ...trustedZone, `--change-interface=${bridge}`]);
+  });
 }
 
 /** firewalld manages only the first process's namespace. In another one (a lab's host) it is not responsible. */

@@ -9,6 +9,7 @@ import { rmSync } from "node:fs";
 import type { RunPaths } from "../api/paths.ts";
 import type { Endpoint } from "../base/address.ts";
 import type { HostId } from "../base/host-id.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { parseIp } from "../base/ip.ts";
 import {
   closeHostPorts,
@@ -38,6 +39,8 @@ import {
 import { filterNewBridge } from "../host/bridged-frames.ts";
 import {
   allowForwarding,
+  allowInFirewalld,
+  allowInIptables,
   firewalldTable,
   firewallsRevision,
   hasAddress,
@@ -54,6 +57,7 @@ import { deleteLink, getLink, listLinks, setLink } from "../host/netlink/link.ts
 import { bridgeOf, defaultNetwork, tapOf, wayOutBridge } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { ensureTap, overlayTap } from "../host/tap.ts";
+import { sharedTurns } from "../host/turns.ts";
 import type { RouterLog } from "./log.ts";
 
 /** The same for the bridges of all networks. */
@@ -147,6 +151,7 @@ export class HostNetwork {
   readonly name = "host network";
   readonly tasks: readonly Task[] = [{ everyMs: controlPortsEveryMs, run: () => this.#closeControlPorts() }];
   readonly #parts: HostNetworkParts;
+  readonly #allowInFirewalld = sharedTurns(() => this.allowForwarding(allowInFirewalld));
   #firewallsRevision = "";
   /** They stay closed while their hosts are away. */
   readonly #closedPorts = new Map<string, Endpoint>();
@@ -176,8 +181,11 @@ export class HostNetwork {
   async #reconcileFirewalls(): Promise<void> {
     const needs = [await hasAddress(overlayBridge), this.#parts.hasSeparateNetworks(), this.#parts.isRouted()];
     const revision = [await firewallsRevision(), ...needs].join();
-    if (revision !== this.#firewallsRevision) await this.allowForwarding();
+    if (revision === this.#firewallsRevision) return;
+    await this.allowForwarding(allowInIptables);
     this.#firewallsRevision = revision;
+    // It must not delay the next change of iptables.
+    this.#allowInFirewalld().catch(() => ignoreError("firewalld-is-retried"));
   }
 
   /**
@@ -196,9 +204,9 @@ export class HostNetwork {
   }
 
   /** Other firewalls lose or reorder rules when they restart. */
-  async allowForwarding(): Promise<void> {
-    await allowForwarding(overlayBridge, undefined, this.#parts.isRouted());
-    if (this.#parts.hasSeparateNetworks()) await allowForwarding(separateBridges);
+  async allowForwarding(allow: typeof allowForwarding = allowForwarding): Promise<void> {
+    await allow(overlayBridge, undefined, this.#parts.isRouted());
+    if (this.#parts.hasSeparateNetworks()) await allow(separateBridges);
   }
 
   async #closeControlPorts(): Promise<void> {

@@ -1,7 +1,7 @@
 /** Notices that another program has deleted Docker's own firewall rules. Only a restart of Docker brings them back. */
 import { dockerPid } from "../../host/docker.ts";
-import { forwardingTargets } from "../../host/firewall.ts";
-import { hasTable } from "../../host/nftables/listing.ts";
+import { forwardingTargets, usesLegacyTables } from "../../host/firewall.ts";
+import { hasTable, listRules } from "../../host/nftables/listing.ts";
 import { optionOfDaemon } from "./daemon-options.ts";
 
 export const dockerRulesWarning =
@@ -14,10 +14,14 @@ export async function areDockersRulesGone(): Promise<boolean> {
   if (pid === undefined || (await hasTable({ family: "ip", name: "docker-bridges" }))) return false;
   // Since release 28 all rules are behind DOCKER-FORWARD.
   const targets = await forwardingTargets();
-  return !targets.includes("DOCKER") && !targets.includes("DOCKER-FORWARD") && writesRules(pid);
+  const forwards = targets.includes("DOCKER") || targets.includes("DOCKER-FORWARD");
+  const translates =
+    (await usesLegacyTables(["ip"])) ||
+    (await listRules({ family: "ip", name: "nat", chain: "PREROUTING" })).length > 0;
+  return !(forwards && translates) && writesRules(pid);
 }
 
 /** False for a dockerd with `iptables` switched off. */
-function writesRules(pid: number): boolean {
+export function writesRules(pid = dockerPid()): boolean {
   return !optionOfDaemon(pid, "iptables").some((value) => /^(false|0)$/i.test(String(value)));
 }

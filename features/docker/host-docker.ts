@@ -27,7 +27,7 @@ import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
 import { interfacePrefix } from "./addresses.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
-import { areDockersRulesGone, dockerRulesWarning } from "./docker-rules.ts";
+import { areDockersRulesGone, dockerRulesWarning, writesRules } from "./docker-rules.ts";
 import { containerNamed } from "./labels.ts";
 import { type DockerContainer, inspectContainer } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
@@ -49,6 +49,8 @@ const readAllMsMax: Millis = 2_000;
 const listMsMax: Millis = 60_000;
 /** Without an answer by then there are no names. */
 const runningMsMax: Millis = 2_000;
+/** One each second. Linux sends 3. */
+const patientRequests = 30;
 const readsAtOnce = 16;
 /** Docker's resolver has no names on these networks. */
 const withoutNames = ["bridge", "host", "none"];
@@ -130,7 +132,19 @@ export class HostDocker {
   /** After Docker's call `Join`, for the same reason. `netns`: its `SandboxKey`. */
   async joined(netns: string): Promise<void> {
     await this.#resolvers?.joined(netns);
+    void this.#letPacketsWait(netns);
     await this.#redirectFor(this.overlay.endpoints.all().filter(({ sandbox }) => sandbox === recordTag(netns)));
+  }
+
+  /** A Docker that starts may take seconds to report labels. After 3 ARP requests the container's connections would fail. */
+  async #letPacketsWait(netns: string): Promise<void> {
+    const isClosed = () =>
+      this.overlay.endpoints.all().some((row) => row.isPending && row.sandbox === recordTag(netns));
+    for (let waited = 0; waited < patientRequests && isClosed(); waited++) {
+      // Docker may not have made the namespace yet.
+      await setArpRequests(netns, patientRequests).catch(() => ignoreError("arp-setting-of-ended-container"));
+      await sleep(1_000, undefined, { ref: false });
+    }
   }
 
   warnings(): readonly string[] {
@@ -301,7 +315,8 @@ export class HostDocker {
       if (container === undefined || rows.length === 0 || this.#isClosed) return;
       // Docker keeps the host's servers as they were at the container's start, and so does the row.
       const resolvers = container.servers.length > 0 && { resolvers: await serversAskedInside(container.servers) };
-      const published = container.published.length > 0 ? container.published : undefined;
+      // Without Docker's rules, docker-proxy carries all connections, as any other program of the host might.
+      const published = container.published.length > 0 && writesRules() ? container.published : undefined;
       const applied = rows.map(async ({ attachment, names, priority }) => {
         const isUnhealthy = !container.isHealthy || undefined;
         const facts = { isUnhealthy, waits: undefined, priority, published, ...resolvers };
@@ -330,7 +345,7 @@ export class HostDocker {
       if (sandbox !== undefined && isGuest !== undefined)
         await reconcileMulticast({ sandbox, netns: running.netns, isGuest }, this.overlay);
       // The container may have ended already.
-      void allowSlowNeighbours(running.netns).catch(() => ignoreError("arp-setting-of-ended-container"));
+      void setArpRequests(running.netns, 3).catch(() => ignoreError("arp-setting-of-ended-container"));
       return true;
     } catch (error) {
       const facts = { container: id.slice(0, 12), reason: (error as Error).message };
@@ -392,8 +407,10 @@ async function includesDockers(ids: readonly string[]): Promise<boolean> {
   return running?.some(({ Id }) => ids.includes(String(Id))) ?? true;
 }
 
-/** An interface loses its settings when Docker moves it into the container. */
-async function allowSlowNeighbours(netns: string): Promise<void> {
-  for (const { name, mtu } of await listLinks("veth", netns))
-    if (name.startsWith(interfacePrefix)) await writeSysctls(slowNeighbourSettings(name, mtu), netns);
+/** An interface loses its settings when Docker moves it into the container. `requests`: for a neighbour that has never answered. */
+async function setArpRequests(netns: string, requests: number): Promise<void> {
+  for (const { name, mtu } of await listLinks("veth", netns)) {
+    const first = { [`net/ipv4/neigh/${name}/mcast_solicit`]: String(requests) };
+    if (name.startsWith(interfacePrefix)) await writeSysctls({ ...slowNeighbourSettings(name, mtu), ...first }, netns);
+  }
 }

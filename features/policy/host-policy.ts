@@ -49,6 +49,7 @@ import {
   policyStatusView,
   policyVerdictView,
 } from "./policy-view.ts";
+import { proxyGuard } from "./proxy-guard.ts";
 import { type HostView, legsOf, publishedAt, readHost, waysOutOf } from "./published-ports.ts";
 import { type Judgement, judgementOn, relationOf, type Service } from "./verdict.ts";
 
@@ -354,7 +355,10 @@ export class HostPolicy {
     const guarded = JSON.stringify(ports);
     if (guarded !== this.#guarded) {
       this.#guarded = undefined;
-      await this.#deps.kernel.set(this.name, { tables: [groupGuard(ports)] });
+      const published = ports.closed.flatMap(
+        ({ hostInterface }) => this.#deps.endpoints.get(hostInterface)?.published ?? [],
+      );
+      await this.#deps.kernel.set(this.name, { tables: [groupGuard(ports), proxyGuard(published)] });
       this.#guarded = guarded;
     }
     if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())

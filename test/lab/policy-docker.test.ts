@@ -351,9 +351,9 @@ test("a container gets no unicast for an address that it was not given", async (
     return Number(/packets (\d+)/.exec(await inside(target, "nft list table inet t"))?.[1]);
   };
   await replacePolicies([]);
-  expect(await countAfterSending(addresses.slice(0, 2))).toBe(2);
-  await replacePolicies([networkPolicy("n0", "web", { podSelector: { matchLabels: { app: "a" } } })]);
-  expect(await countAfterSending(addresses)).toBe(2);
+  expect(await countAfterSending(addresses)).toBe(0);
+  const own = /inet ([\d.]+)/.exec(await inside(target, "ip address show eth0"))?.[1] ?? "";
+  await expect.poll(() => countAfterSending([own])).toBeGreaterThan(0);
 });
 
 test("a container cannot escape its egress rules by a shared address, or by a network of --allow-address", async () => {
@@ -413,4 +413,15 @@ test("policy ls, policy explain and trace say that a network of Docker's own sta
   expect(explained).toContain("may not connect");
   expect(traced).toContain(": reachable");
   for (const text of [list, explained, traced]) expect(text).toContain(note);
+});
+
+test("docker-proxy takes no visitor past a policy when Docker's rules are gone", async () => {
+  // It admits the host, and so the proxy.
+  const ingress = [{ from: [{ ipBlock: { cidr: "0.0.0.0/0" } }] }];
+  await replacePolicies(["n0", "n1"].map((namespace) => networkPolicy(namespace, "open", { ingress })));
+  const visits = questions.filter(({ kind, from }) => kind === "a published port" && from === internet);
+  expect(new Set(await answersTo(prober, visits, () => true))).toEqual(new Set([true]));
+  for (const host of hosts) await lab.ok(host, "iptables", "--table=nat", "--flush", "PREROUTING");
+  expect(new Set(await answersTo(prober, visits, () => false))).toEqual(new Set([false]));
+  await expect.poll(() => status("h1"), { timeout: 20_000 }).toContain("Restart Docker");
 });
