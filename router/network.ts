@@ -9,7 +9,6 @@ import { rmSync } from "node:fs";
 import type { RunPaths } from "../api/paths.ts";
 import type { Endpoint } from "../base/address.ts";
 import type { HostId } from "../base/host-id.ts";
-import { ignoreError } from "../base/ignored-errors.ts";
 import { parseIp } from "../base/ip.ts";
 import {
   closeHostPorts,
@@ -185,7 +184,11 @@ export class HostNetwork {
     await this.allowForwarding(allowInIptables);
     this.#firewallsRevision = revision;
     // It must not delay the next change of iptables.
-    this.#allowInFirewalld().catch(() => ignoreError("firewalld-is-retried"));
+    this.#allowInFirewalld().catch(({ message: reason }: Error) => {
+      // The next check tries again.
+      this.#firewallsRevision = "";
+      this.#parts.log.logger.warn({ reason }, "kernel-not-restored");
+    });
   }
 
   /**

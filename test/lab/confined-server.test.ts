@@ -39,7 +39,7 @@ type Container = Awaited<ReturnType<typeof attach>>;
 let [db, shop, cache, spy] = [] as unknown as [Container, Container, Container, Container];
 const reaches = (from: Container, to: Container, wanted = true) =>
   until(async () => (await from.pings(to.address)) === wanted, { what: `${to.address} to answer: ${wanted}` });
-/** What `weave ps --all` knows. */
+/** The names of the containers that `weave ps --all` lists on this host. */
 const namesOn = async (host: string) =>
   JSON.stringify(await lab.client(host).call("GET /v1/hosts/containers"))
     .match(/(?<=")\w+(?=\.)/g)
