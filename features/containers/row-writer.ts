@@ -5,7 +5,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { printable } from "../../base/printable.ts";
 import { hostError } from "../../host/error.ts";
-import { assertProtected } from "../../host/protections.ts";
+import { assertProtected, missingProtections } from "../../host/protections.ts";
 import type { FeatureContext } from "../feature.ts";
 import { closedPortsState } from "./closed-ports.ts";
 import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
@@ -32,7 +32,7 @@ export class RowWriter {
    * @throws POLICY_INVALID, HOST_TOO_MANY_ADDRESSES, and the errors of features. The table is then as before
    */
   async enforce(row: EndpointRow, changes: Partial<EndpointRow>, signal?: AbortSignal): Promise<() => void> {
-    const { hooks, datapath } = this.#deps;
+    const { hooks, datapath, kernel } = this.#deps;
     // Names and health may change while this waits.
     const changed = () => ({ ...row, ...this.table.get(row.hostInterface), ...changes });
     entriesOf({ ...changed(), waits: false }).forEach(assertPublishable);
@@ -43,6 +43,8 @@ export class RowWriter {
     try {
       if (wanted.isPending) await this.reconcileClosedPorts();
       await hooks.prepare(wanted);
+      // The cause may be gone, and the next attempt seconds away.
+      if (missingProtections().length > 0) await kernel.retry();
       assertProtected();
       await this.record.publish(idOf(wanted));
       return () => this.#undo(undo, wanted);

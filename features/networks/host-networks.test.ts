@@ -32,7 +32,7 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     random: seededRandom(1),
     settings: () => ({ range: meshRange, defaultSubnet: meshRange, isRouted: false }),
     datapath: { devices } as DatapathContext,
-    kernel: { set: async () => {}, watch: () => {} },
+    kernel: { set: async () => {}, watch: () => {}, retry: async () => {} },
     endpoints: { all: () => [], get: () => undefined, watch: () => {} },
     event: unexpected,
     allowForwarding: unexpected,

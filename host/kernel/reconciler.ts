@@ -43,6 +43,8 @@ export class Reconciler implements Kernel {
   #report: (event: EventOutput) => void = () => {};
   /** Restores the state that other programs changed. Undefined: not started. */
   #restore: (() => Promise<void>) | undefined;
+  /** Opens the gate if it is shut. Undefined: the gate is not kept yet. */
+  #reopen: (() => Promise<void>) | undefined;
   #isClosed = false;
 
   constructor(netns: string | undefined) {
@@ -74,8 +76,14 @@ export class Reconciler implements Kernel {
       await this.gate.reconcile({ restore: restoreAll, judged });
       isOpen = true;
     });
+    this.#reopen = async () => (isOpen ? undefined : reconcile());
     this.watch((changed) => (changed.table(gateTableName) || !isOpen ? reconcile() : undefined));
     await reconcile().catch(announceUnknownChanges);
+  }
+
+  async retry(): Promise<void> {
+    for (const [name, owner] of this.#owners) await this.#retry(name, owner);
+    if (!this.#isClosed) await this.#reopen?.().catch(() => ignoreError("kernel-state-is-retried"));
   }
 
   /** Stops restoring. The kernel keeps its state. */
@@ -140,15 +148,16 @@ export class Reconciler implements Kernel {
       const reason = (error as Error).message;
       if (reason !== owner.failure) this.#report(event("warn", "kernel-refused", { owner: name, reason }));
       owner.failure = reason;
-      if (this.#restore !== undefined) owner.retry ??= setTimeout(() => this.#retry(name, owner), retryMs).unref();
+      if (this.#restore !== undefined) owner.retry ??= setTimeout(() => void this.#retry(name, owner), retryMs).unref();
       throw error;
     }
   }
 
-  #retry(name: string, owner: Owner): void {
+  async #retry(name: string, owner: Owner): Promise<void> {
+    clearTimeout(owner.retry);
     owner.retry = undefined;
     if (!this.#isClosed && owner.failure !== undefined)
-      this.#reconcile(name, owner).catch(() => ignoreError("kernel-state-is-retried"));
+      await this.#reconcile(name, owner).catch(() => ignoreError("kernel-state-is-retried"));
   }
 }
 

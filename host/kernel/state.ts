@@ -21,6 +21,8 @@ export interface Kernel {
    * @param pauseMs the least time between two calls; half a second by default
    */
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs?: Millis): void;
+  /** Writes now what the kernel has refused, and opens the gate if it is shut. Never throws. */
+  retry(): Promise<void>;
 }
 
 export interface KernelState extends RoutingState {

@@ -77,6 +77,11 @@ test.concurrent("a host that cannot filter bridged frames admits no container, a
   expect(await failedChecks("h2")).toContainEqual({ name: "policy", ok: false, detail: remedy });
   expect(await troublesAt(lab, "h2")).toContain("fail policy");
   expect(await lab.exec("h2", "weave", "attach", namespace.path)).toMatchObject({ status: 9, stderr: remedy });
+  // The ports stay shut too, and the next attempt to open them is seconds away. An attach does not wait for it.
+  await lab.ok("h2", "nft", "delete", "table", "bridge", "weave_gate");
+  await until(async () => (await failedChecks("h2")).some(({ detail }) => detail.includes("open its ports")), {
+    what: "the router to report the shut ports",
+  });
   await lab.ok("h2", "umount", "/proc/sys/net/bridge");
   await lab.ok("h2", "weave", "attach", namespace.path);
   expect(await lab.ok("h2", "sysctl", "-n", "net.bridge.bridge-nf-call-iptables")).toBe("1\n");

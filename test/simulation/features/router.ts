@@ -185,6 +185,8 @@ export class FeatureRouter {
       set: (owner, wanted) => this.inKernel(() => void this.#machine.declared.set(owner, wanted)),
       watch: (reconcile, everyMs = 500) =>
         void this.#repeat({ everyMs, run: async (changed) => (changed.interfaces ? reconcile(changed) : undefined) }),
+      // The model refuses nothing.
+      retry: async () => {},
     };
   }
 
