@@ -45,7 +45,7 @@ interface LinkOptions extends NamedOptions {
 }
 
 const natHelp =
-  "put hosts behind a NAT. KIND is full-cone, restricted, port-restricted, symmetric (random ports), symmetric-sequential, double (two port-restricted NATs) or udp-blocked (TCP only)";
+  "put hosts behind a NAT. KIND is full-cone, restricted, port-restricted, symmetric (random ports), symmetric-sequential, double (two port-restricted NATs), no-firewall (its router accepts unsolicited packets) or udp-blocked (TCP only)";
 
 /** `lab` and its subcommands. */
 export function addLab(program: Command): void {

@@ -45,6 +45,8 @@ async function wayBetween(from: Host, to: Host): Promise<Way> {
 function mayBeDirect(a: NatKind, b: NatKind): boolean {
   const both = [a, b];
   if (both.includes("udp-blocked")) return false;
+  // The peer's first packet takes the port, which is then as unknown as a symmetric NAT's.
+  if (both.includes("no-firewall")) return both.some((kind) => ["none", "full-cone", "restricted"].includes(kind));
   const isStrict = (kind: NatKind) => kind.startsWith("symmetric") || kind === "port-restricted" || kind === "double";
   return !(both.includes("symmetric") && both.every(isStrict));
 }

@@ -9,7 +9,7 @@
  * Linux's masquerading keeps ports and admits only endpoints that the host sent to: that is `port-restricted`. The more
  * open kinds record outgoing packets in a set, and forward matching inbound packets to the host. Other packets are
  * dropped silently, before they create a conntrack entry: an entry for a peer's early packet would take the port from
- * the host's own packet to that peer, and hole punching would fail.
+ * the host's own packet to that peer, and hole punching would fail. Only `no-firewall` accepts them, as some home routers do.
  */
 import { netnsOfName } from "../../host/netns.ts";
 import { commit } from "../../host/nftables/kernel.ts";
@@ -88,7 +88,7 @@ function timeoutOf(lab: Lab): number {
 
 /** Conntrack entries of another zone do not match, so a new zone forgets all mappings in one transaction. */
 function rulesOf(kind: NatKind, timeoutSeconds: number, zone: number): Transaction {
-  const { passing = [], inbound = [], source = [] } = peculiarities[kind] ?? {};
+  const { passing = [], inbound = [], source = [], own = [] } = peculiarities[kind] ?? {};
   const to = new Transaction("ip", "nat");
   to.replaceTable();
   const remembers = { flags: ["dynamic", "timeout"], timeoutMs: 1_000 * timeoutSeconds, size: 65_536 } as const;
@@ -102,6 +102,7 @@ function rulesOf(kind: NatKind, timeoutSeconds: number, zone: number): Transacti
   chain("inbound", { type: "nat", hook: "prerouting", priority: -100 }, inbound);
   chain("own", { type: "filter", hook: "input", priority: 0, policy: "drop" }, [
     [match("iifname", "!=", underlayInterface), accept],
+    ...own,
   ]);
   chain("passing", { type: "filter", hook: "forward", priority: 0, policy: "drop" }, [
     ...passing,
@@ -123,6 +124,8 @@ interface Peculiarity {
   readonly inbound?: readonly Rule[];
   /** How the host's flows get their external port, when they do not keep their own. */
   readonly source?: readonly Rule[];
+  /** On packets from outside that are for the router itself. */
+  readonly own?: readonly Rule[];
 }
 
 const isOutbound = [match("oifname", "==", underlayInterface), match("meta l4proto", "==", "udp")];
@@ -146,4 +149,5 @@ const peculiarities: Readonly<Partial<Record<NatKind, Peculiarity>>> = {
     source: [[...isOutbound, masquerade({ port: { select: { sequence: sequence.length }, map: sequence } })]],
   },
   "udp-blocked": { passing: [[...isOutbound, drop]] },
+  "no-firewall": { own: [[accept]] },
 };

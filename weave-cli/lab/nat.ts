@@ -13,6 +13,7 @@ export const natKinds = [
   "symmetric-sequential",
   "udp-blocked",
   "double",
+  "no-firewall",
 ] as const;
 export type NatKind = (typeof natKinds)[number];
 
@@ -52,6 +53,7 @@ export const behaviourOf: Readonly<Record<NatKind, NatBehaviour>> = {
   "symmetric-sequential": { ...symmetric, ports: "sequential" },
   "udp-blocked": "blocked",
   double: { ...portRestricted, routers: 2 },
+  "no-firewall": portRestricted,
 };
 
 /** Parses `h1=full-cone,h2=symmetric`. The caller checks that the hosts exist. @throws LAB_INVALID_ARGUMENT */
