@@ -243,7 +243,7 @@ export class DatapathTwin {
     const endpoint = this.#peers.get(peer)?.endpoint;
     if (!endpoint || !session || endpoint.port !== routerPort) return undefined;
     const remote = this.#lookup(endpoint.host);
-    if (!remote?.running || remote.asleep) return undefined;
+    if (!remote || !this.#network.carries(this.host, remote.host) || !remote.running || remote.asleep) return undefined;
     const link = this.#network.link(this.host, remote.host);
     if (datagramCopies(link, this.#random).length === 0) return undefined;
     return remote.#open(session.entry) ? remote : undefined;

@@ -8,6 +8,7 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
 import type { createRouterCore, RouterCore } from "../../router/core.ts";
 import type { RouterOptions, RouterOutput } from "../../router/core-types.ts";
+import type { NatKind } from "./nat.ts";
 import type { Network } from "./network.ts";
 import type { Trace } from "./trace.ts";
 
@@ -20,6 +21,8 @@ export interface LaunchOptions {
   readonly discovery: boolean;
   readonly connectionLimit: number;
   readonly targets: readonly string[];
+  /** Absent: the host has a public address. */
+  readonly nat?: NatKind | undefined;
   /** A spare machine: only a fault launches it. */
   readonly spare?: true;
 }

@@ -24,6 +24,29 @@ function twoHosts() {
   return { time, network, dial, textAt, kindsAt };
 }
 
+describe("a simulated NAT", () => {
+  it("lets no connection in", () => {
+    const { time, network, dial, kindsAt } = twoHosts();
+    network.setNat(1, "cone");
+    dial();
+    time.runUntil(11_000);
+    expect(kindsAt(0)).toEqual(["dial-failed"]);
+  });
+
+  it.each(["restricted", "cone"] as const)("of the kind %s lets datagrams in for 30 s after one has left", (kind) => {
+    const time = new EventQueue();
+    const network = new Network(time, seededRandom(1), 3);
+    network.setNat(0, kind);
+    const letIn = () => [network.carries(1, 0), network.carries(2, 0)];
+    expect(letIn()).toEqual([false, false]);
+    network.carries(0, 1);
+    time.runUntil(29_000);
+    expect(letIn()).toEqual([true, kind === "cone"]);
+    time.runUntil(30_000);
+    expect(letIn()).toEqual([false, false]);
+  });
+});
+
 describe("a simulated connection", () => {
   it("carries bytes both ways, in order", () => {
     const { time, network, dial, textAt, kindsAt } = twoHosts();

@@ -12,6 +12,7 @@ import type { Millis } from "../../base/time.ts";
 import type { ConnectionId, SecureChannel, TransportInput } from "../../mesh/mesh-types.ts";
 import { ToyTls, tlsFlight, toyExporter } from "../../mesh/testing/toy-tls.ts";
 import { Link } from "./link.ts";
+import { Nat, type NatKind } from "./nat.ts";
 import { type Burst, Pipe } from "./pipe.ts";
 
 /** The process on a host: gets transport inputs while it runs. */
@@ -68,6 +69,7 @@ export class Network {
   readonly #links = new Map<number, Link>();
   readonly #delays: Uint8Array;
   readonly #byAddress = new Map<string, number>();
+  readonly #nats = new Map<number, Nat>();
   /** Their first burst met a cut; by the link's place. */
   readonly #stalled = new Map<number, Set<Socket>>();
 
@@ -104,6 +106,17 @@ export class Network {
   /** Every link delivers all data, sooner or later. */
   get isSound(): boolean {
     return [...this.#links.values()].every(({ blocked, clogged }) => !blocked && !clogged);
+  }
+
+  /** Puts the host behind a NAT. It keeps its address, which stands for the NAT's public one. */
+  setNat(host: number, kind: NatKind): void {
+    this.#nats.set(host, new Nat(kind));
+  }
+
+  /** Call it for each datagram that is sent. It opens the sender's NAT; returns whether the receiver's NAT lets it in. */
+  carries(from: number, to: number): boolean {
+    this.#nats.get(from)?.send(this.#time.now, to);
+    return this.#nats.get(to)?.letsIn(this.#time.now, from) ?? true;
   }
 
   hostAt(address: string): number | undefined {
@@ -175,7 +188,7 @@ export class Network {
     const { receiver } = this.#machine(from);
     const giveUpAt = this.#time.now + there.delayMs + dialTimeoutMs;
     const arrive = () => {
-      const silent = there.blocked || back.blocked || machine.power === "off" || machine.asleep;
+      const silent = there.blocked || back.blocked || machine.power === "off" || machine.asleep || this.#nats.has(to);
       if (silent) return fail("timed out", giveUpAt - this.#time.now);
       if (there.clogged || back.clogged) {
         if (this.#time.now >= giveUpAt) return fail("timed out", 0);

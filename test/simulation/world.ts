@@ -97,6 +97,7 @@ export class World {
       return index === undefined ? undefined : this.hosts[index]?.twin;
     };
     this.hosts = launches.map((launch, index) => {
+      if (launch.nat) this.network.setNat(index, launch.nat);
       const twin = new DatapathTwin(index, this.time, this.network, this.random(`twin ${index}`), lookup);
       const { time, network, trace } = this;
       const { crypto } = options;
