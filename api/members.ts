@@ -78,6 +78,9 @@ export const InviteRequest = v.object({
     ),
     [],
   ),
+  connect: v.optional(
+    about(word, "The new host's address, with or without `:PORT`. This host dials it, as after `POST /v1/connect`."),
+  ),
 });
 
 export const InvitedView = v.object({

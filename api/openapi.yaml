@@ -245,6 +245,11 @@ paths:
                   description: "Where new hosts reach this one, with or without `:PORT`; empty: the addresses of its interfaces and,
                     behind a NAT, of the members that it dials."
                   default: []
+                connect:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: The new host's address, with or without `:PORT`. This host dials it, as after `POST /v1/connect`.
               required: []
       responses:
         "200":

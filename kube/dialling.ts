@@ -53,7 +53,8 @@ function viewOf({ peers, connections, targets }: StatusView): MeshView {
   return {
     connected: new Map(reachable.flatMap(({ id, key }) => (remotes.has(id) ? [[key, remotes.get(id) ?? ""]] : []))),
     reachable: new Set(reachable.map(({ key }) => key)),
-    targets: new Set(targets.map(({ target }) => target)),
+    // A new Node may have the address of an ejected one.
+    targets: new Set(targets.filter(({ state }) => state !== "ejected").map(({ target }) => target)),
     refused: new Set(targets.filter(({ state }) => state === "failed").map(({ target }) => target)),
   };
 }

@@ -226,7 +226,7 @@ export interface MeshStatus {
   /** Why a host of a mesh last refused us. It proves nothing. */
   readonly refusedAs?: { readonly code: string; readonly message: string } | undefined;
   readonly targets: readonly string[];
-  /** Targets at which an ejected host answered last. They have no row in `connections`. */
+  /** The targets of ejected hosts. They are not dialled, and have no row in `connections`. */
   readonly ejectedTargets?: ReadonlySet<string>;
   readonly connections: readonly ConnectionStatus[];
   /** Recently refused in handshakes. */

@@ -75,7 +75,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         hasProxy: options.hasProxy,
       },
     );
-    this.#targets = new StoredTargets(deps, this.#maker);
+    this.#targets = new StoredTargets(deps, this.#maker, options.port);
     this.#limit = new ConnectionLimit(
       { neighbours: this.#neighbours, maker: this.#maker, known: this.#known },
       { self: options.identity.key, connectionLimit: options.connectionLimit, discovery: options.discovery },
@@ -177,7 +177,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       sparse: this.#limit.isSparse,
       fenced: this.#fence.cause,
       refusedAs: this.#failures.refusedAs,
-      targets: this.#maker.targets,
+      targets: this.#targets.all,
       ejectedTargets: this.#targets.ejected,
       connections: [
         ...connectionStatuses(this.#now, this.#neighbours, this.#maker, this.view),
@@ -212,8 +212,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       proved: (connection, peer) => {
         this.#forgetWakeAts();
         this.#maker.authenticated(connection.id, peer);
-        if (this.#maker.destinationOf(connection.id)?.target !== undefined)
-          this.#outputs.push(...this.#targets.review());
+        const target = this.#maker.destinationOf(connection.id)?.target;
+        if (target !== undefined) this.#outputs.push(...this.#targets.answered(this.#now, target, peer));
       },
       up: (connection, peer, restarted) => this.#neighbourUp(connection, peer, restarted),
       down: (peer, end) => this.#neighbourDown(peer, end),
@@ -222,7 +222,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         this.#forgetWakeAts();
         this.#limit.neighboursChanged(this.#now);
       },
-      endpointsChanged: (peer, endpoints) => this.#maker.metAt(peer, endpoints),
+      endpointsChanged: (peer, endpoints) => {
+        this.#maker.metAt(peer, endpoints);
+        this.#outputs.push(...this.#targets.announced(peer, endpoints));
+      },
       twinsFound: (peer, addresses) => {
         this.#outputs.push(event("error", "twin-seen", { peer, addresses: addresses.join(" ") }));
         this.#count("twin-seen");
@@ -386,7 +389,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     }
     this.#known.dropStrangers();
     this.#maker.dropStrangers(isMember);
-    this.#outputs.push(...this.#targets.review(), { kind: "lacking" });
+    this.#targets.reconcile(this.#now);
+    this.#outputs.push({ kind: "lacking" });
   }
 
   #neighbourUp(connection: Connection, peer: PeerKey, restarted: boolean): void {
@@ -402,6 +406,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       ...connection.endpoints.map(({ host }) => host),
     ]);
     this.#maker.connected(this.#now, peer, connection.endpoints);
+    this.#outputs.push(...this.#targets.announced(peer, connection.endpoints));
     this.#outputs.push({ kind: "neighbour-up", peer, endpoint: remoteEndpoint });
     const facts = { peer, name: this.#deps.nameOf(peer), address, outbound };
     this.#outputs.push(event("info", "connection-up", facts));

@@ -95,6 +95,10 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       floodFilter: await parts.floodFilter(),
       fastPath: (await parts.fastPath()) ?? null,
     });
+  const assertDiallable = async (target: string) => {
+    checkTarget(target);
+    await assertOutsideOverlay(context, target);
+  };
   const map = meshMapOf(parts, status, refusals);
   drive.on("describe", () => void map.describe());
   return {
@@ -118,8 +122,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       return done;
     },
     "POST /v1/connect": async ({ targets, replace }) => {
-      for (const target of targets) checkTarget(target);
-      await Promise.all(targets.map((target) => assertOutsideOverlay(context, target)));
+      await Promise.all(targets.map(assertDiallable));
       return await drive.request({ kind: "connect", targets, replace }).then(() => done);
     },
     "POST /v1/forget": ({ targets }) => {
@@ -173,7 +176,8 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       share: (targets) => parts.addresses.invited(targets),
       addresses: async () =>
         tokenAddressesOf(parts.underlayAddresses(), config.port, drive.status().mesh.connections, await parts.mapped()),
-      retryTargets: () => drive.request({ kind: "connect", targets: drive.status().mesh.targets, replace: false }),
+      checkTarget: assertDiallable,
+      connect: (target) => drive.request({ kind: "connect", targets: [target], replace: false }),
       storePhrase: (phrase) => storeRecoveryPhrase(config.stateDirectory, phrase),
       seconds: () => Math.floor(Date.now() / 1_000),
     }),

@@ -51,9 +51,10 @@ export class TokenFile implements Feature {
 
   async #delete(): Promise<void> {
     const { config, paths } = this.#parts;
-    // Later launches have no token, and may know no other address of the mesh. The router stores the targets of `connect`.
-    // They replace the addresses of an earlier token that was refused.
-    await this.#parts.request({ kind: "connect", targets: config.targets, replace: !this.#parts.isMember() });
+    // Later launches have no token, and may know no other address of the mesh. The router stores all targets at each `connect`.
+    // They replace the addresses of an earlier token that was refused. A member names none: they may be those of an ejected host.
+    const isNew = !this.#parts.isMember();
+    await this.#parts.request({ kind: "connect", targets: isNew ? config.targets : [], replace: isNew });
     const file = normalize(config.joinSetting?.value ?? "");
     if (![normalize(paths.token), installedTokenFile].includes(file)) return;
     rmSync(file, { force: true });

@@ -16,7 +16,7 @@ const pollMs = 200;
 const firewallAdvice = [
   "The admin that printed the token must be running, and a member must accept TCP and UDP at an address of the token.",
   "Run weave doctor on that member: it finds a rule of its firewall. Check the provider's firewall too.",
-  "If all members are behind NATs, run `weave connect ADDRESS` on each of them, with the public address of this host.",
+  "If all members are behind NATs, run `weave connect ADDRESS` on the admin, with the public address of this host.",
   "If this network permits only HTTPS, see docs/https.md.",
 ];
 

@@ -24,11 +24,18 @@ export async function connect(
 ): Promise<void> {
   if (options.remove === true) return forget(peers, options);
   const began = performance.now();
-  const done = await new WeaveClient().call("POST /v1/connect", { targets: peers, replace: options.replace ?? false });
+  const client = new WeaveClient();
+  const before = options.replace === true ? (await client.call("GET /v1/status")).targets : [];
+  const done = await client.call("POST /v1/connect", { targets: peers, replace: options.replace ?? false });
   if (options.replace === true) keepStoredPeers((peer) => peers.includes(peer));
-  await awaitFirstAttempts(peers, began);
-  print(options, done, () => "");
+  const connected = await awaitFirstAttempts(peers, began);
+  const removed = before.map(({ target }) => target).filter((target) => !peers.includes(target));
+  print(options, done, () =>
+    [...connected.map((target) => `connected to ${target}`), ...removed.map(removalText)].join("\n"),
+  );
 }
+
+const removalText = (target: string) => `removed the target ${target}`;
 
 /** `weave found`. */
 export async function found({ json = false }: { readonly json?: boolean }): Promise<void> {
@@ -39,10 +46,10 @@ export async function found({ json = false }: { readonly json?: boolean }): Prom
 
 /**
  * A host that does not answer may be launched later, so only a refusal that needs the user is an error. `began`: `performance.now()`
- * before the router got the targets.
+ * before the router got the targets. Returns those that are connected.
  * @throws CONNECT_REFUSED
  */
-async function awaitFirstAttempts(targets: readonly string[], began: number): Promise<void> {
+async function awaitFirstAttempts(targets: readonly string[], began: number): Promise<readonly string[]> {
   const client = new WeaveClient();
   for (let hasNoted = false; ; await sleep(pollMs)) {
     const status = await client.call("GET /v1/status");
@@ -59,7 +66,7 @@ async function awaitFirstAttempts(targets: readonly string[], began: number): Pr
       if (refused.length > 0) throw refusal(refused, status);
       const silent = open.filter((_, at) => rows[at]?.state !== "not-needed" && rows[at]?.reasonCode !== "self");
       for (const { target } of silent) note(`weave: ${target} is not connected yet; the router keeps trying`);
-      return;
+      return targets.filter((target) => !open.some((one) => one.target === target));
     }
     if (waitedMs > 1_000 && !hasNoted) note(`weave: connecting to ${open.map(({ target }) => target).join(", ")}`);
     hasNoted = waitedMs > 1_000;
@@ -84,7 +91,7 @@ async function forget(peers: readonly string[], options: { readonly json?: boole
   const targets = peers.flatMap((peer) => targetsOf(peer, status));
   const done = await client.call("POST /v1/forget", { targets });
   keepStoredPeers((peer) => !targets.includes(peer));
-  print(options, done, () => "");
+  print(options, done, () => targets.map(removalText).join("\n"));
 }
 
 /** Removes the other peers from weave.conf, or they would return at the next start. @throws SETUP_NOT_POSSIBLE */

@@ -23,6 +23,7 @@ export interface InviteOptions extends OutputOptions {
   readonly ephemeral?: string;
   readonly expires: string;
   readonly address?: readonly string[];
+  readonly connect?: string;
   readonly cancel?: string;
 }
 
@@ -39,6 +40,7 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
     seconds: secondsOf(options.expires, "expires"),
     addresses: options.address ?? [],
     networks: options.network ?? [],
+    ...(options.connect !== undefined && { connect: options.connect }),
     ...(options.ephemeral !== undefined && { ephemeralSeconds: secondsOf(options.ephemeral, "ephemeral") }),
   });
   await warnOfClocks(client);
@@ -52,6 +54,7 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
       ...(ephemeralSeconds === null ? [] : [`a host that is gone for ${options.ephemeral} is ejected`]),
     ].join("\n"),
   );
+  if (options.connect !== undefined && invited.addresses.length === 0) await noteUnreached(client, options.connect);
   const { router } = await client.call("GET /v1/status");
   const unmapped = router.warnings.find((text) => text.startsWith(portMappingTexts.failed));
   if (unmapped !== undefined) note(`weave: warning: ${unmapped}`);
@@ -60,8 +63,18 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
     note(`
 weave: warning: the token has no public IPv4 address, only ${invited.addresses.join(" and ")}. If the new host is in another network:
   - if a member has a public address, make another token: weave invite --address ADDRESS
-  - if only the new host has one, first run here and on the other members: weave connect ADDRESS
+  - if only the new host has one, make another token: weave invite --connect ADDRESS
   - if no host has one, ${mapping}, then invite again`);
+}
+
+/** Members learn the new host's address only from this host. */
+async function noteUnreached(client: WeaveClient, address: string): Promise<void> {
+  const { members } = await client.call("GET /v1/members");
+  const names = members.flatMap(({ name, state, reachable }) => (state === "ejected" || reachable ? [] : [name]));
+  if (names.length > 0)
+    note(
+      `\nweave: this host does not reach ${names.join(", ")}. To connect them too, run there: weave connect ${address}`,
+    );
 }
 
 /** @throws API_REQUEST_INVALID */

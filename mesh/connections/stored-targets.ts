@@ -1,64 +1,117 @@
 /**
- * The targets that a router keeps over a restart, and at which of them an ejected host answered last. The router still dials
- * those, because the ejection may be taken back and a new host may get the address, but it does not report their failures.
+ * The targets that a router keeps over a restart, and the host that it last met at each. The target of an ejected host is not dialled,
+ * until the ejection is taken back or the user gives the target again.
  */
 
-import type { PeerKey } from "../../base/host-id.ts";
-import type { DurableState, PersistOutput } from "../../base/machine.ts";
+import { type Endpoint, formatEndpoint } from "../../base/address.ts";
+import { formatTarget, parseTarget } from "../../base/dial-target.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
+import type { DurableWrite, PersistOutput } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { MeshDeps } from "../mesh-types.ts";
-import { decodeTargetList, encodeTargetList } from "../wire.ts";
+import { decodeTargetList, encodeTargetList, targetsMax } from "../wire.ts";
 import type { ConnectionMaker } from "./connection-maker.ts";
 
 /** Durable: the addresses that the user asked us to connect to. */
 const targetsKey = "mesh/targets";
-const ejectedKey = "mesh/ejected-targets";
+/** Durable, followed by a target: the key of its host. */
+const hostPrefix = "mesh/host-at/";
 const none = new Uint8Array(0);
 
 export class StoredTargets {
   readonly #deps: Pick<MeshDeps, "durable" | "members">;
   readonly #maker: ConnectionMaker;
-  ejected: ReadonlySet<string>;
+  readonly #defaultPort: number;
+  readonly #hosts = new Map<string, PeerKey>();
+  readonly #ejected = new Set<string>();
 
-  constructor(deps: Pick<MeshDeps, "durable" | "members">, maker: ConnectionMaker) {
+  constructor(deps: Pick<MeshDeps, "durable" | "members">, maker: ConnectionMaker, defaultPort: number) {
     this.#deps = deps;
     this.#maker = maker;
-    this.ejected = new Set(listAt(deps.durable, ejectedKey));
+    this.#defaultPort = defaultPort;
+  }
+
+  get all(): readonly string[] {
+    return [...this.#maker.targets, ...this.#ejected];
+  }
+
+  get ejected(): ReadonlySet<string> {
+    return new Set(this.#ejected);
   }
 
   /** `given`: the targets of this launch. */
   start(now: Millis, given: readonly string[]): void {
-    for (const target of [...given, ...listAt(this.#deps.durable, targetsKey)]) this.#maker.addTarget(now, target);
+    const { durable } = this.#deps;
+    const stored = decodeTargetList(durable.get(targetsKey) ?? none);
+    for (const target of [...given, ...(stored.ok ? stored.value : [])]) this.#maker.addTarget(now, target);
+    for (const target of this.#maker.targets) {
+      const host = durable.get(hostPrefix + target);
+      if (host?.length === 32) this.#hosts.set(target, peerKeyOf(host));
+    }
+    this.reconcile(now);
   }
 
   connect(now: Millis, targets: readonly string[], replace: boolean): readonly PersistOutput[] {
-    if (replace) for (const known of this.#maker.targets) if (!targets.includes(known)) this.#maker.forget(known);
+    const connected = new Set(this.#maker.destinations.flatMap((at) => (at.state === "connected" ? [at.target] : [])));
+    // The user may expect another host there now.
+    const renewed = targets.filter((target) => this.#hosts.has(target) && !connected.has(target));
+    const replaced = replace ? this.all.filter((known) => !targets.includes(known)) : [];
+    const writes = this.#remove([...renewed, ...replaced]);
     for (const target of targets) this.#maker.addTarget(now, target);
-    return [stored(targetsKey, this.#maker.targets), ...this.review()];
+    return this.#withList(writes);
   }
 
   forget(targets: readonly string[]): readonly PersistOutput[] {
-    for (const target of targets) this.#maker.forget(target);
-    return [stored(targetsKey, this.#maker.targets), ...this.review()];
+    return this.#withList(this.#remove(targets));
   }
 
-  /** Call it when members changed, and when a host answered at a target. */
-  review(): readonly PersistOutput[] {
-    const isEjected = (peer: PeerKey) => this.#deps.members.whyRefuse(peer, none) === "ejected";
-    const ejected = this.#maker.destinations.flatMap(({ target, peer }) =>
-      target !== undefined && (peer === undefined ? this.ejected.has(target) : isEjected(peer)) ? [target] : [],
+  /** `peer` proved its key at `target`. */
+  answered(now: Millis, target: string, peer: PeerKey): readonly PersistOutput[] {
+    if (this.#hosts.get(target) === peer || !this.#maker.targets.includes(target)) return [];
+    const outputs = this.#setHost([target], peer);
+    this.reconcile(now);
+    return outputs;
+  }
+
+  /** A neighbour has these addresses. A token has several addresses of one host, and this host may reach only one of them. */
+  announced(peer: PeerKey, endpoints: readonly Endpoint[]): readonly PersistOutput[] {
+    const addresses = new Set(endpoints.map(formatEndpoint));
+    const isAnnounced = (target: string) => {
+      const parsed = parseTarget(target, this.#defaultPort);
+      return parsed !== undefined && addresses.has(formatTarget(parsed));
+    };
+    return this.#setHost(
+      this.#maker.targets.filter((target) => !this.#hosts.has(target) && isAnnounced(target)),
+      peer,
     );
-    if (ejected.length === this.ejected.size && ejected.every((target) => this.ejected.has(target))) return [];
-    this.ejected = new Set(ejected);
-    return [stored(ejectedKey, ejected)];
   }
-}
 
-function listAt(durable: DurableState, key: string): readonly string[] {
-  const list = decodeTargetList(durable.get(key) ?? none);
-  return list.ok ? list.value : [];
-}
+  /** Call it when members changed. */
+  reconcile(now: Millis): void {
+    for (const [target, host] of this.#hosts) {
+      if (this.#deps.members.whyRefuse(host, none) === "ejected") {
+        this.#maker.forget(target);
+        this.#ejected.add(target);
+      } else if (this.#ejected.delete(target)) this.#maker.addTarget(now, target);
+    }
+  }
 
-function stored(key: string, targets: readonly string[]): PersistOutput {
-  return { kind: "persist", writes: [{ key, value: encodeTargetList(targets) }] };
+  #setHost(targets: readonly string[], peer: PeerKey): readonly PersistOutput[] {
+    for (const target of targets) this.#hosts.set(target, peer);
+    const writes = targets.map((target) => ({ key: hostPrefix + target, value: keyBytes(peer) }));
+    return writes.length === 0 ? [] : [{ kind: "persist", writes }];
+  }
+
+  #remove(targets: readonly string[]): readonly DurableWrite[] {
+    return targets.flatMap((target) => {
+      this.#maker.forget(target);
+      this.#ejected.delete(target);
+      return this.#hosts.delete(target) ? [{ key: hostPrefix + target, value: undefined }] : [];
+    });
+  }
+
+  #withList(writes: readonly DurableWrite[]): readonly PersistOutput[] {
+    const list = { key: targetsKey, value: encodeTargetList(this.all.slice(0, targetsMax)) };
+    return [{ kind: "persist", writes: [...writes, list] }];
+  }
 }

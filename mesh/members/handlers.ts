@@ -38,8 +38,9 @@ export interface MembersOperations {
   addresses(): Promise<TokenAddresses>;
   /** Stores addresses that the user gave, and sends them to all members. */
   share(addresses: readonly string[]): void;
-  /** Dials all targets often again, as after the loss of a connection. */
-  retryTargets(): Promise<unknown>;
+  /** @throws CONFIG_INVALID if this host must not dial the target */
+  checkTarget(target: string): Promise<void>;
+  connect(target: string): Promise<unknown>;
   /** Stores the recovery phrase in a file for the user; undefined deletes it. */
   storePhrase(phrase: string | undefined): void;
   /** Seconds since 1970. */
@@ -54,16 +55,18 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
   const { crypto, random } = parts;
   return {
     "GET /v1/members": () => membersView(parts),
-    "POST /v1/members/invitations": async ({ uses, seconds, addresses, networks, ephemeralSeconds }) => {
+    "POST /v1/members/invitations": async ({ uses, seconds, addresses, connect, networks, ephemeralSeconds }) => {
       const wrong = addresses.find((address) => parseTarget(address, 1) === undefined);
       if (wrong !== undefined)
         throw invalidField("addresses", `${wrong} is not a valid address. Use HOST, HOST:PORT or tls://NAME:PORT`);
       const terms = { networks: networks.length > 0 ? grantsOf(parts, networks) : undefined, ephemeralSeconds };
+      if (connect !== undefined) await parts.checkTarget(connect);
       const secret = random.bytes(tokenSecretBytes);
       await parts.request({ kind: "invite", secret, uses, seconds, terms });
-      // The new host may replace a dead one at its address, and be unable to dial this host.
-      await parts.retryTargets();
-      const places = addresses.length > 0 ? { addresses, privateOnly: false } : await parts.addresses();
+      if (connect !== undefined) await parts.connect(connect);
+      const found = addresses.length > 0 ? { addresses, privateOnly: false } : await parts.addresses();
+      // A host that is dialled needs no address, and would dial and report a private one for ever.
+      const places = connect !== undefined && found.privateOnly ? { addresses: [], privateOnly: false } : found;
       parts.share(addresses);
       const token = formatToken({
         recoveryKey: parts.status().recoveryKey as PeerKey,

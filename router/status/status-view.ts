@@ -261,7 +261,7 @@ export function reasonOf({ reason }: ConnectionStatus): string {
 
 function targetView(target: string, { connections, ejectedTargets }: RouterStatus["mesh"]): TargetView {
   if (ejectedTargets?.has(target))
-    return { target, state: "ejected", reason: "weave connect --remove removes this target", retryInMs: null };
+    return { target, state: "ejected", reason: "not dialled, because its host was ejected", retryInMs: null };
   const connection = connections.find((one) => one.target === target);
   if (!connection) return { target, state: "connected otherwise", reason: "", retryInMs: null };
   return { target, state: connection.state, reason: reasonOf(connection), retryInMs: connection.retryInMs ?? null };

@@ -204,7 +204,9 @@ describe("connect and forget", () => {
       stderr: expect.stringContaining("10.99.0.78:7000 is not connected yet; the router keeps trying"),
     });
     expect(await targets()).toEqual(["10.99.0.77", "10.99.0.78:7000", "h2"]);
-    expect(await mesh.json("h1", "connect", "--replace", "h2", "10.99.0.77")).toEqual({ done: true });
+    expect(await mesh.ok("h1", "weave", "connect", "--replace", "h2", "10.99.0.77")).toBe(
+      "connected to h2\nremoved the target 10.99.0.78:7000\n",
+    );
     expect(await targets()).toEqual(["10.99.0.77", "h2"]);
     expect(await json("forget", "10.99.0.77")).toEqual({ done: true });
     expect(await targets()).toEqual(["h2"]);

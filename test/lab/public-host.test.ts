@@ -1,4 +1,4 @@
-/** A new host replaces the only public host, which was the admin, as docs/members.md describes. All other hosts are behind NATs. */
+/** A new host replaces the only public host, which was the admin, as docs/members.md describes. The others are behind NATs that permit no direct path. */
 import { beforeAll, expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 
@@ -6,8 +6,8 @@ const lab = meshLab({ hosts: 4, containers: 0, words: ["--nat=h2=port-restricted
 const [home, office] = ["h2", "h3"];
 const weave = (host: string, ...words: string[]) => lab.ok(host, "weave", ...words);
 
-async function invite(): Promise<{ readonly token: string; readonly warning: string }> {
-  const { stdout, stderr } = await lab.exec(home, "weave", "invite");
+async function invite(...words: string[]): Promise<{ readonly token: string; readonly warning: string }> {
+  const { stdout, stderr } = await lab.exec(home, "weave", "invite", ...words);
   return { token: /weave join (\S+)/.exec(stdout)?.[1] ?? expect.fail(stderr), warning: stderr };
 }
 
@@ -36,9 +36,12 @@ beforeAll(async () => {
   await lab.ok(home, "sh", "-c", 'echo "$0" | weave recover && echo "$0" | weave host rm h1', phrase);
 });
 
-test("at the old address the token is enough, also if a member that does not know it dials first", async () => {
-  const { token, warning } = await invite();
-  expect(warning).toMatch(/only 192\.168\.1\.2:6783.*weave connect ADDRESS/s);
+test("a token without the new host's address has a warning", async () => {
+  expect((await invite()).warning).toMatch(/only 192\.168\.1\.2:6783.*weave invite --connect ADDRESS/s);
+});
+
+test("the new host has the old address, and a member that does not know it dials first", async () => {
+  const { token } = await invite("--connect=10.99.0.1");
   await lab.lab("cut", "h1", home);
   const joining = lab.start("h1", "weave", "join", "--name=second", token);
   const wasDialled = async () =>
@@ -58,11 +61,16 @@ test("at the old address the token is enough, also if a member that does not kno
   await expectConnectedTo("second");
 });
 
-test("at a new address the members connect to it", async () => {
+test("the admin names a member that it does not reach, which needs the new address too", async () => {
   await lose("h1");
   await weave(home, "host", "rm", "second");
-  for (const host of [home, office]) await weave(host, "connect", "--replace", "10.99.0.4");
-  await weave("h4", "join", "--name=third", (await invite()).token);
+  const isCutOff = async () =>
+    (await lab.client(home).call("GET /v1/members")).members.some((one) => one.name === office && !one.reachable);
+  await until(isCutOff, { what: "the admin to miss the office", everyMs: 250, timeoutMs: 120_000 });
+  const { token, warning } = await invite("--connect=10.99.0.4");
+  expect(warning).toMatch(/does not reach h3\..*weave connect 10\.99\.0\.4/);
+  await weave("h4", "join", "--name=third", token);
+  expect(await weave(office, "connect", "10.99.0.4")).toBe("connected to 10.99.0.4\n");
   await expectConnectedTo("third");
 });
 

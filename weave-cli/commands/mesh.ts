@@ -46,6 +46,7 @@ export function addCommands(program: Command): void {
       ["invite --uses 20 --expires 30d", "for hosts that are started automatically"],
       ["invite --uses 20 --ephemeral --expires 90d", "for up to 20 short-lived hosts at a time"],
       ["invite --network robots", "for a host that may use only the network robots"],
+      ["invite --connect 203.0.113.10", "for a public host, if all members are behind NATs"],
       ["invite --cancel 3f2a9c0b11de", "weave host ls shows the ID"],
     ],
   })
@@ -62,6 +63,7 @@ export function addCommands(program: Command): void {
       "address of any member that the new host can reach, or tls://NAME:443 (default: this host's addresses and, behind a NAT, those of public members); repeatable",
       repeated,
     )
+    .option("--connect <ADDRESS>", "connect to the new host at this address, because it cannot reach a member")
     .option("--cancel <ID>", "cancel an invitation instead")
     .action(lazily(async () => (await import("../members.ts")).invite));
 
@@ -118,7 +120,7 @@ export function addCommands(program: Command): void {
     usage: "connect <peers...>",
     summary: "Connect to more hosts",
     details:
-      "Fails if a host refuses this one, for example because it is in another mesh. The router keeps trying, also after a restart, until you use --remove. The other members learn each address at which a host answers, and dial it when they lose that host.",
+      "Fails if a host refuses this one, for example because it is in another mesh. The router keeps trying, also after a restart, until you use --remove. Run it on one member: when a host answers, all members that this one reaches learn the address and dial it.",
     examples: [
       ["connect host3", ""],
       ["connect tls://mesh.example.com:443", "from a network that permits only HTTPS"],
