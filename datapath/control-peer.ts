@@ -39,8 +39,13 @@ interface Unconfirmed extends Pick<AgreedSession, "theirSettings" | "ourSettings
 
 export class ControlPeer {
   peer: OverlayPeer;
-  /** A session is kept with it whether there is traffic or not. */
-  eager = false;
+  /** It is a neighbour, or we meet it (reunion.ts). */
+  isNeeded = false;
+  /** We keep a direct path to it (kept-paths.ts), or it keeps one to us. */
+  isKept = false;
+  keepsUs = false;
+  /** See crypto/pair-keys.ts; undefined before a handshake. */
+  pairShare: Uint8Array | undefined;
   /** Why there can be none, until there is one. */
   refusal: SessionRefusal | undefined;
   /** After a refused handshake, waiting frames start no new one until this time. */
@@ -72,6 +77,16 @@ export class ControlPeer {
     this.#options = options;
     this.peer = peer;
     this.trafficAt = now;
+  }
+
+  /** A session is kept with it whether there is traffic or not. */
+  get eager(): boolean {
+    return this.isNeeded || this.isKept;
+  }
+
+  /** Its direct path is alive, and is not the TCP fallback. */
+  get isReachedByUdp(): boolean {
+    return this.counters?.path === "alive" && !this.counters.isTcpFallback;
   }
 
   get sessions(): PeerSessions {
@@ -127,7 +142,7 @@ export class ControlPeer {
 
   /** When the sessions are closed for want of traffic. */
   idleAt(): Millis {
-    return this.eager || this.sessions.all.length === 0 ? never : this.trafficAt + idleAfterMs;
+    return this.eager || this.keepsUs || this.sessions.all.length === 0 ? never : this.trafficAt + idleAfterMs;
   }
 
   /** Frames passed that the process does not see. */

@@ -1,6 +1,7 @@
 /** The control machine when routers and processes end and start again, under virtual time. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { processProtocol } from "./process-messages.ts";
 import { expectAgreement, pinging } from "./testing/expectations.ts";
 import { calm, type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 
@@ -188,7 +189,7 @@ describe("restarts", () => {
       kind: "state",
       networks: [],
       cryptoLibrary: "OpenSSL",
-      protocol: 4,
+      protocol: processProtocol,
       shortId: 0,
       ...started,
       sessions: [],

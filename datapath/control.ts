@@ -28,11 +28,13 @@ import { FastPath } from "./fast-path.ts";
 import type { FastPathInput } from "./fast-path-types.ts";
 import { FlappingMacs } from "./flapping-macs.ts";
 import { heldPeers, withHeldPeers } from "./held-peers.ts";
+import { KeptPaths } from "./kept-paths.ts";
 import { NatKeepalive } from "./nat-keepalive.ts";
 import { ownershipMessage } from "./ownership-table.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 import type { FromProcess, ToProcess } from "./process-messages.ts";
 import { ProcessTables } from "./process-tables.ts";
+import { isMissing, Reunion } from "./reunion.ts";
 import { type FastPathOffers, SessionControl } from "./session-control.ts";
 import type { HandshakeDeps } from "./session-handshake.ts";
 import { type Overlay, tablesOf, withOwnShortIds } from "./tables.ts";
@@ -49,6 +51,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   readonly #sessions: SessionControl;
   readonly #fastPath: FastPath;
   readonly #natKeepalive: NatKeepalive;
+  readonly #reunion: Reunion;
+  readonly #keptPaths = new KeptPaths();
   readonly #flapping = new FlappingMacs();
   readonly #peers = new Map<PeerKey, ControlPeer>();
   readonly #peersByShortId = new Map<number, ControlPeer>();
@@ -74,11 +78,12 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#tables = new ProcessTables(options.encrypted);
     this.#fastPath = new FastPath(options.fastPath);
     this.#natKeepalive = new NatKeepalive(deps.random);
+    this.#reunion = new Reunion(deps, options.identity, (output) => this.#outputs.push(output));
     const offers: FastPathOffers = {
       to: (peer) => this.#fastPath.offerTo(peer),
       received: (peer, offer) => this.#fast({ kind: "offered", peer, offer }),
     };
-    this.#sessions = new SessionControl(deps.random, options, this.#tables, offers, (output) => this.#emit(output));
+    this.#sessions = new SessionControl(deps, options, this.#tables, offers, (output) => this.#emit(output));
   }
 
   step(now: Millis, input: DatapathInput): readonly DatapathOutput[] {
@@ -188,7 +193,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #overlayReceived(shown: Overlay): void {
     this.#shown = shown;
     this.#held = heldPeers(shown, this.#peers, this.#deps.isMember);
-    const overlay = withOwnShortIds(withHeldPeers(shown, this.#held, this.#peers));
+    const overlay = withOwnShortIds(this.#reunion.withMet(withHeldPeers(shown, this.#held, this.#peers)));
     this.#shortId = overlay.self.shortId;
     const present = new Set(overlay.peers.map((peer) => peer.key));
     for (const [key, peer] of this.#peers) {
@@ -197,7 +202,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       this.#peers.delete(key);
     }
     const isEager = eagerness(overlay.peers);
-    for (const peer of overlay.peers) this.#peerSeen(peer).eager = isEager(peer) || this.#held.has(peer.key);
+    for (const peer of overlay.peers)
+      this.#peerSeen(peer).isNeeded = isEager(peer) || this.#held.has(peer.key) || this.#reunion.isMet(peer.key);
+    this.#keptPaths.setPeers(overlay.self.key, this.#peers.values());
     this.#peersByShortId.clear();
     for (const peer of this.#peers.values()) this.#peersByShortId.set(peer.peer.shortId, peer);
     this.#fast({ kind: "peers", peers: overlay.peers });
@@ -213,6 +220,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   /** Gossip leads to no peer that is held. */
   #emit(output: DatapathOutput): void {
+    if (output.kind === "unicast") this.#reunion.carry(this.#now, output.to, output.payload);
     const held = output.kind === "unicast" && this.#held.has(output.to) ? this.#peers.get(output.to) : undefined;
     if (output.kind !== "unicast" || !held) this.#outputs.push(output);
     else {
@@ -283,6 +291,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         if (to !== undefined) this.#outputs.push({ kind: "tcp-fallback", to, datagrams: message.datagrams });
         break;
       }
+      case "probe":
+        this.#probeReceived(message);
+        break;
       case "nat-timeout":
         this.#natKeepalive.measured(this.#now, message);
         this.#event("debug", "nat-timeout-measured", { silenceMs: message.silenceMs, outcome: message.outcome });
@@ -296,6 +307,19 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       case "groups": // For multicast/.
       case "group-rates":
     }
+  }
+
+  #probeReceived(probe: Message<"probe">): void {
+    const heard = this.#reunion.received(this.#now, probe);
+    if (!heard || !this.#shown) return;
+    if (heard.isNew) this.#overlayReceived(this.#shown);
+    const peer = this.#peers.get(heard.peer);
+    if (!peer) return;
+    if (heard.isNew) this.#event("info", "peer-found", { peer: peer.peer.id, address: formatEndpoint(probe.endpoint) });
+    if (heard.payload) this.#sessions.received(this.#now, peer, heard.payload);
+    // The peer may have lost the sessions that we still have.
+    else if (heard.isNew && isMissing(heard.peer, this.#peers) && !peer.isHandshaking) peer.plan(this.#now);
+    this.#advance(peer);
   }
 
   #macFlaps({ mac, peers: [a, b] }: Message<"mac-flapping">): void {
@@ -324,6 +348,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     const facts = { sessions: state.sessions.length, lost, inherited: strangers.length };
     this.#event("info", "datapath-process-known", facts);
     this.#fast({ kind: "process-known" });
+    this.#reunion.begin();
     this.#tellProcess(this.#natKeepalive.begin(this.#now));
     this.#peersWakeAt = this.#now;
   }
@@ -351,8 +376,19 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (this.#tables.isUp) {
       const isIdle = (shortId: number) => this.#peersByShortId.get(shortId)?.isResting(this.#now) ?? false;
       this.#tellProcess(this.#natKeepalive.counted(this.#now, counters.peers, isIdle));
+      if (this.#reunion.advance(this.#now, this.#peers) && this.#shown) this.#overlayReceived(this.#shown);
+      this.#keepPaths(counters.peers.some(({ isBehindNat }) => isBehindNat));
     }
     this.#advanceAll();
+  }
+
+  #keepPaths(isBehindNat: boolean): void {
+    const kept = isBehindNat ? this.#keptPaths.choose(this.#now) : new Set();
+    for (const peer of this.#peers.values()) {
+      peer.isKept = kept.has(peer);
+      // The process punches holes only for a path that has traffic or is probed.
+      if (peer.isKept && !peer.isReachedByUdp) this.#probePath(peer);
+    }
   }
 
   /** An idle path is probed seldom, so its death may be unnoticed. */

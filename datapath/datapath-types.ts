@@ -5,8 +5,9 @@
 
 import type { Endpoint, Ipv4 } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
-import type { EventOutput, Wake } from "../base/machine.ts";
+import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
+import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions, FastPathPeer } from "./fast-path-types.ts";
@@ -23,6 +24,8 @@ export interface OverlayPeer extends FastPathPeer {
   readonly linked: boolean;
   /** Whether we dialled that connection. Undefined: there is none. */
   readonly outbound?: boolean | undefined;
+  /** That connection runs through the session. */
+  readonly byDatagrams?: boolean;
 }
 
 export type DatapathInput =
@@ -70,13 +73,19 @@ export type DatapathOutput =
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
   /** The peer's datapath answers ours directly, or no longer does. */
   | { readonly kind: "alive"; readonly peer: PeerKey; readonly alive: boolean }
+  | PersistOutput
   | EventOutput;
 
 export interface DatapathDeps {
   readonly crypto: Crypto;
   readonly random: Random;
+  readonly durable: DurableState;
   /** False after an ejection: then no session with the peer remains. */
   readonly isMember: (peer: PeerKey) => boolean;
+  /** False for a member that has left the mesh, and for an ephemeral one whose time is over. */
+  readonly mayReturn: (peer: PeerKey, absentMs: Millis) => boolean;
+  /** The numbers of the networks that an admin confined the member to; undefined: all. */
+  readonly networksOf: (peer: PeerKey) => readonly number[] | undefined;
 }
 
 export interface DatapathOptions {

@@ -92,6 +92,7 @@ const event = fc.oneof(
     outcome: fc.constantFrom("kept", "lost", "unknown"),
   }),
   fc.record({ kind: kind("handshake"), peer: id, payload: fc.uint8Array({ minLength: 1, maxLength: 99 }).map(hex) }),
+  fc.record({ kind: kind("probe"), endpoint, datagram: fc.uint8Array({ minLength: 44, maxLength: 99 }).map(hex) }),
   fc.record({ kind: kind("path-mtu"), peer: id, mtu: count }),
   fc.record({ kind: kind("mac"), mac, peer: idOrNone }),
   fc.record({ kind: kind("mac-flapping"), mac, peers: fc.tuple(idOrNone, idOrNone) }),

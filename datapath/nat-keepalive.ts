@@ -11,8 +11,11 @@ import { type Random, randomBelow } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { FromProcess, PeerCounters, ToProcess } from "./process-messages.ts";
 
-/** The first is safe everywhere. Beyond the last little would be gained, and status would be outdated. */
-export const keepaliveSteps: readonly Millis[] = [2_000, 5_000, 10_000, 15_000, 20_000, 30_000];
+/**
+ * The first is safe everywhere. 25 s keeps a path through a NAT that forgets after 30 s below 1 MB a day. Beyond the last little
+ * would be gained, and status would be outdated.
+ */
+export const keepaliveSteps: readonly Millis[] = [2_000, 5_000, 10_000, 15_000, 20_000, 25_000, 30_000];
 /** The silence measured is longer than the interval, because an idle process checks its timers only twice a second. */
 const marginMs: Millis = 1_000;
 /** Networks change, and one lost datagram looks like a forgotten mapping. */

@@ -11,7 +11,7 @@ import * as v from "valibot";
 import type { DataSuite } from "./suite.ts";
 
 /** Changes with the messages; the router replaces a process that has another one. The same as in native/reports.h. */
-export const processProtocol = 4;
+export const processProtocol = 5;
 
 /** A batch of datagrams: each follows its length in two bytes. */
 export type DatagramBatch = Uint8Array;
@@ -127,6 +127,9 @@ export type ToProcess =
   | { readonly kind: "start-multicast" }
   /** The peer gets the frames of these groups only. Without `networks`, as at first, it gets all. */
   | { readonly kind: "groups"; readonly peer: number; readonly networks?: readonly NetworkGroups[] | undefined }
+  /** The indexes of all probes that the process passes on (native/probes.h). */
+  | { readonly kind: "probe-indexes"; readonly indexes: readonly number[] }
+  | ProbeMessage
   /** How often idle paths are probed so that NATs keep their mappings; 2 s at first. */
   | { readonly kind: "keep-alive"; readonly intervalMs: number }
   /** Measures whether the way from the peer to us stays open through this silence, in whole seconds. */
@@ -162,7 +165,8 @@ const mac = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/);
 const macInNetwork = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}(@[1-9][0-9]{0,4})?$/);
 /** The separate networks whose TAP devices the process has. */
 const networks = list(integer(1, 65_535), 1_024);
-const endpoint = v.object({ host: text(/^[0-9a-f:.]{2,45}$/), port: integer(1, 65_535) });
+const ip = text(/^[0-9a-f:.]{2,45}$/);
+const endpoint = v.object({ host: ip, port: integer(1, 65_535) });
 const network = integer(0, 0xffff);
 const group = text(/^[0-9a-f:.]{2,39}$/);
 const counts = v.record(text(/^[a-zA-Z]{1,40}$/), count);
@@ -272,7 +276,17 @@ const peerCounters = v.object({
 });
 export type PeerCounters = v.InferOutput<typeof peerCounters>;
 
+/** A datagram of probe-wire.ts, in hex, to or from `endpoint`. `local`: our address; absent: the kernel chooses it. */
+const probe = v.object({
+  kind: v.literal("probe"),
+  endpoint,
+  local: v.optional(ip),
+  datagram: text(/^([0-9a-f]{2}){44,1100}$/),
+});
+export type ProbeMessage = v.InferOutput<typeof probe>;
+
 const event = v.variant("kind", [
+  probe,
   v.object({
     kind: v.literal("state"),
     protocol: v.literal(processProtocol),

@@ -8,8 +8,9 @@ import type { PeerKey } from "../base/host-id.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
+import { pairShareOf } from "../crypto/pair-keys.ts";
 import type { ControlPeer } from "./control-peer.ts";
-import type { DatapathOptions, DatapathOutput, SessionHandshakeCounters } from "./datapath-types.ts";
+import type { DatapathDeps, DatapathOptions, DatapathOutput, SessionHandshakeCounters } from "./datapath-types.ts";
 import type { FastPathOffer } from "./fast-path-types.ts";
 import type { SessionEntry } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
@@ -49,12 +50,13 @@ export class SessionControl {
   /** By the local index of each session, including inherited ones. */
   readonly #owners = new Map<number, ControlPeer>();
   readonly #counts = { established: 0, dropped: 0, refused: 0 };
+  readonly #pairShare: Uint8Array;
   #meshId: Uint8Array;
   /** Announced in place of the MTU of our containers. */
   #largerMtu: number | undefined;
 
   constructor(
-    random: Random,
+    { crypto, random }: DatapathDeps,
     options: DatapathOptions,
     tables: ProcessTables,
     offers: FastPathOffers,
@@ -63,6 +65,7 @@ export class SessionControl {
     this.#offers = offers;
     this.#random = random;
     this.#options = options;
+    this.#pairShare = pairShareOf(crypto, options.identity);
     this.#meshId = options.meshId;
     this.#tables = tables;
     this.#emit = emit;
@@ -201,11 +204,13 @@ export class SessionControl {
     this.#applyStep(now, peer, step);
   }
 
-  #settingsFor({ peer }: ControlPeer): Uint8Array {
+  #settingsFor({ peer, isKept }: ControlPeer): Uint8Array {
     return encodeSettings({
       overlayMtu: this.#largerMtu ?? this.#options.overlayMtu,
       relays: this.#options.relayKbits !== 0,
       fastPath: this.#offers.to(peer.key),
+      pairShare: this.#pairShare,
+      keepsPath: isKept,
     });
   }
 
@@ -222,6 +227,8 @@ export class SessionControl {
   #applySettings(peer: ControlPeer, agreed: Pick<AgreedSession, "theirSettings" | "ourSettings">): void {
     peer.announced = agreed.ourSettings;
     peer.relays = agreed.theirSettings.relays;
+    peer.pairShare = agreed.theirSettings.pairShare;
+    peer.keepsUs = agreed.theirSettings.keepsPath ?? false;
     this.#offers.received(peer.peer.key, agreed.theirSettings.fastPath);
   }
 

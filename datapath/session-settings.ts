@@ -13,16 +13,22 @@ export interface SessionSettings {
   readonly relays: boolean;
   /** Undefined: the sender has no fast path. */
   readonly fastPath: FastPathOffer | undefined;
+  /** See crypto/pair-keys.ts. */
+  readonly pairShare?: Uint8Array;
+  /** See kept-paths.ts. */
+  readonly keepsPath?: boolean;
 }
 
 const overlayMtuMin = 576;
 const overlayMtuMax = 65_535;
 
-export function encodeSettings({ overlayMtu, relays, fastPath }: SessionSettings): Uint8Array {
+export function encodeSettings({ overlayMtu, relays, fastPath, pairShare, keepsPath }: SessionSettings): Uint8Array {
   const encoded = wire.Settings.encode({
     overlayMtu: overlayMtu ?? null,
     relayOff: relays ? null : true,
     fastPath: fastPath === undefined ? null : offerToWire(fastPath),
+    pairShare: pairShare ?? null,
+    keepsPath: keepsPath ? true : null,
   });
   return plain(encoded.finish());
 }
@@ -31,11 +37,13 @@ export function encodeSettings({ overlayMtu, relays, fastPath }: SessionSettings
 export function decodeSettings(bytes: Uint8Array): SessionSettings | undefined {
   const decoded = decodeSafely(bytes, (input) => wire.Settings.decode(input));
   if (!decoded.ok) return undefined;
-  const { overlayMtu, relayOff, fastPath } = decoded.value;
+  const { overlayMtu, relayOff, fastPath, pairShare, keepsPath } = decoded.value;
   return {
     overlayMtu: overlayMtu >= overlayMtuMin && overlayMtu <= overlayMtuMax ? overlayMtu : undefined,
     relays: !relayOff,
     fastPath: fastPath ? offerFromWire(fastPath) : undefined,
+    ...(pairShare.length === 32 && { pairShare: plain(pairShare) }),
+    ...(keepsPath && { keepsPath }),
   };
 }
 

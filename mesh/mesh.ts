@@ -124,6 +124,11 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     );
   }
 
+  /** It has withdrawn its record, by `weave reset`. This is known for a few minutes. */
+  hasLeft(peer: PeerKey): boolean {
+    return this.#known.topology.records.get(peer)?.withdrawn === true;
+  }
+
   isNeighbour(peer: PeerKey): boolean {
     return this.#neighbours.active.has(peer);
   }

@@ -91,7 +91,15 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
   );
   const { fastPath, suites, overlayMtu, relayKbits } = options;
   const datapath = new DatapathControl(
-    { crypto, random, isMember: (peer) => members.isMember(peer) },
+    {
+      crypto,
+      random,
+      durable,
+      isMember: (peer) => members.isMember(peer),
+      mayReturn: (peer, absentMs) =>
+        !mesh.hasLeft(peer) && absentMs < 1_000 * (members.termsOf(peer).ephemeralSeconds ?? Infinity),
+      networksOf: (peer) => members.termsOf(peer).networks?.map(({ number }) => number),
+    },
     {
       identity,
       encrypted: !suites.includes("none"),

@@ -437,6 +437,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
         return;
       case "process":
       case "fast-path":
+      case "persist":
       case "event":
         outputs.push(output);
     }

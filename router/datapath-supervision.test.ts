@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { ProcessEvents } from "../datapath/process-client.ts";
-import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
+import { type FromProcess, processProtocol, type ToProcess } from "../datapath/process-messages.ts";
 import type { RouterInput } from "./core-types.ts";
 import { DatapathSupervision } from "./datapath-supervision.ts";
 
@@ -11,7 +11,7 @@ function state(port: number): Extract<FromProcess, { readonly kind: "state" }> {
     kind: "state",
     networks: [],
     cryptoLibrary: "OpenSSL",
-    protocol: 4,
+    protocol: processProtocol,
     shortId: 0,
     pid: 1,
     tap: "t",

@@ -103,6 +103,8 @@ export namespace weave_session {
         overlayMtu: number;
         relayOff: boolean;
         fastPath?: (weave_session.FastPath.$Properties|null);
+        pairShare: Uint8Array;
+        keepsPath: boolean;
         static encode(message: weave_session.Settings.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_session.Settings & weave_session.Settings.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -113,6 +115,8 @@ export namespace weave_session {
             overlayMtu?: (number|null);
             relayOff?: (boolean|null);
             fastPath?: (weave_session.FastPath.$Properties|null);
+            pairShare?: (Uint8Array|null);
+            keepsPath?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_session.Settings.$Properties;

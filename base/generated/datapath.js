@@ -456,6 +456,8 @@ export const weave_session = $root.weave_session = (() => {
         Settings.prototype.overlayMtu = 0;
         Settings.prototype.relayOff = false;
         Settings.prototype.fastPath = null;
+        Settings.prototype.pairShare = $util.newBuffer([]);
+        Settings.prototype.keepsPath = false;
 
         Settings.encode = function (message, writer, _depth) {
             if (!writer)
@@ -470,6 +472,10 @@ export const weave_session = $root.weave_session = (() => {
                 writer.uint32(16).bool(message.relayOff);
             if (message.fastPath != null && $Object.hasOwnProperty.call(message, "fastPath"))
                 $root.weave_session.FastPath.encode(message.fastPath, writer.uint32(26).fork(), _depth + 1).ldelim();
+            if (message.pairShare != null && $Object.hasOwnProperty.call(message, "pairShare") && message.pairShare.length)
+                writer.uint32(34).bytes(message.pairShare);
+            if (message.keepsPath != null && $Object.hasOwnProperty.call(message, "keepsPath") && message.keepsPath !== false)
+                writer.uint32(40).bool(message.keepsPath);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -525,6 +531,24 @@ export const weave_session = $root.weave_session = (() => {
                         if (wireType !== 2)
                             break;
                         message.fastPath = $root.weave_session.FastPath.decode(reader, reader.size(), $undefined, _depth + 1, message.fastPath);
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.pairShare = value;
+                        else
+                            delete message.pairShare;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.keepsPath = value;
+                        else
+                            delete message.keepsPath;
                         continue;
                     }
                 }

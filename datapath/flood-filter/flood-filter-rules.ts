@@ -41,7 +41,7 @@ export interface FloodPorts {
 
 /** The senders that are not strangers. */
 export interface Known {
-  /** Local indexes. They are random, so a stranger that forges a peer's address must also see the peer's packets. */
+  /** Local indexes, also those of probes. They are random, so a stranger that forges a peer's address must also see the peer's packets. */
   readonly sessions: ReadonlySet<number>;
   /** Underlay addresses. */
   readonly peers: ReadonlySet<string>;

@@ -62,6 +62,7 @@ export class FloodFilter {
   readonly #report: (event: EventOutput) => void;
   /** When each session of the datapath process ends at the latest, by local index. The process removes some by itself. */
   readonly #sessions = new Map<number, Millis>();
+  #probeIndexes: readonly number[] = [];
   /** The datapath process has reported the sessions of the earlier router. */
   #isComplete = false;
   /** The addresses of control connections, by peer. */
@@ -103,6 +104,10 @@ export class FloodFilter {
 
   /** A message from the datapath process, or to it. */
   message(message: FromProcess | ToProcess): void {
+    if (message.kind === "probe-indexes") {
+      this.#probeIndexes = message.indexes;
+      void this.#write();
+    }
     if (message.kind !== "state" && message.kind !== "sessions") return;
     const [added, removed] = message.kind === "state" ? [message.sessions, []] : [message.set, message.remove];
     for (const index of removed) this.#sessions.delete(index);
@@ -205,7 +210,7 @@ export class FloodFilter {
     for (const [index, endsAt] of this.#sessions) if (endsAt < now) this.#sessions.delete(index);
     const fast = this.#fastPath?.peers.map(({ address }) => address) ?? [];
     const peers = [...this.#neighbours.values(), ...this.#formerNeighbours, ...fast, ...this.#guarded];
-    return { sessions: new Set(this.#sessions.keys()), peers: new Set(peers.filter(isIp)) };
+    return { sessions: new Set([...this.#sessions.keys(), ...this.#probeIndexes]), peers: new Set(peers.filter(isIp)) };
   }
 
   #writeXdp(known: Known): void {

@@ -292,6 +292,17 @@ Command handshake(const Json &from) {
   };
 }
 
+Command probeIndexes(const Json &from) {
+  return [indexes = ids(from, "indexes")](Datapath &self) { self.probes.setIndexes(indexes); };
+}
+
+Command probe(const Json &from) {
+  Address to = endpoint(from.at("endpoint"));
+  if (from.contains("local")) memcpy(to.local.data(), toAddress(text(from, "local"), 1).ip, to.local.size());
+  return
+      [to, datagram = bytes(from, "datagram", probeBytesMin, probeBytesMax)](Datapath &self) { self.probes.send(to, datagram); };
+}
+
 const std::unordered_map<std::string, Command (*)(const Json &)> commands = {
     {"query", query},
     {"configure", configure},
@@ -304,6 +315,8 @@ const std::unordered_map<std::string, Command (*)(const Json &)> commands = {
     {"fast-paths", fastPaths},
     {"start-multicast", startMulticast},
     {"groups", groups},
+    {"probe-indexes", probeIndexes},
+    {"probe", probe},
     {"keep-alive", keepAlive},
     {"measure-nat-timeout", measureNatTimeout},
     {"probe-path", probePath},

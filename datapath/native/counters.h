@@ -17,6 +17,8 @@ namespace weave {
   count(candidateProbes) count(candidateProbesLimited) count(endpointChanges)                                          \
   /* Hole punches: addresses sent through relays, so that both ends open their NATs. */                                \
   count(holePunchesOut) count(holePunchesIn)                                                                           \
+  /* Probes between routers without a session, and those over the rate limit. */                                       \
+  count(probesOut) count(probesIn) count(dropProbeLimited)                                                             \
   /* TCP fallback: datagrams over control connections. */                                                                \
   count(tcpFallbackOut) count(tcpFallbackIn)                                                                           \
   /* Path MTU discovery: probes, and sizes that no longer passed. */                                                   \

@@ -79,6 +79,7 @@ void Datapath::beginSecond() {
   slept_ = 0;
   events.beginSecond();
   forwarder.beginSecond();
+  probes.beginSecond();
   if (++seconds_ % 10 == 0) macs.expire();
   reports.reportCounters();
 }

@@ -35,6 +35,7 @@
 #include "ownership.h"
 #include "peers.h"
 #include "poller.h"
+#include "probes.h"
 #include "receiver.h"
 #include "relay.h"
 #include "reports.h"
@@ -123,7 +124,8 @@ class Datapath {
   MtuProber mtuProber{now, counters, events, outbox};
   Heartbeats heartbeats{now, counters, events, peers, datagrams, paths, endpoints, holePunching, keepalive, mtuProber};
   Authenticator authenticator{now, counters, sessions, endpoints, keepalive};
-  Receiver receiver{now, counters, peers, floodTime, hops, sender, assembler, relay, sessions, heartbeats, authenticator};
+  Probes probes{counters, events, udp};
+  Receiver receiver{now, counters, peers, floodTime, hops, sender, assembler, relay, sessions, heartbeats, authenticator, probes};
   FastPaths fastPaths{now, counters, events, peers, authenticator};
   Reports reports{now, counters, events, peers, taps, macs, relay, holePunching, fastPaths, options};
 

@@ -75,6 +75,15 @@ void Events::handshake(uint32_t peer, const uint8_t *payload, size_t length) {
   send({{"kind", "handshake"}, {"peer", peer}, {"payload", std::move(hex)}});
 }
 
+void Events::probe(const Address &from, const uint8_t *datagram, size_t length) {
+  char hex[2 * probeBytesMax + 1];
+  Json event = {{"kind", "probe"}, {"endpoint", toJson(from)}, {"datagram", sodium_bin2hex(hex, sizeof hex, datagram, length)}};
+  Address local;
+  memcpy(local.ip, from.local.data(), from.local.size());
+  if (from.hasLocal()) event["local"] = formatHost(local);
+  send(std::move(event));
+}
+
 bool Events::tcpFallback(uint32_t peer, std::vector<uint8_t> batch) {
   return emit_({{"kind", "tcp-fallback"}, {"peer", peer}, {"datagrams", Json::binary(std::move(batch))}});
 }

@@ -34,6 +34,7 @@ class Events {
   void fastPath(uint32_t peer, bool isLive);
   void endpointChanged(uint32_t peer, const Address &endpoint);
   void natTimeout(uint32_t peer, Micros silence, const char *outcome);
+  void probe(const Address &from, const uint8_t *datagram, size_t length);
   // Pairs of MAC and owner.
   void macs(const std::vector<std::pair<uint64_t, uint32_t>> &macs);
   // `traffic` within `time`.

@@ -8,6 +8,7 @@
 #include "hop_selector.h"
 #include "mac_table.h"
 #include "peers.h"
+#include "probes.h"
 #include "relay.h"
 #include "sender.h"
 #include "sessions.h"
@@ -25,6 +26,8 @@ uint64_t sourceMacOf(const uint8_t *content, size_t length) {
 }  // namespace
 
 void Receiver::receive(uint8_t *datagram, size_t length, const Address &from) {
+  if (length > headerBytes && datagram[0] == wireVersion && datagram[1] == datagramProbe)
+    return probes_.receive(datagram, length, from);
   size_t content = 0;
   Session *session = authenticator_.open(datagram, length, &from, &content);
   if (session == nullptr) return;

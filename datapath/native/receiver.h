@@ -14,6 +14,7 @@ class FloodTime;
 class Heartbeats;
 class HopSelector;
 class Peers;
+class Probes;
 class Relay;
 class Sender;
 class Sessions;
@@ -24,9 +25,10 @@ struct Session;
 class Receiver {
  public:
   Receiver(const Micros &now, Counters &counters, const Peers &peers, FloodTime &floodTime, HopSelector &hops, Sender &sender,
-           Assembler &assembler, Relay &relay, Sessions &sessions, Heartbeats &heartbeats, Authenticator &authenticator)
+           Assembler &assembler, Relay &relay, Sessions &sessions, Heartbeats &heartbeats, Authenticator &authenticator,
+           Probes &probes)
       : now_(now), counters_(counters), peers_(peers), floodTime_(floodTime), hops_(hops), sender_(sender), assembler_(assembler),
-        relay_(relay), sessions_(sessions), heartbeats_(heartbeats), authenticator_(authenticator) {}
+        relay_(relay), sessions_(sessions), heartbeats_(heartbeats), authenticator_(authenticator), probes_(probes) {}
 
   // Changes the datagram in place. It must stay valid until `Assembler::endBatch`.
   void receive(uint8_t *datagram, size_t length, const Address &from);
@@ -52,6 +54,7 @@ class Receiver {
   Sessions &sessions_;
   Heartbeats &heartbeats_;
   Authenticator &authenticator_;
+  Probes &probes_;
 };
 
 }  // namespace weave

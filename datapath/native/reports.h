@@ -19,7 +19,7 @@ class Taps;
 struct Peer;
 
 // Changes with the messages of datapath/process-messages.ts: a router replaces a process that has another one.
-constexpr unsigned processProtocol = 4;
+constexpr unsigned processProtocol = 5;
 
 class Reports {
  public:

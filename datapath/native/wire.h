@@ -22,7 +22,10 @@ constexpr uint8_t wireVersion = 1;
 constexpr size_t headerBytes = 16;
 constexpr size_t tagBytes = 16;
 
-enum DatagramType : uint8_t { datagramData = 1, datagramHeartbeat = 2 };
+enum DatagramType : uint8_t { datagramData = 1, datagramHeartbeat = 2, datagramProbe = 3 };
+// A probe belongs to no session, and has only version, type and index in common with the others (probes.h).
+constexpr size_t probeBytesMin = 44;
+constexpr size_t probeBytesMax = 1100;
 
 enum HopKind : uint8_t { hopDirect = 1, hopRelay = 2, hopFlood = 3 };
 constexpr size_t hopDirectBytes = 4;

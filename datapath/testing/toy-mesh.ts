@@ -11,7 +11,7 @@ import { standInCrypto } from "../../crypto/stand-in.ts";
 import { DatapathControl } from "../control.ts";
 import type { DatapathInput, DatapathOutput, OverlayPeer } from "../datapath-types.ts";
 import type { FastPathOptions } from "../fast-path-types.ts";
-import type { FromProcess, ToProcess } from "../process-messages.ts";
+import type { FromProcess, ProbeMessage, ToProcess } from "../process-messages.ts";
 import { type DataSuite, suitePreference } from "../suite.ts";
 import { ToyProcess } from "./toy-process.ts";
 
@@ -26,6 +26,9 @@ export interface ToyHost {
   process: ToyProcess | undefined;
   readonly alive: Map<PeerKey, boolean>;
   readonly events: string[];
+  readonly disk: Map<string, Uint8Array>;
+  /** Its address on the underlay. */
+  address: string;
 }
 
 export interface Weather {
@@ -41,6 +44,9 @@ export class ToyMesh {
   readonly random: Random;
   weather: Weather = calm;
   readonly ejected = new Set<PeerKey>();
+  absenceMsMax = Number.POSITIVE_INFINITY;
+  /** Every probe that was ever sent. */
+  readonly probes: { readonly at: number; readonly from: ToyHost; readonly probe: ProbeMessage }[] = [];
   /** Every payload that was ever sent, for replays. */
   readonly carried: { readonly from: PeerKey; readonly to: PeerKey; readonly payload: Uint8Array }[] = [];
   /** Peers whose control connections do not exist: their first hop is another. */
@@ -67,6 +73,8 @@ export class ToyMesh {
       process: undefined,
       alive: new Map(),
       events: [],
+      disk: new Map(),
+      address: `10.0.0.${100 + i}`,
     }));
   }
 
@@ -89,6 +97,9 @@ export class ToyMesh {
         crypto: this.#crypto,
         random: this.random,
         isMember: (peer) => !this.ejected.has(peer),
+        durable: { get: (key) => host.disk.get(key), keys: () => [...host.disk.keys()] },
+        mayReturn: (_, absentMs) => absentMs < this.absenceMsMax,
+        networksOf: () => undefined,
       },
       {
         identity: host.identity,
@@ -146,7 +157,7 @@ export class ToyMesh {
       key,
       id,
       shortId: host.shortId,
-      underlay: { host: `10.0.0.${host.shortId}`, port: 6783 },
+      underlay: { host: host.address, port: 6783 },
       hops: neighbour ? [key] : [relay],
       linked: neighbour,
     };
@@ -161,6 +172,13 @@ export class ToyMesh {
       case "process":
         host.process?.told(this.now, output.message);
         if (output.message.kind === "handshake") this.#letter(host, output.message);
+        if (output.message.kind === "probe") this.#probe(host, output.message);
+        break;
+      case "persist":
+        for (const { key, value } of output.writes) {
+          if (value) host.disk.set(key, value);
+          else host.disk.delete(key);
+        }
         break;
       case "unicast":
         this.carried.push({ from: host.identity.key, to: output.to, payload: output.payload });
@@ -182,6 +200,12 @@ export class ToyMesh {
   #letter(from: ToyHost, { peer, payload }: Extract<ToProcess, { readonly kind: "handshake" }>): void {
     const to = this.hosts.find(({ shortId }) => shortId === peer);
     this.at(this.now + 1, () => to?.process?.router?.({ kind: "handshake", peer: from.shortId, payload }));
+  }
+
+  #probe(from: ToyHost, probe: ProbeMessage): void {
+    this.probes.push({ at: this.now, from, probe });
+    const to = this.hosts.find(({ address }) => address === probe.endpoint.host);
+    to?.process?.router?.({ ...probe, endpoint: { host: from.address, port: 6783 } });
   }
 
   #unicast(from: PeerKey, to: PeerKey, payload: Uint8Array): void {

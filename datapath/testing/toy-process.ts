@@ -85,6 +85,8 @@ export class ToyProcess {
       case "take-taps":
       case "start-multicast":
       case "groups":
+      case "probe":
+      case "probe-indexes":
       case "keep-alive":
       case "measure-nat-timeout":
       case "probe-path":

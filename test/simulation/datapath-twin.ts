@@ -13,13 +13,14 @@ import type {
   OwnershipMessage,
   PeerCounters,
   PeerEntry,
+  ProbeMessage,
   SessionEntry,
   ToProcess,
 } from "../../datapath/process-messages.ts";
 import { processProtocol } from "../../datapath/process-messages.ts";
 import { nothingElse } from "../../datapath/testing/toy-process.ts";
 import { datagramCopies } from "./link.ts";
-import { type Network, routerPort } from "./network.ts";
+import { addressOf, type Network, routerPort } from "./network.ts";
 import { usersIn } from "./ownership-table.ts";
 
 const tickMs: Millis = 1000;
@@ -150,6 +151,10 @@ export class DatapathTwin {
       case "ownership":
         this.#ownership = message;
         return;
+      case "probe":
+        this.#probe(message);
+        return;
+      case "probe-indexes": // the router ignores other probes, too
       case "underlay":
         return; // frames have no length here
       case "fast-paths":
@@ -240,13 +245,24 @@ export class DatapathTwin {
 
   /** One datagram straight to the peer: the process that took it, if it arrived and opened there. */
   #datagram(peer: number, session = this.#sendingSession(peer)): DatapathTwin | undefined {
-    const endpoint = this.#peers.get(peer)?.endpoint;
-    if (!endpoint || !session || endpoint.port !== routerPort) return undefined;
-    const remote = this.#lookup(endpoint.host);
+    if (!session) return undefined;
+    const remote = this.#reach(this.#peers.get(peer)?.endpoint);
+    if (!remote) return undefined;
+    return remote.#open(session.entry) ? remote : undefined;
+  }
+
+  /** Sends one datagram, and returns the process at which it arrives. */
+  #reach(endpoint: PeerEntry["endpoint"]): DatapathTwin | undefined {
+    const remote = endpoint?.port === routerPort ? this.#lookup(endpoint.host) : undefined;
     if (!remote || !this.#network.carries(this.host, remote.host) || !remote.running || remote.asleep) return undefined;
     const link = this.#network.link(this.host, remote.host);
-    if (datagramCopies(link, this.#random).length === 0) return undefined;
-    return remote.#open(session.entry) ? remote : undefined;
+    return datagramCopies(link, this.#random).length > 0 ? remote : undefined;
+  }
+
+  #probe({ endpoint, datagram }: ProbeMessage): void {
+    const remote = this.#reach(endpoint);
+    const from = { host: addressOf(this.host), port: routerPort };
+    if (remote) remote.#report({ kind: "probe", endpoint: from, datagram });
   }
 
   /** Whether we hold the other half of the session that a datagram was sealed with. */
@@ -390,7 +406,8 @@ export class DatapathTwin {
       const hop = path.alive ? peer : 0;
       const counts = { framesOut: 0, bytesOut: 0, framesIn: 0, bytesIn: 0, relayed: 0 };
       const hasDied = !path.alive && path.answeredAt !== -never;
-      peers.push({ peer, ...counts, ...nothingElse, hop, rttMicros: -1, heardMs, path: hasDied ? "dead" : "unknown" });
+      const state = path.alive ? "alive" : hasDied ? "dead" : "unknown";
+      peers.push({ peer, ...counts, ...nothingElse, hop, rttMicros: -1, heardMs, path: state });
     }
     return { kind: "counters", totals: {}, peers, macs: 0 };
   }

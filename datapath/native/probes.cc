@@ -1,0 +1,46 @@
+#include "probes.h"
+
+#include "counters.h"
+#include "events.h"
+#include "udp.h"
+#include "wire.h"
+
+namespace weave {
+namespace {
+
+// A request, an answer and two handshakes that cross.
+constexpr uint8_t probesPerSecondMax = 10;
+
+}  // namespace
+
+void Probes::setIndexes(const std::vector<uint32_t> &indexes) {
+  countsByIndex_.clear();
+  for (uint32_t index : indexes) countsByIndex_[index] = {};
+}
+
+void Probes::send(const Address &to, const std::vector<uint8_t> &datagram) {
+  counters_.add(Counter::probesOut);
+  // Not through the outbox, which would count an unreachable endpoint as a drop.
+  udp_.send(to, datagram.data(), datagram.size(), 0);
+}
+
+void Probes::receive(const uint8_t *datagram, size_t length, const Address &from) {
+  if (length < probeBytesMin || length > probeBytesMax || !from.isSet() || from.isTcpFallback) {
+    return counters_.add(Counter::dropMalformed);
+  }
+  const auto found = countsByIndex_.find(load32(datagram + 4));
+  if (found == countsByIndex_.end()) return counters_.add(Counter::dropUnknownSession);
+  size_t hash = 0;
+  for (uint8_t byte : from.ip) hash = 31 * hash + byte;
+  uint8_t &count = found->second[hash % found->second.size()];
+  if (count >= probesPerSecondMax) return counters_.add(Counter::dropProbeLimited);
+  count++;
+  counters_.add(Counter::probesIn);
+  events_.probe(from, datagram, length);
+}
+
+void Probes::beginSecond() {
+  for (auto &entry : countsByIndex_) entry.second = {};
+}
+
+}  // namespace weave

@@ -1,0 +1,242 @@
+/**
+ * Finds missing members again without a third host (decision 0123). This host sends requests to the endpoint at which it last
+ * reached each of them. They also keep its own NAT open for the member's requests.
+ *
+ * A request proves nothing, because it may be a replay: it gets an answer of the same size, and changes no state. A probe that echoes
+ * our recent cookie for its source proves that the member is there now, and begins a *meeting*. During a meeting the member is in the
+ * overlay, and the messages of its sessions travel in probes. They are signed, as in gossip.
+ *
+ * Pure. The process's counters are its clock, since nothing can be sent without a process. O(contacts) a second and a probe.
+ */
+import { type Endpoint, formatEndpoint } from "../base/address.ts";
+import { bytesEqual, concatBytes, fromHex, toHex, utf8Encode } from "../base/bytes.ts";
+import { keyBytes, type PeerKey } from "../base/host-id.ts";
+import { isIp } from "../base/ip.ts";
+import type { Millis } from "../base/time.ts";
+import { hostIdOf, type Identity } from "../crypto/identity.ts";
+import { pairKeyOf } from "../crypto/pair-keys.ts";
+import { type Contact, Contacts } from "./contacts.ts";
+import type { ControlPeer } from "./control-peer.ts";
+import type { DatapathDeps, DatapathOutput, OverlayPeer } from "./datapath-types.ts";
+import { cookieBytes, decodeProbe, encodeProbe, type Probe } from "./probe-wire.ts";
+import type { ProbeMessage } from "./process-messages.ts";
+import type { Overlay } from "./tables.ts";
+
+/** Requests are a fifth of the absence apart, within these limits. The longest leaves a margin to NATs that forget after 30 s. */
+const intervalMsMin: Millis = 1_000;
+const intervalMsMax: Millis = 20_000;
+/** After the member's last probe. The mesh needs this time to connect through the new session. */
+const meetingMs: Millis = 20_000;
+/** A cookie is valid in its own period and in the next one. */
+const cookiePeriodMs: Millis = 30_000;
+const signatureLabel = utf8Encode("weave probe 1, message\0");
+const signatureBytes = 64;
+const none = new Uint8Array(0);
+
+/** The two ends of a probe. */
+type Way = Pick<ProbeMessage, "endpoint" | "local">;
+
+interface Meeting {
+  readonly way: Way;
+  readonly shortId: number;
+  /** The member's latest. */
+  readonly cookie: Uint8Array;
+  readonly endsAt: Millis;
+  readonly halves: Partial<Record<Probe["kind"], Uint8Array>>;
+}
+
+/** The result of a probe that proved the member's presence. */
+export interface Heard {
+  readonly peer: PeerKey;
+  /** The meeting began, or moved to another endpoint. */
+  readonly isNew: boolean;
+  /** A complete message of a session. */
+  readonly payload: Uint8Array | undefined;
+}
+
+export class Reunion {
+  readonly #deps: DatapathDeps;
+  readonly #identity: Identity;
+  readonly #emit: (output: DatapathOutput) => void;
+  readonly #contacts: Contacts;
+  readonly #absences = new Map<PeerKey, { readonly since: Millis; requestAt: Millis }>();
+  readonly #meetings = new Map<PeerKey, Meeting>();
+  /** By the peer's state, so that each is derived once. */
+  readonly #pairKeys = new WeakMap<ControlPeer, Uint8Array | undefined>();
+  #cookieSecret: Uint8Array | undefined;
+  #shortId = 0;
+  /** The indexes that the process has, joined. */
+  #pushed: string | undefined;
+
+  constructor(deps: DatapathDeps, identity: Identity, emit: (output: DatapathOutput) => void) {
+    this.#deps = deps;
+    this.#identity = identity;
+    this.#emit = emit;
+    this.#contacts = new Contacts(deps.crypto, deps.durable, identity.key);
+  }
+
+  /** A process connected. It may have the indexes of an earlier router. */
+  begin(): void {
+    this.#pushed = undefined;
+    this.#pushIndexes();
+  }
+
+  /** The overlay with the members that we meet, at the endpoints where they answer. */
+  withMet(overlay: Overlay): Overlay {
+    this.#shortId = overlay.self.shortId;
+    if (this.#meetings.size === 0) return overlay;
+    const peers = new Map(overlay.peers.map((peer) => [peer.key, peer]));
+    const taken = new Set([overlay.self, ...overlay.peers].map(({ shortId }) => shortId));
+    for (const [key, { way, shortId }] of this.#meetings) {
+      const shown = peers.get(key);
+      if (shown ? hasOrdinaryLink(shown) : taken.has(shortId) || !this.#deps.isMember(key)) continue;
+      const peer = shown ?? this.#absentPeer(key, shortId);
+      peers.set(key, { ...peer, underlay: way.endpoint, hops: [...new Set([key, ...peer.hops])] });
+    }
+    return { ...overlay, peers: [...peers.values()] };
+  }
+
+  isMet(peer: PeerKey): boolean {
+    return this.#meetings.has(peer);
+  }
+
+  /** Call it with each report of counters. True when a meeting has ended. */
+  advance(now: Millis, peers: ReadonlyMap<PeerKey, ControlPeer>): boolean {
+    for (const peer of peers.values()) this.#remember(peer);
+    for (const contact of this.#contacts.all.values()) {
+      if (isMissing(contact.peer, peers) || !this.#deps.isMember(contact.peer)) this.#seek(now, contact);
+      else this.#absences.delete(contact.peer);
+    }
+    const writes = this.#contacts.takeWrites();
+    if (writes.length > 0) {
+      this.#pushIndexes();
+      this.#emit({ kind: "persist", writes });
+    }
+    const before = this.#meetings.size;
+    for (const [peer, { endsAt }] of this.#meetings) if (endsAt <= now) this.#meetings.delete(peer);
+    return this.#meetings.size < before;
+  }
+
+  received(now: Millis, { datagram, endpoint, local }: ProbeMessage): Heard | undefined {
+    if (!isIp(endpoint.host)) return undefined;
+    const bytes = fromHex(datagram) ?? none;
+    for (const contact of this.#contacts.all.values()) {
+      const probe = decodeProbe(this.#deps.crypto, contact.receiving, bytes);
+      if (!probe || !this.#deps.isMember(contact.peer)) continue;
+      if (probe.kind !== "request") return this.#meet(now, contact.peer, { endpoint, local }, probe);
+      this.#send(now, contact, { endpoint, local }, { kind: "answer", echo: probe.cookie, content: none });
+    }
+    return undefined;
+  }
+
+  /** Sends a message of a session, if we meet its receiver. */
+  carry(now: Millis, to: PeerKey, payload: Uint8Array): void {
+    const [meeting, contact] = [this.#meetings.get(to), this.#contacts.all.get(to)];
+    if (!meeting || !contact) return;
+    const signed = concatBytes(this.#deps.crypto.sign(this.#identity.seed, signedText(to, payload)), payload);
+    const { way, cookie: echo } = meeting;
+    const middle = signed.length >> 1;
+    this.#send(now, contact, way, { kind: "first-half", echo, content: signed.subarray(0, middle) });
+    this.#send(now, contact, way, { kind: "second-half", echo, content: signed.subarray(middle) });
+  }
+
+  #remember(control: ControlPeer): void {
+    const { peer, counters, pairShare } = control;
+    const endpoint = counters?.endpoint ?? peer.underlay;
+    if (!control.isReachedByUdp || !endpoint || !pairShare || !this.#deps.isMember(peer.key)) return;
+    if (!this.#pairKeys.has(control))
+      this.#pairKeys.set(control, pairKeyOf(this.#deps.crypto, this.#identity, peer.key, pairShare));
+    const pairKey = this.#pairKeys.get(control);
+    if (pairKey) this.#contacts.reached(peer.key, endpoint, pairKey);
+  }
+
+  #seek(now: Millis, contact: Contact): void {
+    // The first request waits, because an ordinary connection mostly comes sooner.
+    const absence = this.#absences.get(contact.peer) ?? { since: now, requestAt: now + intervalMsMin / 2 };
+    this.#absences.set(contact.peer, absence);
+    const absentMs = now - absence.since;
+    if (!this.#deps.isMember(contact.peer) || !this.#deps.mayReturn(contact.peer, absentMs)) {
+      this.#contacts.forget(contact.peer);
+      this.#absences.delete(contact.peer);
+    } else if (absence.requestAt <= now && this.#deps.isMember(this.#identity.key)) {
+      absence.requestAt = now + Math.min(intervalMsMax, Math.max(intervalMsMin, absentMs / 5));
+      const request = { kind: "request", echo: new Uint8Array(cookieBytes), content: none } as const;
+      this.#send(now, contact, { endpoint: contact.endpoint }, request);
+    }
+  }
+
+  #meet(now: Millis, peer: PeerKey, way: Way, { kind, shortId, cookie, echo, content }: Probe): Heard | undefined {
+    const isRecent = [now, now - cookiePeriodMs].some((at) => bytesEqual(echo, this.#cookie(at, peer, way.endpoint)));
+    if (!isRecent) return undefined;
+    const before = this.#meetings.get(peer);
+    const isNew = !before || formatEndpoint(before.way.endpoint) !== formatEndpoint(way.endpoint);
+    const halves = { ...before?.halves, [kind]: content };
+    const payload = kind === "answer" ? undefined : this.#messageIn(halves, peer);
+    this.#meetings.set(peer, { way, shortId, cookie, endsAt: now + meetingMs, halves: payload ? {} : halves });
+    return { peer, isNew, payload };
+  }
+
+  /** Undefined while a half is missing, or belongs to another message. */
+  #messageIn({ "first-half": first, "second-half": second }: Meeting["halves"], peer: PeerKey): Uint8Array | undefined {
+    if (!first || !second) return undefined;
+    const signed = concatBytes(first, second);
+    const [signature, payload] = [signed.slice(0, signatureBytes), signed.slice(signatureBytes)];
+    if (payload.length === 0) return undefined;
+    return this.#deps.crypto.verify(keyBytes(peer), signedText(this.#identity.key, payload), signature)
+      ? payload
+      : undefined;
+  }
+
+  #send(now: Millis, contact: Contact, way: Way, probe: Pick<Probe, "kind" | "echo" | "content">): void {
+    if (this.#shortId === 0) return;
+    const cookie = this.#cookie(now, contact.peer, way.endpoint);
+    const datagram = encodeProbe(this.#deps.crypto, contact.sending, { ...probe, shortId: this.#shortId, cookie });
+    this.#emit({ kind: "process", message: { kind: "probe", ...way, datagram: toHex(datagram) } });
+  }
+
+  #cookie(at: Millis, peer: PeerKey, endpoint: Endpoint): Uint8Array {
+    this.#cookieSecret ??= this.#deps.random.bytes(32);
+    const subject = utf8Encode(`${Math.floor(at / cookiePeriodMs)} ${formatEndpoint(endpoint)}`);
+    return this.#deps.crypto.hkdf(this.#cookieSecret, keyBytes(peer), subject, cookieBytes);
+  }
+
+  #absentPeer(key: PeerKey, shortId: number): OverlayPeer {
+    const id = hostIdOf(this.#deps.crypto, keyBytes(key));
+    return {
+      key,
+      id,
+      shortId,
+      underlay: undefined,
+      hops: [],
+      linked: false,
+      networks: this.#deps.networksOf(key),
+    };
+  }
+
+  #pushIndexes(): void {
+    const indexes = Array.from(this.#contacts.all.values(), ({ receiving }) => receiving.index);
+    if (indexes.join() === this.#pushed) return;
+    this.#pushed = indexes.join();
+    this.#emit({ kind: "process", message: { kind: "probe-indexes", indexes } });
+  }
+}
+
+/**
+ * Whether to probe for a member. That it is present says too little: after a launch it is, through links that are only remembered.
+ * A kept path is probed also when gossip passes, because its hops may have such links.
+ */
+export function isMissing(member: PeerKey, peers: ReadonlyMap<PeerKey, ControlPeer>): boolean {
+  const control = peers.get(member);
+  if (!control) return true;
+  if (control.isReachedByUdp || hasOrdinaryLink(control.peer)) return false;
+  const carriesGossip = (hop: ControlPeer | undefined) => hop !== control && hop?.peer.linked && hop.liveness.alive;
+  return control.isKept || !control.peer.hops.some((hop) => carriesGossip(peers.get(hop)));
+}
+
+export function hasOrdinaryLink({ linked, byDatagrams }: OverlayPeer): boolean {
+  return linked && !byDatagrams;
+}
+
+function signedText(receiver: PeerKey, payload: Uint8Array): Uint8Array {
+  return concatBytes(signatureLabel, keyBytes(receiver), payload);
+}
