@@ -5,6 +5,7 @@
  */
 import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import {
   choosableCount,
@@ -49,6 +50,8 @@ export interface Moment {
   readonly now: Millis;
   /** The store is confirmed, or no peer could confirm it. */
   readonly mayGive: boolean;
+  /** A member that has not answered may use addresses that our store calls free. */
+  readonly isCautious: boolean;
   readonly left: boolean;
   readonly present: ReadonlySet<PeerKey>;
 }
@@ -58,6 +61,7 @@ export interface AllocatorOptions {
   readonly range: Cidr;
   /** The subnet for requests that name none; undefined: the whole range. */
   readonly defaultSubnet: Cidr | undefined;
+  readonly random: Random;
   /** A peer as errors name it. */
   nameOf(peer: PeerKey): string;
 }
@@ -174,7 +178,7 @@ export class Allocator {
     if (held) this.#assigned.told(held.address);
     if (held) return { ok: true, addresses: [held] };
     const pickIn = (windows: readonly Range[] | undefined) =>
-      windows && this.#pick(within(windows, givable(subnet)), moment.now);
+      windows && this.#pick(within(windows, givable(subnet)), moment);
     const preferred = preferredIn(subnet, avoid.flat());
     const ours = within(preferred ?? [rangeOf(subnet)], givable(subnet)).flatMap((one) => this.#ownedWithin(one));
     let address = this.#assigned.leasedTo(lessee, ours) ?? pickIn(preferred);
@@ -198,11 +202,12 @@ export class Allocator {
   }
 
   /** Confirmed addresses first: any member can send us a gift without a request, and take it back once a container uses it. */
-  #pick(windows: readonly Range[], now: Millis): Ipv4 | undefined {
+  #pick(windows: readonly Range[], { now, isCautious }: Moment): Ipv4 | undefined {
     const pickFrom = (ours: readonly Range[]) =>
       this.#assigned.pick(
         windows.flatMap((window) => within(ours, window)),
         now,
+        isCautious ? this.#options.random : undefined,
       );
     return pickFrom(this.#replica.confirmed()) ?? pickFrom(this.#replica.owned());
   }

@@ -10,17 +10,18 @@
  * The next address is the lowest that was never given in a block already begun, then the least recently released, then the
  * lowest of a new block. So an address is not used again at once, while caches, names and policies still know its old
  * container, and usage records stay short. Durable under `ipam/allocation/`, `ipam/rest/`, `ipam/lease/` and
- * `ipam/forgot`. Cost of a pick: O(our ranges + leases).
+ * `ipam/forgot`. Cost of a pick: O(our ranges + leases), and O(addresses given) for a cautious host.
  */
 
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { DurableState } from "../base/machine.ts";
 import { getOrCreate } from "../base/maps.ts";
+import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import { isChoosable } from "./address-checks.ts";
 import { type AddressOwner, floatingOwner } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
-import { contains, isWithinAny, joined, type Range, within } from "./range.ts";
+import { contains, isWithinAny, joined, type Range, randomBlock, within } from "./range.ts";
 import { type Block, blockSize, floatingMax, type Usage } from "./record.ts";
 import { decodeAllocation, encodeAllocation, hex8 } from "./wire.ts";
 
@@ -29,6 +30,8 @@ export const restMs: Millis = 60_000;
 const freedMax = 65_536;
 /** The most addresses that a host is assumed to give before others learn of them. More would exhaust small ranges. */
 const untoldMax = 32;
+/** Draws of a random address. If they all fail, our ranges are nearly full. */
+const drawsMax = 8;
 /** Ranges for which it is remembered how far they are given. */
 const cursorsMax = 4_096;
 
@@ -282,10 +285,16 @@ export class AssignedAddresses {
     }
   }
 
-  /** Which address of `ours` (sorted) goes next; `undefined` when all are used, rest, are leased, or may not be chosen. */
-  pick(ours: readonly Range[], now: Millis): Ipv4 | undefined {
+  /**
+   * Which address of `ours` (sorted) goes next; `undefined` when all are used, rest, are leased, or may not be chosen. A cautious
+   * host passes `random`: it may have given a block away and forgotten it, and the receiver uses the lowest addresses. So it
+   * continues after an address of its own, or begins at a random place.
+   */
+  pick(ours: readonly Range[], now: Millis, random?: Random): Ipv4 | undefined {
     this.restUntold(ours, now);
     const fresh = this.#lowestNeverGiven(ours);
+    if (random && fresh !== undefined)
+      return this.#afterGiven(ours) ?? this.#leastRecentlyFreed(ours, now, false) ?? this.#drawn(ours, random) ?? fresh;
     if (fresh !== undefined && (this.#begun.get(blockOf(fresh)) ?? 0) > 0) return fresh;
     return this.#leastRecentlyFreed(ours, now, false) ?? fresh;
   }
@@ -302,10 +311,35 @@ export class AssignedAddresses {
     return undefined;
   }
 
+  #wasGiven(address: Ipv4): boolean {
+    return this.isUsed(address) || this.#freed.has(address);
+  }
+
+  #isFresh(address: Ipv4): boolean {
+    return !this.#wasGiven(address) && isChoosable(address);
+  }
+
+  /** The lowest address that was never given, and follows one of its block that was. */
+  #afterGiven(ours: readonly Range[]): Ipv4 | undefined {
+    for (const block of [...this.#begun.keys()].toSorted((a, b) => a - b))
+      for (const { start, end } of within(ours, { start: block, end: block + blockSize }))
+        for (let address = start + 1; address < end; address++)
+          if (this.#wasGiven(address - 1) && this.#isFresh(address)) return address;
+    return undefined;
+  }
+
+  #drawn(ours: readonly Range[], random: Random): Ipv4 | undefined {
+    for (let draw = 0; draw < drawsMax; draw++) {
+      const address = randomBlock(ours, 1, random)?.start;
+      if (address !== undefined && this.#isFresh(address)) return address;
+    }
+    return undefined;
+  }
+
   #lowestNeverGiven(ours: readonly Range[]): Ipv4 | undefined {
     for (const { start, end } of ours) {
       let address = this.#givenUpTo.get(start) ?? start;
-      while (address < end && (this.isUsed(address) || this.#freed.has(address) || !isChoosable(address))) address++;
+      while (address < end && !this.#isFresh(address)) address++;
       if (this.#givenUpTo.size >= cursorsMax) this.#givenUpTo.clear();
       this.#givenUpTo.set(start, address);
       if (address < end) return address;

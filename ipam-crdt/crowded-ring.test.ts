@@ -23,7 +23,7 @@ function mesh() {
   for (const index of [honest, hostile]) world.crash(world.node(index));
   world.runFor(1_000);
   const node = world.node(admin);
-  world.step(node, { kind: "peers", present: authority.members });
+  world.step(node, { kind: "peers", present: authority.admitted });
   const status = () => node.ipam!.status();
   const meshId = status().meshId!;
   const send = (message: Parameters<typeof encodeMessage>[1]) =>
@@ -46,7 +46,7 @@ function mesh() {
     node.disk.write(records.map(({ id, bytes }) => ({ key: `${ringKindName}/${id}`, value: bytes })));
     world.start(node);
     world.runFor(11_000);
-    world.step(node, { kind: "peers", present: authority.members });
+    world.step(node, { kind: "peers", present: authority.admitted });
   };
   return { world, send, transfer, deliver, store, recordsOf };
 }
@@ -89,7 +89,7 @@ test("members that fill the ring with high epochs displace no token of an admin"
   const [founder, ...members] = [1, 2, 3].map((seed) => identityOf(crypto, new Uint8Array(32).fill(seed)));
   const authority = new Roles();
   authority.appointed.add(founder!.key);
-  for (const { key } of [founder!, ...members]) authority.members.add(key);
+  for (const { key } of [founder!, ...members]) authority.admitted.add(key);
   const genesis = newGenesis(crypto, range, founder!.key);
   const kind = ringKind(genesis, authority);
   // A small total, because 262,144 records take too long.

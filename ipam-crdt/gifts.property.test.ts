@@ -35,6 +35,7 @@ const authority: Authority = {
   isAdmin: (peer) => keys.indexOf(peer) === 0 || keys.indexOf(peer) === 1,
   admins: () => [],
   dismissals: () => new Map(),
+  members: () => keys.map((peer) => ({ peer })),
   wasMember: (peer) => keys.includes(peer),
 };
 const range = { address: 0x0a090000, prefixLength: 28 };

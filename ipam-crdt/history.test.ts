@@ -47,7 +47,7 @@ class Mesh {
 
   #admit(): Identity {
     const host = identityOf(crypto, this.#random.bytes(32));
-    this.#roles.members.add(host.key);
+    this.#roles.admitted.add(host.key);
     this.present.set(host.key, host);
     return host;
   }

@@ -37,7 +37,7 @@ function genesisOf(disk: DurableState): Genesis {
 /** A mesh of three hosts with a ring. The attacker has stolen an admin's key. */
 function mesh(): World {
   const world = divided(3);
-  for (const keys of [world.roles.members, world.roles.appointed]) keys.add(member.key);
+  for (const keys of [world.roles.admitted, world.roles.appointed]) keys.add(member.key);
   world.runFor(20_000);
   return world;
 }
@@ -111,7 +111,7 @@ test("a host can still be removed after addresses went to thousands of invented 
 test("a member takes nothing, through partitions, lost messages and the ejection of another host", () => {
   for (let seed = 1; seed <= 25; seed++) {
     const world = started(5, small, { admins: 2, seed });
-    world.roles.members.add(member.key);
+    world.roles.admitted.add(member.key);
     const random = seededRandom(seed);
     const lie = () => {
       const prefixLength = 24 + randomBelow(random, 9);
@@ -148,7 +148,7 @@ test("a member takes nothing, through partitions, lost messages and the ejection
 
 test("the records of a member that signs thousands stay few, and harm no other", () => {
   const world = started(3, small);
-  world.roles.members.add(member.key);
+  world.roles.admitted.add(member.key);
   for (const index of [1, 2]) world.allocate(world.node(index), "before");
   world.runFor(10_000);
   const gifts = Array.from({ length: 5_000 }, (_, i) => ({
@@ -174,7 +174,7 @@ test("a host that joins takes no ring that a member invented", () => {
   world.start(joiner);
   const invented = newGenesis(crypto, small, member.key);
   const ring = new Ring(invented, { crypto, identity: member, durable: new MemoryDisk() }, allAdmins);
-  world.roles.members.add(member.key);
+  world.roles.admitted.add(member.key);
   const records = encodeRecords(
     ring.write({ kind: "usage", floating: [], borrowed: [], blocks: [] }, { version: 1 }).added,
   );

@@ -15,6 +15,8 @@ import type { Range } from "./range.ts";
 export interface Authority {
   isAdmin(peer: PeerKey): boolean;
   admins(): readonly PeerKey[];
+  /** With the admins, and without ejected hosts. */
+  members(): readonly { readonly peer: PeerKey }[];
   /** The dismissed admins, each with the id of the record that dismisses it. */
   dismissals(): ReadonlyMap<PeerKey, string>;
   wasMember(peer: PeerKey): boolean;
@@ -186,6 +188,8 @@ export interface DuplicateAddress {
 /** A snapshot for the API and `weave status ipam`. */
 export interface IpamStatus {
   readonly state: IpamState;
+  /** Not every member has answered since the launch, so this host gives only small, randomly placed blocks. */
+  readonly isCautious: boolean;
   readonly range: Cidr | undefined;
   /** Undefined while there is no ring. */
   readonly mode: MeshMode | undefined;

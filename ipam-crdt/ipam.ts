@@ -75,7 +75,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     const { identity, range } = options;
     this.#self = identity.key;
     this.#present = new Set([identity.key]);
-    this.#storeCheck = new StoreCheck(deps.random);
+    this.#storeCheck = new StoreCheck(deps.random, () =>
+      deps.authority.members().flatMap(({ peer }) => (peer === identity.key ? [] : [peer])),
+    );
     this.#replica = new Replica(deps, identity, this.#outbox);
     this.#assigned = new AssignedAddresses(this.#outbox);
     this.#ringAdmin = new RingAdmin(this.#replica, this.#outbox, (...args) => this.#reconciler.takeOver(...args));
@@ -84,6 +86,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       range,
       defaultSubnet: options.defaultSubnet,
       nameOf: deps.labelOf,
+      random: deps.random,
     });
     this.#reconciler = new Reconciler(this.#replica, this.#assigned);
     this.#gracefulLeave = new GracefulLeave(this.#replica, this.#assigned, this.#outbox);
@@ -96,6 +99,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       gracefulLeave: this.#gracefulLeave,
       foreignMeshes: this.#foreignMeshes,
       channel: this.channelState,
+      random: deps.random,
       adopt: (genesis) => this.#adopt(genesis),
     });
   }
@@ -122,6 +126,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       case "members-changed":
         this.#replica.reviewAuthors();
         this.#ringAdmin.membersChanged();
+        this.#storeCheck.membersChanged();
         break;
       case "found":
         this.#found(input.range);
@@ -136,6 +141,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         this.#storeCheck.liftFence();
         // The twin may have given addresses to containers and to hosts.
         if (this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
+        this.#storeCheck.beCautious();
         break;
       case "request":
         if (input.body.kind === "leave") this.#gracefulLeave.request(input.request);
@@ -165,6 +171,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     return statusOf({
       now: this.#now,
       state: this.#state(),
+      isCautious: this.#storeCheck.isCautious,
       replica: this.#replica,
       assigned: this.#assigned,
       present: this.#present,
@@ -227,6 +234,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       this.#outbox.event("warn", "range-ignored", facts);
     }
     if (hasTargets || this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
+    this.#storeCheck.beCautious();
   }
 
   #setPresent(present: ReadonlySet<PeerKey>): void {
@@ -268,8 +276,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #advanceWithRing(now: Millis): void {
     this.#announce();
     this.#noticeOldStore(now);
+    // Before `advance`, which waits for the peers that were asked; and after it, when further members may be asked.
     this.#messages.askForRecords(now, this.#self);
     if (this.#storeCheck.advance(now)) {
+      this.#messages.askForRecords(now, this.#self);
       const { state } = this.#storeCheck;
       this.#outbox.event(state === "unconfirmed" ? "warn" : "info", `store-${state}`);
       if (this.#storeCheck.mayGive) this.#allocator.caughtUp(this.#moment(now));
@@ -312,6 +322,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   }
 
   #moment(now: Millis): Moment {
-    return { now, mayGive: this.#storeCheck.mayGive, left: this.#gracefulLeave.left, present: this.#present };
+    const { mayGive, isCautious } = this.#storeCheck;
+    return { now, mayGive, isCautious, left: this.#gracefulLeave.left, present: this.#present };
   }
 }

@@ -7,11 +7,12 @@
  */
 import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import { holderText, mayOwn } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import { donatedBlock, ephemeralGiftMax } from "./donation.ts";
+import { cautiousBlock, donatedBlock, ephemeralGiftMax } from "./donation.ts";
 import type { ForeignMeshes } from "./foreign-meshes.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
@@ -35,6 +36,7 @@ export interface MessagesParts {
   readonly spaceRequests: SpaceRequests;
   readonly gracefulLeave: GracefulLeave;
   readonly foreignMeshes: ForeignMeshes;
+  readonly random: Random;
   /** How rings are compared. */
   readonly channel: ChannelState;
   /** Takes over the ring of another host; false when it is not for this host. */
@@ -154,7 +156,7 @@ export class Messages {
 
   /** Gives space if it can, and returns the answer. */
   #donate(now: Millis, from: PeerKey, message: Of<"space-request">): Of<"space-answer"> {
-    const { replica, assigned, outbox, storeCheck, gracefulLeave } = this.#parts;
+    const { replica, assigned, outbox, storeCheck, gracefulLeave, random } = this.#parts;
     const { number, address, prefixLength } = message;
     const answer = { kind: "space-answer", number, records: none, inUse: false, busy: false, holder: "" } as const;
     const mayGive = storeCheck.mayGive && replica.mayGiveMore && this.#present.has(from);
@@ -171,6 +173,8 @@ export class Messages {
     const most = isEphemeral ? ephemeralGiftMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
     const blockOf = (keepsLeases: boolean) => {
       const busy = single ? [] : assigned.busyRanges(now, keepsLeases);
+      if (storeCheck.givesSmallBlocks)
+        return cautiousBlock(replica.owned(), busy, { address, prefixLength }, random, most);
       return donatedBlock(replica.owned(), busy, { address, prefixLength }, most);
     };
     const block = blockOf(true) ?? (message.sparesLeases ? undefined : blockOf(false));

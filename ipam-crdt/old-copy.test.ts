@@ -1,9 +1,10 @@
 /** A host whose disk was restored to an earlier copy does not give out the same addresses again. */
 import { describe, expect, it } from "vitest";
-import { parseCidr } from "../base/address.ts";
+import { type Cidr, parseCidr } from "../base/address.ts";
+import { standInCrypto } from "../crypto/stand-in.ts";
 import type { IpamStatus } from "./ipam-types.ts";
-import { addressIn, allocated, divided, small, takeOver } from "./testing/started-world.ts";
-import type { World } from "./testing/world.ts";
+import { addressIn, allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
+import { World } from "./testing/world.ts";
 
 function statusOf(world: World, index: number): IpamStatus {
   return world.node(index).ipam?.status() as IpamStatus;
@@ -137,4 +138,90 @@ describe("an old copy of the store", () => {
     expect(addressIn(allocated(world, 0, "d", undefined, 2_000))).toMatch(/\/24$/);
     expect(world.node(0).ipam?.status().state).toBe("unconfirmed");
   });
+});
+
+describe("an old copy of the store, while the only host that knows better is off", () => {
+  /** h1 forgets that it gave h2 half of the range, where h2 has 20 containers. h3 knows nothing of it. */
+  function forgetful(seed: number, subnet?: Cidr): World {
+    const world = started(3, range, { seed });
+    world.runFor(4_000);
+    world.partition([0, 0, 1]);
+    restore(world, 0, () => {
+      addressIn(allocated(world, 1, "first", undefined, 1_000));
+      for (let i = 0; i < 20; i++) world.allocate(world.node(1), `known${i}`, subnet);
+      world.runFor(1_000);
+      world.partition([0, 1, 0]);
+    });
+    world.runFor(1_000);
+    return world;
+  }
+
+  it.each([1, 2, 3, 4, 5, 6])("gives another host a small block at once, which stays in use (seed %i)", (seed) => {
+    const world = forgetful(seed);
+    for (let i = 0; i < 20; i++) addressIn(allocated(world, 2, `new${i}`, undefined, 200));
+    expect(owned(world, 0, 2)).toBe(256);
+    world.partition([0, 0, 0]);
+    world.runFor(20_000);
+    expect(world.violations).toEqual([]);
+    for (const index of [0, 1, 2]) expect(statusOf(world, index)).toMatchObject({ disputed: [], isCautious: false });
+    for (const [address, holder] of world.held)
+      expect(statusOf(world, 0).ownerOf(address)).toBe(world.keyOf(holder.startsWith("h2") ? 1 : 2));
+  });
+
+  it("gives its own containers other addresses than the first ones of a subnet", () => {
+    const subnet = parseCidr("10.44.0.0/16") as Cidr;
+    const world = forgetful(1, subnet);
+    for (let i = 0; i < 100; i++) addressIn(allocated(world, 0, `own${i}`, subnet, 1));
+    expect(world.violations).toEqual([]);
+  });
+
+  it("adds few tokens, however long that lasts", () => {
+    const world = forgetful(1);
+    for (let i = 0; i < 1_000; i++) world.allocate(world.node(2), `new${i}`);
+    world.runFor(5_000);
+    expect(world.held.size).toBe(1_021);
+    expect(statusOf(world, 0).tokens).toBeLessThanOrEqual(9);
+  });
+
+  it("gives half of its addresses again when that host is removed", () => {
+    const world = forgetful(1);
+    world.roles.admitted.delete(world.keyOf(1));
+    world.step(world.node(0), { kind: "members-changed" });
+    addressIn(allocated(world, 2, "new"));
+    expect(owned(world, 0, 2)).toBe(2 ** 19);
+  });
+});
+
+it("a founder that has forgotten all other members gives a small block to a new one", () => {
+  const world = new World(1, standInCrypto, 3, () => ({ range }));
+  const launch = (index: number) => {
+    world.roles.admitted.add(world.keyOf(index));
+    world.step(world.node(0), { kind: "members-changed" });
+    world.start(world.node(index));
+  };
+  world.roles.admitted.clear();
+  launch(0);
+  restore(world, 0, () => {
+    launch(1);
+    addressIn(allocated(world, 1, "known"));
+    world.crash(world.node(1));
+    world.roles.admitted.delete(world.keyOf(1));
+  });
+  launch(2);
+  addressIn(allocated(world, 2, "new"));
+  expect(owned(world, 0, 2)).toBe(256);
+  expect(world.violations).toEqual([]);
+});
+
+it("a launched host is cautious until each of many members has answered, though they never run at the same time", () => {
+  const world = started(12);
+  world.runFor(4_000);
+  world.crash(world.node(11));
+  restore(world, 0, () => {});
+  world.runFor(30_000);
+  expect(statusOf(world, 0)).toMatchObject({ state: "ready", isCautious: true });
+  world.crash(world.node(10));
+  world.start(world.node(11));
+  world.runFor(2_000);
+  expect(statusOf(world, 0).isCautious).toBe(false);
 });

@@ -6,6 +6,7 @@
 
 import { type Cidr, cidrSize, formatCidr, type Ipv4, networkOf } from "../base/address.ts";
 import { formatIpv6Prefix } from "../base/ipv6.ts";
+import { type Random, randomBelow } from "../base/random.ts";
 
 export interface Range {
   readonly start: Ipv4;
@@ -97,6 +98,20 @@ export function largestAlignedBlock(range: Range): Range | undefined {
   for (let size = 2 ** Math.floor(Math.log2(range.end - range.start)); size >= 1; size /= 2) {
     const end = range.end - (range.end % size);
     if (end - size >= range.start) return { start: end - size, end };
+  }
+  return undefined;
+}
+
+/** One of the aligned blocks of `size` addresses inside `ranges`, each as likely as the others; undefined: none fits. */
+export function randomBlock(ranges: readonly Range[], size: number, random: Random): Range | undefined {
+  const numbers = ranges
+    .map(({ start, end }) => ({ start: Math.ceil(start / size), end: Math.floor(end / size) }))
+    .filter(({ start, end }) => start < end);
+  if (numbers.length === 0) return undefined;
+  let skipped = randomBelow(random, sizeOf(numbers));
+  for (const { start, end } of numbers) {
+    if (skipped < end - start) return { start: (start + skipped) * size, end: (start + skipped + 1) * size };
+    skipped -= end - start;
   }
   return undefined;
 }

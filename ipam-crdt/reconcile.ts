@@ -13,6 +13,7 @@ import {
   isWithinAny,
   joined,
   overlapping,
+  overlaps,
   type Range,
   rangeOf,
   within,
@@ -73,8 +74,8 @@ export class Reconciler {
   }
 
   /**
-   * Ends disputes: all but the first claimant give the addresses to that one, except for those that containers of
-   * theirs have. These follow when they are released.
+   * Ends disputes: all but the first claimant give the addresses to that one, except for those that containers of theirs have.
+   * The first claimant gives these to them. An address that two containers have stays disputed until one releases it.
    */
   yieldDisputed(): void {
     const self = this.#replica.identity.key;
@@ -82,17 +83,26 @@ export class Reconciler {
     if (disputes.length === 0) return;
     const used = this.#assigned.usedRanges();
     let yielded = 0;
-    for (const { owners, start, end } of disputes) {
-      const [first] = owners;
-      if (first === undefined || first === self || !owners.includes(self)) continue;
-      const unused = without({ start, end }, used)
+    for (const dispute of disputes) {
+      const [first, second] = dispute.owners as readonly [PeerKey, PeerKey];
+      if (!dispute.owners.includes(self)) continue;
+      const offered = first === self ? this.#usedBy(second, dispute).slice(0, yieldedMax) : [dispute];
+      const unused = offered
+        .flatMap((range) => without(range, used))
         .flatMap(alignedBlocks)
         .filter((prefix) => this.#replica.hasRoomFor(prefix))
         .map(rangeOf);
       if (unused.length === 0) continue;
-      this.#replica.assign(unused, first, 0, claims);
+      this.#replica.assign(unused, first === self ? second : first, 0, claims);
       if (++yielded === yieldedMax) return;
     }
+  }
+
+  /** The addresses in `window` that the peer's usage record lists. */
+  #usedBy(peer: PeerKey, window: Range): readonly Range[] {
+    const blocks = this.#replica.ring?.usageOf(peer)?.blocks ?? [];
+    const near = blocks.filter(({ start }) => overlaps({ start, end: start + blockSize }, window));
+    return within(joined(near.flatMap(usedIn).map((start) => ({ start, end: start + 1 }))), window);
   }
 
   /**

@@ -15,6 +15,7 @@ import type { Replica } from "./replica.ts";
 
 export interface StatusParts extends ExplanationParts {
   readonly state: IpamState;
+  readonly isCautious: boolean;
   readonly present: ReadonlySet<PeerKey>;
   readonly idOf: (peer: PeerKey) => HostId;
   readonly pending: IpamStatus["pending"];
@@ -29,6 +30,7 @@ export function statusOf(parts: StatusParts): IpamStatus {
   const set = replica.ring?.records.status();
   return {
     state,
+    isCautious: parts.isCautious,
     range: genesis?.cidr,
     mode: genesis?.mode,
     defaultSubnet: genesis && (defaultSubnet ?? genesis.cidr),

@@ -23,7 +23,7 @@ function asked(storeCheck: StoreCheck, from: number, until: number): { at: numbe
 
 describe("a question about our record", () => {
   it("is asked again, ever less often, also after the router went on unconfirmed", () => {
-    const storeCheck = new StoreCheck(seededRandom(1));
+    const storeCheck = new StoreCheck(seededRandom(1), () => [peer]);
     storeCheck.begin(0);
     const moments = asked(storeCheck, 0, 100_000).map(({ at }) => at);
     expect(moments.slice(0, 5)).toEqual([0, 250, 750, 1_750, 3_750]);
@@ -32,7 +32,7 @@ describe("a question about our record", () => {
   });
 
   it("is answered only when no part of an answer is missing, whatever came first", () => {
-    const storeCheck = new StoreCheck(seededRandom(1));
+    const storeCheck = new StoreCheck(seededRandom(1), () => [peer]);
     storeCheck.begin(0);
     const [first] = asked(storeCheck, 0, 100);
     const number = first?.number as number;
@@ -48,7 +48,7 @@ describe("a question about our record", () => {
   });
 
   it("never mixes parts of two answers, and takes a late one", () => {
-    const storeCheck = new StoreCheck(seededRandom(1));
+    const storeCheck = new StoreCheck(seededRandom(1), () => [peer]);
     storeCheck.begin(0);
     const [first, second] = asked(storeCheck, 0, 300).map(({ number }) => number);
     storeCheck.answered(301, peer, { number: first as number, part: 1, more: false }, true);
@@ -61,7 +61,7 @@ describe("a question about our record", () => {
   });
 
   it("answered by peers without a ring alone leaves the store unconfirmed, until one has a ring", () => {
-    const storeCheck = new StoreCheck(seededRandom(1));
+    const storeCheck = new StoreCheck(seededRandom(1), () => [peer]);
     storeCheck.begin(0);
     const [first] = asked(storeCheck, 0, 10);
     storeCheck.answered(11, peer, { number: first?.number as number, part: 0, more: false }, false);

@@ -7,6 +7,9 @@
  * `patienceMs` the router goes on as `unconfirmed`, and still asks peers that come later. A router that knows no other host does not
  * ask. So the check needs one reachable neighbour that has the newer records.
  *
+ * The only host that has them may be off, and nothing waits for it. So a router that was launched with a ring stays *cautious*
+ * until every member has answered, `askedMax` at a time: it gives addresses only in small, randomly placed blocks (decision 0125).
+ *
  * A fenced router, of which a clone runs, gives no addresses until the fence lifts. Then it checks its store again.
  */
 import type { PeerKey } from "../base/host-id.ts";
@@ -57,10 +60,18 @@ export class StoreCheck {
   #firstAnswerAt: Millis | undefined;
   /** Begins anywhere at each launch, so that an answer to an earlier launch does not count when it is replayed. */
   #number: number;
-  /** The question to each peer; answered ones are kept, so that no peer is asked twice in a round. */
+  /** The question to each peer; answered ones are kept until the store is confirmed, so that no peer is asked twice. */
   #asked = new Map<PeerKey, Question>();
 
-  constructor(random: Random) {
+  /** The peers that answered in this round, also if they are absent now. */
+  #answered = new Set<PeerKey>();
+  /** The members that have not answered. Undefined: all had, or the store began with this launch. */
+  #awaited: Set<PeerKey> | undefined;
+  #wasAlone = false;
+  readonly #otherMembers: () => readonly PeerKey[];
+
+  constructor(random: Random, otherMembers: () => readonly PeerKey[]) {
+    this.#otherMembers = otherMembers;
     this.#number = random.uint32() >>> 1;
   }
 
@@ -71,6 +82,31 @@ export class StoreCheck {
   /** Own records may be written and addresses given. */
   get mayGive(): boolean {
     return !this.#fenced && (this.#state === "confirmed" || this.#state === "unconfirmed");
+  }
+
+  /** A member that has not answered may own addresses that our store calls ours. */
+  get isCautious(): boolean {
+    return this.#awaited !== undefined && this.#awaited.size > 0;
+  }
+
+  /** Also for the whole launch if the store knew no other member: it may have forgotten all that could answer. */
+  get givesSmallBlocks(): boolean {
+    return this.#awaited !== undefined;
+  }
+
+  /** Our store may be an old copy. Call it after `begin`. */
+  beCautious(): void {
+    this.#wasAlone = this.#otherMembers().length === 0;
+    this.#awaited = this.#unanswered();
+  }
+
+  /** We await the answers of new members too, and no longer those of ejected ones. */
+  membersChanged(): void {
+    this.#awaited &&= this.#unanswered();
+  }
+
+  #unanswered(): Set<PeerKey> {
+    return new Set(this.#otherMembers().filter((member) => !this.#answered.has(member)));
   }
 
   /** Whether containers of ours may have addresses that a newer record with our key calls free. */
@@ -92,10 +128,10 @@ export class StoreCheck {
   }
 
   wakeAt(): Millis {
-    if (this.#fenced || this.#state === "confirmed") return never;
+    if (this.#fenced) return never;
     const open = [...this.#asked.values()].filter(({ answer }) => answer !== "ring");
     const again = Math.min(...open.map(({ againAt }) => againAt));
-    if (this.#state === "unconfirmed") return again;
+    if (this.mayGive) return again;
     const last = this.#firstAnswerAt === undefined ? never : this.#firstAnswerAt + this.#stragglersMs;
     return Math.min(this.#startedAt + this.#patienceMs, last, again);
   }
@@ -111,6 +147,7 @@ export class StoreCheck {
     const wasAsking = this.#state === "confirming";
     this.#state = "quarantined";
     if (!wasAsking) this.#startNewRound(now);
+    this.beCautious();
     return true;
   }
 
@@ -118,6 +155,7 @@ export class StoreCheck {
     this.#startedAt = now;
     this.#firstAnswerAt = undefined;
     this.#asked = new Map();
+    this.#answered = new Set();
   }
 
   /** The peers to ask now, with the number of the question. */
@@ -126,11 +164,12 @@ export class StoreCheck {
     present: ReadonlySet<PeerKey>,
     self: PeerKey,
   ): readonly { readonly to: PeerKey; readonly number: number }[] {
-    for (const key of this.#asked.keys()) if (!present.has(key)) this.#asked.delete(key);
-    if (this.#fenced || this.#state === "confirmed") return [];
+    const toAsk = this.#state === "confirmed" ? this.#awaited : present;
+    for (const key of this.#asked.keys()) if (!present.has(key) || !toAsk?.has(key)) this.#asked.delete(key);
+    if (this.#fenced || !toAsk) return [];
     const questions: { to: PeerKey; number: number }[] = [];
-    for (const to of present) {
-      if (to === self) continue;
+    for (const to of toAsk) {
+      if (to === self || !present.has(to)) continue;
       const question = this.#asked.get(to) ?? this.#newQuestion(now);
       if (!question || question.answer === "ring" || now < question.againAt) continue;
       this.#asked.set(to, question);
@@ -172,6 +211,8 @@ export class StoreCheck {
     if (!more) parts.count = part + 1;
     if (parts.came.size !== parts.count) return;
     asked.answer = hasRing ? "ring" : "no-ring";
+    this.#answered.add(from);
+    this.#awaited?.delete(from);
     if (hasRing) this.#firstAnswerAt ??= now;
   }
 
@@ -188,6 +229,7 @@ export class StoreCheck {
         this.#state = "confirmed";
       else if (now >= this.#startedAt + this.#patienceMs) this.#state = answered ? "confirmed" : "unconfirmed";
     }
+    if (this.mayGive && this.#awaited?.size === 0 && !this.#wasAlone) this.#awaited = undefined;
     return this.#state !== before;
   }
 }

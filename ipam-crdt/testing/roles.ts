@@ -8,6 +8,7 @@ const noTerms: HostTerms = { networks: undefined, ephemeralSeconds: undefined };
 export const allAdmins: Authority = {
   isAdmin: () => true,
   admins: () => [],
+  members: () => [],
   dismissals: () => new Map(),
   wasMember: () => true,
   termsOf: () => noTerms,
@@ -17,12 +18,13 @@ export const allAdmins: Authority = {
 export class Roles implements Authority {
   readonly appointed = new Set<PeerKey>();
   readonly dismissed = new Set<PeerKey>();
-  readonly members = new Set<PeerKey>();
+  readonly admitted = new Set<PeerKey>();
   readonly terms = new Map<PeerKey, HostTerms>();
   termsOf = (peer: PeerKey): HostTerms => this.terms.get(peer) ?? noTerms;
   isAdmin = (peer: PeerKey): boolean => this.appointed.has(peer) && !this.dismissed.has(peer);
   admins = (): readonly PeerKey[] => [...this.appointed].filter(this.isAdmin);
+  members = (): readonly { readonly peer: PeerKey }[] => Array.from(this.admitted, (peer) => ({ peer }));
   dismissals = (): ReadonlyMap<PeerKey, string> =>
     new Map(Array.from(this.dismissed, (peer) => [peer, peer.slice(0, 32)]));
-  wasMember = (peer: PeerKey): boolean => this.members.has(peer);
+  wasMember = (peer: PeerKey): boolean => this.admitted.has(peer);
 }

@@ -99,7 +99,7 @@ export class World {
       const identity = identityOf(crypto, seededRandom(1000 + i).bytes(32));
       this.nodes.push(new WorldNode(i, identity, options(i)));
       this.groups.push(0);
-      this.roles.members.add(identity.key);
+      this.roles.admitted.add(identity.key);
       if (this.node(i).founds) this.roles.appointed.add(identity.key);
     }
   }

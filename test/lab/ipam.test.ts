@@ -3,7 +3,7 @@
  * for users' own and after a restart; addresses of containers that outlived their router's state; other ranges and
  * other meshes refused with the way out named at both ends; and `weave ipam`. Most of it is of the full run.
  */
-import { readdir, rm } from "node:fs/promises";
+import { cp, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
@@ -106,6 +106,55 @@ describe.runIf(isFull)("addresses in a mesh of 3 hosts", () => {
     await until(() => reaches("h1c1", address), { ...patient, what: "h1c1 to reach it" });
     expect((await explain("h3", old.id)).answer.peer?.addresses).toBe(0);
     expect((await lab.exec("h1", "weave", "ipam", "unknown")).status).toBe(4);
+  });
+});
+
+describe.runIf(isFull)("a host that is restored while the host that knows better is off", () => {
+  const lab = meshLab({ hosts: 3 });
+  const { attach } = commandsOf(lab);
+  /** A part of the range that h1 owns. */
+  const subnet = "10.33.0.0/16";
+  const add = async (host: string, name: string, request: string) =>
+    withoutPrefix((await attach(host, "--interface", name, request)).addresses.at(-1));
+  const ownedByH3 = async () =>
+    (await lab.json<IpamView>("h3", "status", "ipam")).owners.find(({ name }) => name === "h3")?.addresses ?? 0;
+  const isReadyWith = async (host: string, other: string) => {
+    const { state, owners } = await lab.json<IpamView>(host, "status", "ipam");
+    return state === "ready" && owners.some(({ name, reachable }) => name === other && reachable);
+  };
+  const awaitBoth = (a: string, b: string) =>
+    until(async () => (await isReadyWith(a, b)) && isReadyWith(b, a), { ...patient, what: `${a} and ${b} to meet` });
+  const warningsOn = async (host: string) => (await lab.json<StatusView>(host, "status")).router.warnings;
+
+  test("gives a small block, and the status names a duplicate when the hosts meet", async () => {
+    const state = join(hostNamed(await readLab(lab.name), "h1").folder, "state");
+    await labKill(lab.name, "h3", "router");
+    await labKill(lab.name, "h1", "router");
+    await cp(state, `${state}-backup`, { recursive: true });
+    await labStart(lab.name, "h1");
+    await awaitBoth("h1", "h2");
+    const address = await add("h2", "second", `net:${subnet}`);
+    await labKill(lab.name, "h2", "router");
+    await labKill(lab.name, "h1", "router");
+    for (const entry of await readdir(state)) await rm(join(state, entry), { recursive: true });
+    await cp(`${state}-backup`, state, { recursive: true });
+    await labStart(lab.name, "h1");
+    await labStart(lab.name, "h3");
+    await awaitBoth("h1", "h3");
+
+    const before = await ownedByH3();
+    const other = await add("h3", "second", `net:${subnet}`);
+    expect((await ownedByH3()) - before).toBe(256);
+    // By chance both have the same address once in 256 times.
+    if (other !== address) await add("h3", "third", `ip:${address}/16`);
+
+    await labStart(lab.name, "h2", { connected: true });
+    const named = `containers on h2 and h3 have the same address ${address}. Run weave ipam`;
+    for (const host of ["h1", "h2", "h3"])
+      await until(async () => (await warningsOn(host)).some((text) => text.includes(named)), {
+        ...patient,
+        what: `${host} to name the duplicate`,
+      });
   });
 });
 
