@@ -31,14 +31,15 @@ describe("a container that runs on unseen", () => {
 
 describe("a freed address", () => {
   it("rests before another container gets it, of whatever host", () => {
-    const ledger = new AddressLedger();
-    ledger.give(0, c1, address, range, false);
-    ledger.release(1_000, c1);
+    const give = (at: number, holder: typeof c1) => {
+      const ledger = new AddressLedger();
+      ledger.give(0, c1, address, range, false);
+      ledger.release(1_000, c1);
+      return ledger.give(at, holder, address, range, false);
+    };
     const elsewhere = { host: 1, container: "c1" };
-    for (const other of [c2, elsewhere]) {
-      expect(ledger.give(58_000, other, address, range, false)).toMatch(/was freed by h1\/c1 57000 ms ago/);
-    }
-    expect(ledger.give(61_000, c2, address, range, false)).toBeUndefined();
+    for (const other of [c2, elsewhere]) expect(give(58_000, other)).toMatch(/was freed by h1\/c1 57000 ms ago/);
+    expect(give(61_000, c2)).toBeUndefined();
   });
 });
 

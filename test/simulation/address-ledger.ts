@@ -23,12 +23,14 @@ const toldWithinMs: Millis = 500;
 export class AddressLedger {
   /** Answers that gave an address. */
   given = 0;
-  readonly #holders = new Map<Ipv4, Holder>();
+  /** More than one holder only after a rule was broken. */
+  readonly #holders = new Map<Ipv4, readonly Holder[]>();
   readonly #held = new Map<string, Ipv4>();
   readonly #givenAt = new Map<Ipv4, Millis>();
   /** No container has them, but a router may count them as used or resting. */
   readonly #forgotten = new Set<Ipv4>();
   readonly #doubted: Range[] = [];
+  readonly #changes: { readonly host: number; readonly address: Ipv4; readonly at: Millis }[] = [];
   #orphans = 0;
   readonly #freedAt = new Map<Ipv4, Holder & { readonly at: Millis }>();
 
@@ -59,20 +61,62 @@ export class AddressLedger {
     return this.#held.get(nameOf(holder));
   }
 
-  holdings(): Iterable<[Ipv4, Holder]> {
-    return this.#holders;
+  holdings(): readonly (readonly [Ipv4, Holder])[] {
+    return [...this.#holders].flatMap(([address, holders]) => holders.map((holder) => [address, holder] as const));
+  }
+
+  duplicates(): ReadonlyMap<Ipv4, readonly Holder[]> {
+    return new Map([...this.#holders].filter(([, holders]) => holders.length > 1));
+  }
+
+  resting(now: Millis): readonly Ipv4[] {
+    return [...this.#freedAt].flatMap(([address, { at }]) => (now - at < restMs ? address : []));
+  }
+
+  /** The hosts whose containers have the address, or released it last. */
+  hostsOf(address: Ipv4): readonly number[] {
+    return [...(this.#holders.get(address) ?? []), this.#freedAt.get(address)].flatMap((one) => one?.host ?? []);
+  }
+
+  /** The addresses that the host assigned or released from then on. */
+  changedSince(host: number, at: Millis): readonly Ipv4[] {
+    return this.#changes.flatMap((change) => (change.host === host && change.at >= at ? change.address : []));
   }
 
   /** An answer gave `address` to `holder`; gives the rule that this breaks, if any. `chosen`: the caller named it. */
   give(now: Millis, holder: Holder, address: Ipv4, range: Cidr, chosen: boolean): string | undefined {
     this.given++;
     const name = nameOf(holder);
-    const text = formatIpv4(address);
-    const other = this.#holders.get(address);
     // A container may claim an address whose owner the store forgot: the store cannot know that it was another one.
-    const reclaimed = chosen && other?.orphan !== undefined && other.host === holder.host;
-    if (other && nameOf(other) !== name && other.orphan !== name && !reclaimed)
-      return `${text} given to ${name} while ${nameOf(other)} holds it`;
+    const isSame = (other: Holder) =>
+      nameOf(other) === name ||
+      other.orphan === name ||
+      (chosen && other.orphan !== undefined && other.host === holder.host);
+    const holders = this.#holders.get(address) ?? [];
+    const others = holders.filter((other) => !isSame(other));
+    const isNew = others.length === holders.length;
+    const broken =
+      isNew && others[0]
+        ? `${formatIpv4(address)} given to ${name} while ${nameOf(others[0])} holds it`
+        : this.#brokenBy(now, name, address, range, { chosen, isNew });
+    const before = this.#held.get(name);
+    if (before !== undefined && before !== address && !chosen) this.#remove(before, holder);
+    if (isNew) this.#changes.push({ host: holder.host, address, at: now });
+    this.#holders.set(address, [...others, holder]);
+    this.#held.set(name, address);
+    this.#givenAt.set(address, now);
+    this.#forgotten.delete(address);
+    return broken;
+  }
+
+  #brokenBy(
+    now: Millis,
+    name: string,
+    address: Ipv4,
+    range: Cidr,
+    { chosen, isNew }: { readonly chosen: boolean; readonly isNew: boolean },
+  ): string | undefined {
+    const text = formatIpv4(address);
     const before = this.#held.get(name);
     if (before !== undefined && before !== address && !chosen) {
       return `${name} held ${formatIpv4(before)} and was given ${text}: the first one is lost`;
@@ -80,17 +124,19 @@ export class AddressLedger {
     const offset = address - range.address;
     const size = cidrSize(range.prefixLength);
     if (offset <= 0 || offset >= size - 1) return `${text} is no host's address in the range`;
-    if (!chosen && !other && endsIn0Or255(address)) return `${text} was given to ${name}, which did not ask for it`;
+    if (!chosen && isNew && endsIn0Or255(address)) return `${text} was given to ${name}, which did not ask for it`;
     const freed = this.#freedAt.get(address);
     const moved = freed !== undefined && nameOf(freed) !== name;
-    if (moved && !chosen && now - freed.at < restMs) {
+    if (moved && isNew && !chosen && now - freed.at < restMs) {
       return `${text} was freed by ${nameOf(freed)} ${Math.round(now - freed.at)} ms ago and given to ${name}`;
     }
-    this.#holders.set(address, holder);
-    this.#held.set(name, address);
-    this.#givenAt.set(address, now);
-    this.#forgotten.delete(address);
     return undefined;
+  }
+
+  #remove(address: Ipv4, holder: Holder): void {
+    const left = (this.#holders.get(address) ?? []).filter((other) => nameOf(other) !== nameOf(holder));
+    if (left.length > 0) this.#holders.set(address, left);
+    else this.#holders.delete(address);
   }
 
   /** The owner forgot which of these addresses it had assigned, and may let them rest. */
@@ -102,15 +148,17 @@ export class AddressLedger {
   release(now: Millis, holder: Holder): void {
     const address = this.heldBy(holder);
     if (address === undefined) return;
-    this.#holders.delete(address);
+    this.#remove(address, holder);
+    this.#changes.push({ host: holder.host, address, at: now });
     this.#held.delete(nameOf(holder));
     this.#freedAt.set(address, { ...holder, at: now });
   }
 
   /** The router released the address of a container that ran on unseen, so that container counts as gone. */
   endUnseen(holder: Holder, address: Ipv4): void {
-    if (this.#holders.get(address)?.orphan !== nameOf(holder)) return;
-    this.#holders.delete(address);
+    const unseen = this.#holders.get(address)?.find(({ orphan }) => orphan === nameOf(holder));
+    if (!unseen) return;
+    this.#remove(address, unseen);
     this.#freedAt.delete(address);
   }
 
@@ -119,16 +167,17 @@ export class AddressLedger {
    * An address that was assigned a moment ago may be unknown to all others: losing it is not a violation.
    */
   orphan(now: Millis, host: number): void {
-    for (const [address, holder] of this.#holders) {
+    for (const [address, holder] of this.holdings()) {
       if (holder.host !== host || holder.orphan) continue;
       const name = nameOf(holder);
       this.#held.delete(name);
+      this.#remove(address, holder);
       if (now - (this.#givenAt.get(address) ?? 0) < toldWithinMs) {
-        this.#holders.delete(address);
         this.#forgotten.add(address);
         continue;
       }
-      this.#holders.set(address, { host, container: `orphan ${++this.#orphans}`, orphan: name });
+      const orphan = { host, container: `orphan ${++this.#orphans}`, orphan: name };
+      this.#holders.set(address, [...(this.#holders.get(address) ?? []), orphan]);
     }
   }
 
@@ -143,9 +192,9 @@ export class AddressLedger {
 
   /** The host lost everything that it held: it was replaced, or its space was taken over while it was gone. */
   forgetHost(host: number): void {
-    for (const [address, holder] of this.#holders) {
+    for (const [address, holder] of this.holdings()) {
       if (holder.host !== host) continue;
-      this.#holders.delete(address);
+      this.#remove(address, holder);
       this.#held.delete(nameOf(holder));
       this.#forgotten.add(address);
     }

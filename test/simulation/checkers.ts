@@ -14,7 +14,7 @@ export function checkAlways(world: World): void {
   checkNothingTwice(world, statuses);
   for (const [host, status] of statuses) {
     const { fenced } = status.mesh;
-    if (!fenced || world.excuses.concerns(host.identity.key)) continue;
+    if (!fenced || world.wasCloned(host)) continue;
     world.violate(`${host.name} takes itself for a twin: ${fenced.reason}`);
   }
 }

@@ -38,6 +38,29 @@ it("a host that is cloned while it checks its store owns what the clone gave awa
   expect(outcome.eventsByName).toMatchObject({ "space-donated": 2, "store-unconfirmed": 1, "own-space-lost": 1 });
 });
 
+it("a restored host gives no address again while the host that has it is out of reach", () => {
+  const launch = {
+    range: parseCidr("10.32.0.0/12") as Cidr,
+    restartWindowMs: 6_000,
+    discovery: true,
+    connectionLimit: 0,
+  };
+  const steps: readonly Step[] = [
+    { at: 0, launch: 0 },
+    { at: 500, launch: 1 },
+    ...attaches(1_000, 0, 1),
+    { at: 3_000, fault: { kind: "snapshot", host: 0, containers: "found", afterMs: 4_000, forMs: 500 } },
+    ...attaches(4_000, 1, 1),
+    { at: 6_000, fault: { kind: "partition", groups: [[1], [0, 2]], forMs: 30_000 } },
+    { at: 9_000, launch: 2 },
+    ...attaches(25_000, 2, 1),
+  ];
+  const launches = [[], ["h1"], ["h1"]].map((targets) => ({ ...launch, targets }));
+  const outcome = play({ seed: 1, launches, steps, healAt: 36_000, settledAt: 66_000 }, { crypto: standInCrypto });
+  expect(outcome).toMatchObject({ violations: [], answered: 3 });
+  expect(Object.keys(outcome.excused)).toEqual(["restore: two owners"]);
+});
+
 it("a host that is restored while it checks its store lets its own addresses rest, and no others", () => {
   const restored: readonly Step[] = [
     { at: 5_000, fault: { kind: "snapshot", host: 0, containers: "gone", afterMs: 3_000, forMs: 1_000 } },

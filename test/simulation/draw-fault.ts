@@ -41,7 +41,7 @@ export function drawFault(random: Random, kind: FaultKind, hosts: number, spare:
     case "slow-peer":
       return { kind, host, stepMs: between(random, 5, 60), forMs: Math.min(forMs, 6_000) };
     case "clone":
-      return { kind, host, onto: spare, forMs: between(random, 4_000, 8_000) };
+      return { kind, host, onto: spare, forMs: between(random, 4_000, 14_000) };
     case "snapshot":
       return {
         kind,

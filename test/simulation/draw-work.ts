@@ -53,3 +53,16 @@ export function drawWorkAround(random: Random, crash: { host: number; forMs: Mil
   });
   return [...before, ...after];
 }
+
+/** New containers on the copy: one at once, and others while it runs. The original starts one too. */
+export function drawWorkOfClone(
+  random: Random,
+  clone: { host: number; onto: number; forMs: Millis },
+  at: Millis,
+): Step[] {
+  const { host, onto, forMs } = clone;
+  const start = (on: number, container: string, withinMs: Millis): Step => {
+    return { at: at + between(random, 1, withinMs), work: { kind: "attach", host: on, container } };
+  };
+  return [start(onto, "n0", 1), start(onto, "n1", forMs), start(onto, "n2", forMs), start(host, "n3", forMs)];
+}

@@ -13,7 +13,8 @@ function outcomeOf(steps: readonly Step[]): Outcome {
   ]);
   const scenario = { ...drawn, steps: [...start, ...steps], healAt: 60_000, settledAt: 90_000 };
   const outcome = play(scenario, { crypto: standInCrypto });
-  expect(outcome).toMatchObject({ violations: [], excused: false });
+  expect(outcome.violations).toEqual([]);
+  expect(outcome.excused).toEqual({});
   return outcome;
 }
 

@@ -1,44 +1,82 @@
 /**
- * Exceptions where the product promises nothing. A clone and its original own the same space until they meet and are fenced. If
- * they never meet, the original owns the addresses that the clone gave away until it receives the records. A host whose snapshot
- * was restored gets its lost records from a neighbour; without such a neighbour (none answered, or one that knows was out of
- * reach) its old space is not safe. An admin takes the addresses of an ejected host without asking other hosts, so it also takes those that
- * the host gave away without its knowledge. The ranges concerned are excused, and nothing else.
+ * Exceptions from the rules, where the product promises nothing. An excuse names one host and the addresses that it may wrongly
+ * take for its own. It passes to each host that receives such addresses, and ends when the mesh has healed (`healing.ts`).
+ *
+ *   clone      a copy owns the addresses of its original, which may never learn what the copy did with them
+ *   restore    a host has forgotten which addresses it gave, and no host that knows is within reach
+ *   takeover   an admin takes the addresses of an ejected host, with those that the host gave away without its knowledge
  */
 import type { Ipv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/host-id.ts";
-import { contains, type Range } from "../../ipam-crdt/range.ts";
+import { isWithinAny, joined, type Range, within, without } from "../../ipam-crdt/range.ts";
 import type { Host } from "./host.ts";
 
+type Reason = "clone" | "restore" | "takeover";
+
+interface Excuse {
+  readonly reason: Reason;
+  readonly host: Host;
+  /** Sorted and apart. */
+  readonly ranges: readonly Range[];
+}
+
 export class Excuses {
-  readonly #ranges: Range[] = [];
-  readonly #identities = new Set<PeerKey>();
-  readonly #watched = new Set<Host>();
+  /** How often a rule was broken and excused, by reason and rule. */
+  readonly counts = new Map<string, number>();
+  #excuses: readonly Excuse[] = [];
 
-  excuse(host: Host, ranges: readonly Range[]): void {
-    this.#identities.add(host.identity.key);
-    this.#ranges.push(...ranges);
+  get isEmpty(): boolean {
+    return this.#excuses.length === 0;
   }
 
-  /** Excuses a host as soon as it reports that no other host could confirm its store. */
-  watch(host: Host): void {
-    this.#watched.add(host);
+  add(reason: Reason, host: Host, ranges: readonly Range[]): void {
+    if (ranges.length === 0) return;
+    const known = this.#excuses.find((one) => one.reason === reason && one.host === host);
+    const others = this.#excuses.filter((one) => one !== known);
+    this.#excuses = [...others, { reason, host, ranges: joined([...ranges, ...(known?.ranges ?? [])]) }];
   }
 
-  isWatched(host: Host): boolean {
-    return this.#watched.has(host);
+  /** The host has become the owner of `gained`. */
+  passOn(host: Host, gained: readonly Range[]): void {
+    for (const { reason, ranges } of this.#excuses) this.add(reason, host, common(ranges, gained));
   }
 
-  covers(address: Ipv4): boolean {
-    return this.#ranges.some((range) => contains(range, address));
+  /** The machine is switched off and wiped. */
+  endFor(host: Host): void {
+    this.#excuses = this.#excuses.filter((one) => one.host !== host);
   }
 
-  /** Whether this identity may have written records that its own state did not know. */
-  concerns(identity: PeerKey): boolean {
-    return this.#identities.has(identity);
+  /** Ends all excuses, except for these addresses. */
+  narrow(kept: readonly Range[]): void {
+    this.#excuses = this.#excuses
+      .map((one) => ({ ...one, ranges: joined(common(one.ranges, kept)) }))
+      .filter(({ ranges }) => ranges.length > 0);
   }
 
-  get some(): boolean {
-    return this.#identities.size > 0;
+  /** Call it when `rule` is broken between these hosts. Counts it if it is excused. */
+  covers(rule: string, hosts: readonly Host[], address: Ipv4): boolean {
+    const excuse = this.#excuses.find(({ host, ranges }) => hosts.includes(host) && isWithinAny(ranges, address));
+    if (excuse) this.count(`${excuse.reason}: ${rule}`);
+    return excuse !== undefined;
   }
+
+  /** As `covers`, for ranges. Returns the first address that is not excused. */
+  firstUncovered(rule: string, hosts: readonly Host[], ranges: readonly Range[]): Ipv4 | undefined {
+    const excused = joined(this.#excuses.flatMap((one) => (hosts.includes(one.host) ? one.ranges : [])));
+    const first = ranges.flatMap((range) => without(range, excused))[0] ?? ranges[0];
+    return first === undefined || this.covers(rule, hosts, first.start) ? undefined : first.start;
+  }
+
+  /** Also for exceptions that concern no addresses. */
+  count(name: string): void {
+    this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
+  }
+}
+
+/** The addresses that are in both; `sorted` is sorted and apart. */
+export function common(sorted: readonly Range[], others: readonly Range[]): readonly Range[] {
+  return others.flatMap((range) => within(sorted, range));
+}
+
+export function singles(addresses: readonly Ipv4[]): readonly Range[] {
+  return addresses.map((start) => ({ start, end: start + 1 }));
 }

@@ -13,7 +13,7 @@ import { drawFault } from "./draw-fault.ts";
 import { withMembers } from "./draw-members.ts";
 import { Presence } from "./draw-presence.ts";
 import { withTightRange } from "./draw-tight.ts";
-import { drawOperators, drawWork, drawWorkAround } from "./draw-work.ts";
+import { drawOperators, drawWork, drawWorkAround, drawWorkOfClone } from "./draw-work.ts";
 import { type Fault, type FaultKind, faultKinds } from "./faults.ts";
 import { withFeatures } from "./features/draw.ts";
 import type { LaunchOptions } from "./host-deps.ts";
@@ -36,14 +36,14 @@ const wishedStrikes = 3;
 /** Draws of one fault until it is one that strikes. */
 const strikeDraws = 12;
 /** Connections of a host at most, in a share of the scenarios that have more hosts than that. */
-const limits = { share: 0.3, least: 3, most: 6 };
+const limits = { share: 0.6, least: 3, most: 6 };
 /** Sizes: so many of a hundred scenarios, from so many hosts on up to the next line. */
 const sizes: readonly (readonly [share: number, from: number, to: number])[] = [
-  [26, hostsMin, 4],
-  [42, 5, 8],
-  [20, 9, 12],
-  [9, 13, 20],
-  [3, 21, hostsMax],
+  [50, hostsMin, 3],
+  [32, 4, 5],
+  [14, 6, 8],
+  [3, 9, 14],
+  [1, 15, hostsMax],
 ];
 
 export interface Wished {
@@ -73,6 +73,7 @@ export function generate(seed: number, { hosts, connectionLimit, faults, feature
     presence.add(fault, at);
     if (kind === "clone") spares.push(spareLike(launches[0] as LaunchOptions));
     steps.push({ at, fault });
+    if (fault.kind === "clone") steps.push(...drawWorkOfClone(random, fault, at));
     if (fault.kind === "kill") steps.push(...drawWorkAround(random, fault, at));
     if (fault.kind === "torn-write" || fault.kind === "lost-sync") {
       steps.push(...drawWorkAround(random, fault, at + fault.slowMs * syncedShare));

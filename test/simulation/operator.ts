@@ -196,7 +196,7 @@ export class Operator {
     const taken = ownedOnDisk(this.#world, admin, peer);
     // An earlier admin may have taken all of them.
     const unseen = ejection.admin ? taken : taken.flatMap((range) => without(range, ejection.owned));
-    if (unseen.length > 0) this.#world.excuses.excuse(ejection.host, unseen);
+    this.#world.excuses.add("takeover", ejection.host, unseen);
   }
 
   /**
@@ -233,7 +233,12 @@ export class Operator {
   }
 }
 
-function ownedOnDisk({ crypto }: World, { disk, identity }: Host, owner: PeerKey): readonly Range[] {
+/** The ranges of `owner`, by the ring on the host's disk. */
+export function ownedOnDisk(
+  { crypto }: Pick<World, "crypto">,
+  { disk, identity }: Host,
+  owner: PeerKey,
+): readonly Range[] {
   return (
     new Replica({ crypto, durable: disk, authority: allAdmins }, identity, new Outbox()).ownership?.owned.get(owner) ??
     []

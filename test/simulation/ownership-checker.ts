@@ -5,12 +5,11 @@
 import { formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Range } from "../../ipam-crdt/range.ts";
-import type { Excuses } from "./excuses.ts";
+import { type Range, without } from "../../ipam-crdt/range.ts";
+import { common, type Excuses } from "./excuses.ts";
 import type { Host } from "./host.ts";
 
 interface Owned {
-  readonly at: Millis;
   readonly mesh: string | undefined;
   /** By its own ring. */
   readonly ranges: readonly Range[];
@@ -25,7 +24,7 @@ interface OwnershipDeps {
   violate(rule: string): void;
 }
 
-const nothing: Owned = { at: 0, mesh: undefined, ranges: [], assigns: false };
+const nothing: Owned = { mesh: undefined, ranges: [], assigns: false };
 
 export class OwnershipChecker {
   /** How often one host's ranges were compared with all others. */
@@ -33,8 +32,9 @@ export class OwnershipChecker {
   readonly #deps: OwnershipDeps;
   readonly #owned = new Map<Host, Owned>();
   readonly #changed = new Set<Host>();
-  /** Each host's earlier spaces, oldest first. */
-  readonly #before = new Map<Host, Owned[]>();
+  /** Each host's ranges when its router last ran. */
+  readonly #last = new Map<Host, readonly Range[]>();
+  readonly #losses: { readonly host: Host; readonly at: Millis; readonly ranges: readonly Range[] }[] = [];
 
   constructor(deps: OwnershipDeps) {
     this.#deps = deps;
@@ -44,30 +44,29 @@ export class OwnershipChecker {
     this.#changed.add(host);
   }
 
-  /**
-   * All ranges that the host owned at some moment from then on. If it forgets that it gave a part away, it takes that
-   * part for its own.
-   */
-  rangesSince(host: Host, at: Millis): readonly Range[] {
-    const owned = [...(this.#before.get(host) ?? []), this.#owned.get(host) ?? nothing];
-    const first = owned.findLastIndex((one) => one.at <= at);
-    return owned.slice(Math.max(0, first)).flatMap(({ ranges }) => ranges);
+  /** The ranges that the host lost from then on, and those of `stored` that it does not own any more. */
+  lostSince(host: Host, at: Millis, stored: readonly Range[]): readonly Range[] {
+    const losses = this.#losses.filter((one) => one.host === host && one.at >= at);
+    return [...losses.flatMap(({ ranges }) => ranges), ...minus(stored, this.#last.get(host) ?? [])];
   }
 
   check(): void {
     if (this.#changed.size === 0) return;
-    for (const host of this.#changed) this.#note(host, ownedBy(host, this.#deps.time.now));
+    for (const host of this.#changed) this.#note(host, ownedBy(host));
     for (const host of this.#changed) this.#compare(host);
     this.#changed.clear();
   }
 
   #note(host: Host, owned: Owned): void {
-    const last = this.#owned.get(host);
+    const { excuses, time } = this.#deps;
     this.#owned.set(host, owned);
-    // The original owns the same space, now or when it gets the records, and may never learn how its clone uses it.
-    if (host.launch.spare && host.running && owned.ranges !== last?.ranges)
-      this.#deps.excuses.excuse(host, owned.ranges);
-    if (last && last.ranges !== owned.ranges) this.#before.set(host, [...(this.#before.get(host) ?? []), last]);
+    const last = this.#last.get(host) ?? [];
+    if (owned.mesh === undefined || owned.ranges === last) return;
+    this.#last.set(host, owned.ranges);
+    const lost = minus(last, owned.ranges);
+    if (lost.length > 0) this.#losses.push({ host, at: time.now, ranges: lost });
+    if (host.launch.spare) excuses.add("clone", host, owned.ranges);
+    else excuses.passOn(host, minus(owned.ranges, last));
   }
 
   #compare(host: Host): void {
@@ -78,29 +77,22 @@ export class OwnershipChecker {
       if (other === host || theirs.mesh === undefined) continue;
       const pair = `${host.name} and ${other.name}`;
       if (theirs.mesh !== own.mesh) this.#deps.violate(`${pair} are of different meshes`);
-      const shared = own.assigns && theirs.assigns ? overlapOf(own.ranges, theirs.ranges) : undefined;
-      if (shared === undefined || this.#deps.excuses.covers(shared)) continue;
-      this.#deps.violate(`${pair} both own ${formatIpv4(shared)}`);
+      const shared = own.assigns && theirs.assigns ? common(own.ranges, theirs.ranges) : [];
+      if (shared.length === 0) continue;
+      const first = this.#deps.excuses.firstUncovered("two owners", [host, other], shared);
+      if (first !== undefined) this.#deps.violate(`${pair} both own ${formatIpv4(first)}`);
     }
   }
 }
 
-function ownedBy(host: Host, at: Millis): Owned {
+function ownedBy(host: Host): Owned {
   const ipam = host.ipam;
-  if (!ipam?.meshId) return { ...nothing, at };
+  if (!ipam?.meshId) return nothing;
   const mesh = toHex(ipam.meshId);
   const assigns = (ipam.state === "ready" || ipam.state === "unconfirmed") && !(host.ejected && host.leaving);
-  return { at, mesh, ranges: ipam.owned, assigns };
+  return { mesh, ranges: ipam.owned, assigns };
 }
 
-/** The first address that is in both; both are sorted. */
-function overlapOf(a: readonly Range[], b: readonly Range[]): number | undefined {
-  for (let i = 0, j = 0; i < a.length && j < b.length; ) {
-    const [left, right] = [a[i] as Range, b[j] as Range];
-    const start = Math.max(left.start, right.start);
-    if (start < Math.min(left.end, right.end)) return start;
-    if (left.end <= right.end) i++;
-    else j++;
-  }
-  return undefined;
+function minus(ranges: readonly Range[], holes: readonly Range[]): readonly Range[] {
+  return ranges.flatMap((range) => without(range, holes));
 }

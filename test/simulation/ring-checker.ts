@@ -4,7 +4,7 @@
  * ring, its owners' ranges cover the range without overlap, and every container's address is in its host's space.
  */
 
-import { formatIpv4 } from "../../base/address.ts";
+import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
@@ -12,11 +12,14 @@ import { Outbox } from "../../ipam-crdt/outbox.ts";
 import { contains, type Range, sizeOf } from "../../ipam-crdt/range.ts";
 import { Replica } from "../../ipam-crdt/replica.ts";
 import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
+import { beyondRepair } from "./healing.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 
 export function checkRings(world: World): void {
+  world.excuses.narrow(beyondRepair(world));
   checkShown(world);
+  checkDuplicatesShown(world);
   checkDatapaths(world);
   const onDisks = checkDisks(world);
   checkHoldings(world, onDisks);
@@ -55,8 +58,12 @@ function checkShown(world: World): void {
     const { name } = host;
     const { ipam: model, host: other } = first;
     if (ipam.state !== "ready") world.violate(`${name}: address management is ${ipam.state}, not ready`);
-    const disputed = ipam.disputed.filter(({ first }) => !world.excuses.covers(first));
-    if (disputed.length > 0) world.violate(`${name}: ${disputed.length} ranges are disputed`);
+    for (const { first, last, claimants } of ipam.disputed) {
+      const hosts = world.hosts.filter((one) => claimants.includes(one.identity.key));
+      const address = world.excuses.firstUncovered("dispute", hosts, [{ start: first, end: last + 1 }]);
+      if (address !== undefined) world.violate(`${name}: ${formatIpv4(address)} is disputed`);
+    }
+    if (ipam.isCautious && isEveryMemberRunning(world, host)) world.violate(`${name} stays cautious`);
     if (ipam.pending.length > 0) world.violate(`${name}: ${ipam.pending.length} requests wait for ever`);
     if (ipam.quarantined.count > 0) world.violate(`${name}: a record is quarantined, but none was forged`);
     if (ipam.epoch !== model.epoch) world.violate(`${name} is in epoch ${ipam.epoch}, ${other.name} in ${model.epoch}`);
@@ -70,6 +77,21 @@ function checkShown(world: World): void {
       if (world.takenOver.has(key)) world.violate(rule);
       else world.log(rule);
     }
+  }
+}
+
+function isEveryMemberRunning({ runningHosts }: World, { members }: Host): boolean {
+  const running = new Set(runningHosts.map(({ identity }) => identity.key));
+  return members.every(({ peer, state }) => running.has(peer) || (state !== "member" && state !== "admin"));
+}
+
+/** An excuse lets two containers have one address. It does not let the status be silent about it. */
+function checkDuplicatesShown(world: World): void {
+  for (const [address, holders] of world.ledger.duplicates()) {
+    const hosts = world.runningHosts.filter(({ index }) => holders.some((one) => one.host === index && !one.orphan));
+    for (const { ipam, name } of hosts.length > 1 ? world.runningHosts : [])
+      if (!ipam?.duplicates().some((one) => one.address === address))
+        world.violate(`${name} does not show that two containers have ${formatIpv4(address)}`);
   }
 }
 
@@ -104,15 +126,15 @@ function checkDisks(world: World): ReadonlyMap<Host, Owned> {
     const digest = toHex(ring.records.channelState.digest());
     model ??= { digest, name };
     if (digest !== model.digest) world.violate(`the ring on the disk of ${name} differs from that of ${model.name}`);
-    if (!world.excuses.some) checkCover(world, name, ring.genesis.range, ring.ownership.owned);
+    checkCover(world, name, ring.genesis.range, [...ring.ownership.owned.values(), ring.ownership.disputes].flat());
     owned.set(host, ring.ownership.owned);
   }
   return owned;
 }
 
-/** Owned ranges follow one another from the first address of the range to the last. */
-function checkCover(world: World, name: string, range: Range, owned: Owned): void {
-  const ranges = [...owned.values()].flat().toSorted((a, b) => a.start - b.start);
+/** Owned and disputed ranges follow one another from the first address of the range to the last. */
+function checkCover(world: World, name: string, range: Range, parts: readonly Range[]): void {
+  const ranges = parts.toSorted((a, b) => a.start - b.start);
   let end: number = range.start;
   for (const next of ranges) {
     if (next.start !== end) {
@@ -126,12 +148,18 @@ function checkCover(world: World, name: string, range: Range, owned: Owned): voi
   if (sizeOf(ranges) !== range.end - range.start) world.violate(`${name}: the owners' parts are not the whole`);
 }
 
+function ownsOrDisputes({ ipam }: Host, { identity }: Host, address: Ipv4): boolean {
+  return ipam?.explainAddress(address).claims.some(({ owner }) => owner === identity.key) ?? false;
+}
+
 /** No container has an address that another host may assign. */
 function checkHoldings(world: World, owned: ReadonlyMap<Host, Owned>): void {
   for (const [address, holder] of world.ledger.holdings()) {
     const host = world.host(holder.host);
     const ranges = owned.get(host)?.get(host.identity.key);
-    if (!ranges || ranges.some((range) => contains(range, address)) || world.excuses.covers(address)) continue;
+    if (!ranges || ranges.some((range) => contains(range, address))) continue;
+    const concerned = world.hosts.filter((one) => one === host || ownsOrDisputes(host, one, address));
+    if (world.excuses.covers("address of another host", concerned, address)) continue;
     world.violate(`${host.name} does not own ${formatIpv4(address)}, which its container ${holder.container} has`);
   }
 }

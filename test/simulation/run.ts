@@ -87,7 +87,7 @@ async function main(args: readonly string[]): Promise<number> {
   else if (call.count === 1) take(await playSeed(only, call.log ? lines : undefined));
   else await playSeeds(jobsOf(call), call.threads, take);
   for (const { seed } of failing) lines(await shrunk({ ...call.settings, seed }));
-  if (!call.json) lines(`${summary.text()}\n${summary.coverage.text()}`);
+  if (!call.json) lines(`${summary.text()}\n${summary.coverage.text()}\n${summary.excusesText()}`);
   return summary.failed > 0 ? 1 : 0;
 }
 

@@ -50,8 +50,8 @@ export interface Outcome {
   readonly bytes: number;
   /** How often a host's changed space was compared with all others. */
   readonly looks: number;
-  /** Some ranges were not judged (`excuses.ts`). */
-  readonly excused: boolean;
+  /** How often each excuse hid a broken rule (`excuses.ts`). */
+  readonly excused: Readonly<Record<string, number>>;
   readonly addressesGiven: number;
   readonly answered: number;
   readonly refused: number;
@@ -93,7 +93,7 @@ export function play(scenario: Scenario, deps: PlayDeps): Outcome {
     events: world.time.ran,
     bytes: world.network.bytesWritten,
     looks: world.ownership.looks,
-    excused: world.excuses.some,
+    excused: Object.fromEntries(world.excuses.counts),
     addressesGiven: world.ledger.given,
     answered: workload.answered,
     refused: workload.refused,

@@ -65,7 +65,7 @@ function deathOf(job: SeedJob, cause: unknown): SeedReport {
     addressesGiven: 0,
     answered: 0,
     refused: 0,
-    excused: false,
+    excused: {},
   };
   const { seed, hosts = 0 } = job;
   const outcome = { seed, hosts, violations: [rule], trace: "", faults: {}, eventsByName: {} };

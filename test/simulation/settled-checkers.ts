@@ -23,6 +23,7 @@ const broadcastRounds = 3;
 /** The slowest link several times, and as often as long as a router keeps deltas together (gossip/sender.ts). */
 const deliveredWithinMs: Millis = 2_000;
 const deliveryWaitsMax = 10;
+const deliveryRoundsMax = 5;
 /** A new host has its links by then, and the hosts that name it as a target have dialled it. */
 const linkedWithinMs: Millis = 20_000;
 
@@ -33,14 +34,23 @@ export function checkSettled(world: World): void {
   checkRings(world);
   checkMerges(world);
   checkRequests(world);
-  awaitRest(world);
-  const before = broadcastCounts(world);
-  const { linksChangedAt } = world;
-  checkAllocation(world);
-  awaitDeliveries(world);
-  // Beyond its limit a host retries its targets now and then, which changes the trees.
-  if (!world.isLimited || world.linksChangedAt === linksChangedAt) checkDeliveries(world, before);
+  checkAllocationsArrive(world);
   checkLeftovers(world);
+}
+
+/** Beyond its limit a host retries its targets now and then, which changes the trees. Then the count begins again. */
+function checkAllocationsArrive(world: World): void {
+  for (let round = 0; round < deliveryRoundsMax; round++) {
+    awaitRest(world);
+    const before = broadcastCounts(world);
+    const { linksChangedAt } = world;
+    checkAllocation(world, `last${round}`);
+    awaitDeliveries(world);
+    if (world.isLimited && world.linksChangedAt !== linksChangedAt) continue;
+    checkDeliveries(world, before);
+    return;
+  }
+  world.violate("links do not rest for long enough to count broadcasts");
 }
 
 /** Routers also publish by themselves, so a recent broadcast may still be in flight. */
@@ -127,18 +137,14 @@ function checkCopies(world: World, source: Host, broadcast: Broadcast): void {
 }
 
 /** Every host can still assign addresses, or reports that there are none. */
-function checkAllocation(world: World): void {
+function checkAllocation(world: World, container: string): void {
   const waiting = new Set(world.runningHosts);
   for (const host of world.runningHosts) {
-    const owner = { container: "last", interface: "eth0" };
+    const owner = { container, interface: "eth0" };
     host.request({ kind: "allocate", owner, subnet: undefined }, (reply) => {
       if (reply.ok && "addresses" in reply) {
         waiting.delete(host);
-        for (const { address } of reply.addresses) {
-          const holder = { host: host.index, container: owner.container };
-          const broken = world.ledger.give(world.time.now, holder, address, host.launch.range, false);
-          world.judge(address, broken);
-        }
+        for (const { address } of reply.addresses) world.give({ host: host.index, container }, address, false);
       } else if (!reply.ok && isRightlyRefused(world, host, reply.code)) waiting.delete(host);
       else if (!reply.ok) world.log(`${host.name} cannot allocate: ${reply.code} ${reply.message}`);
     });

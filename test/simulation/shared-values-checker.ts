@@ -18,10 +18,7 @@ const withdrawnOf = 4;
 
 export class SharedValuesChecker {
   readonly #world: World;
-  /**
-   * Each host's last confirmed value under its own name since faults stopped. Restored and cloned hosts are left out: a
-   * value that their key signed without their knowledge can have a higher version, and returns to them.
-   */
+  /** Each host's last confirmed value under its own name since faults stopped. */
   readonly #last = new Map<PeerKey, string>();
   #told = 0;
   #toldAt: Millis = 0;
@@ -53,9 +50,7 @@ export class SharedValuesChecker {
     const text = isWithdrawn ? undefined : `${this.#told++}`;
     const value = text === undefined ? undefined : utf8Encode(text);
     host.request({ kind: "share", name, value }, (reply) => {
-      const knowsItsValues = !this.#world.wasRestored(host) && !this.#world.wasCloned(host);
-      if (common === undefined && reply.ok && this.#world.healed && knowsItsValues)
-        this.#last.set(key, shownAs(name, value));
+      if (common === undefined && reply.ok && this.#world.healed) this.#last.set(key, shownAs(name, value));
     });
   }
 
@@ -69,10 +64,9 @@ export class SharedValuesChecker {
 
   #wrong(): readonly string[] {
     return [...componentsOf(this.#world)].flatMap(([host, component]) => {
-      if (host.fenced) return [];
       const here = valuesOf(host);
       const last = this.#last.get(host.identity.key);
-      const [other] = component.filter((one) => !one.fenced && valuesOf(one).join() !== here.join());
+      const [other] = component.filter((one) => valuesOf(one).join() !== here.join());
       return [
         ...(last === undefined || here.includes(last) ? [] : [`${host.name} forgot its value ${last}`]),
         ...(other === undefined ? [] : [`${host.name} and ${other.name} have different values`]),

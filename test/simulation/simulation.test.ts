@@ -56,7 +56,7 @@ describe("what is drawn", () => {
     const sizes = scenarios.map(hostsOf).toSorted((a, b) => a - b);
     expect(sizes[0]).toBe(hostsMin);
     expect(sizes.at(-1)).toBeGreaterThanOrEqual(hostsMax - 3);
-    expect(sizes[sizes.length >> 1]).toBeLessThanOrEqual(8);
+    expect(sizes[sizes.length >> 1]).toBeLessThanOrEqual(4);
   });
 
   it("is a mesh with fewer connections than hosts in about a fifth of the scenarios", () => {
@@ -77,7 +77,7 @@ describe("a mesh of simulated hosts", () => {
       return { seed: index + 1, hosts: undefined, crypto: "stand-in" };
     });
     const { failures, summary } = await failuresOf(jobs);
-    console.log(`${summary.text()}\n${summary.coverage.text()}`);
+    console.log(`${summary.text()}\n${summary.coverage.text()}\n${summary.excusesText()}`);
     expect(failures).toEqual([]);
     expect(summary.seeds).toBe(seeds);
     if (full) expectEnough(summary.coverage);

@@ -13,7 +13,7 @@ function report(seed: number, violations: readonly string[]): SeedReport {
     events: 1,
     bytes: 1,
     looks: 1,
-    excused: false,
+    excused: {},
     addressesGiven: 1,
     answered: 1,
     refused: 0,

@@ -15,6 +15,8 @@ export class Summary {
   longestRun = 0;
   #run = 0;
   readonly #sizes = new Map<number, number>();
+  /** Seeds in which each excuse hid a broken rule. */
+  readonly #excused = new Map<string, number>();
   #virtualMs = 0;
   #given = 0;
   #looks = 0;
@@ -25,6 +27,7 @@ export class Summary {
     this.seeds++;
     this.coverage.add(report.faults);
     this.#sizes.set(report.hosts, (this.#sizes.get(report.hosts) ?? 0) + 1);
+    for (const name of Object.keys(report.excused)) this.#excused.set(name, (this.#excused.get(name) ?? 0) + 1);
     this.#virtualMs += report.virtualMs;
     this.#given += report.addressesGiven;
     this.#looks += report.looks;
@@ -46,6 +49,12 @@ export class Summary {
     const looks = `${this.#looks} changes of space checked`;
     const went = `${this.seeds} seeds, ${this.failed} failed`;
     return `${went}: ${this.#hosts()}, ${virtual} virtual minutes, ${given}, ${looks}, ${each} ms a seed`;
+  }
+
+  /** One line. */
+  excusesText(): string {
+    const each = [...this.#excused].map(([name, seeds]) => `${name} (${seeds})`).toSorted();
+    return `excuses, with the number of seeds that needed them: ${each.join("; ") || "none"}`;
   }
 
   /** Additional figures for a long run. */

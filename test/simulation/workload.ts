@@ -112,7 +112,6 @@ export class Workload {
 
   #take(piece: ContainerWork, reply: IpamReply): void {
     const world = this.#world;
-    const { now } = world.time;
     if (reply.ok) this.answered++;
     else this.refused++;
     if (!reply.ok) world.log(`h${piece.host + 1} refused to ${piece.kind} ${piece.container}: ${reply.code}`);
@@ -125,12 +124,8 @@ export class Workload {
       return;
     }
     if (host.fenced) world.violate(`${host.name} is fenced and gives`);
-    const { range } = host.launch;
     const holder = { host: piece.host, container: piece.container };
-    for (const { address } of reply.addresses) {
-      const broken = world.ledger.give(now, holder, address, range, piece.kind === "claim");
-      world.judge(address, broken);
-    }
+    for (const { address } of reply.addresses) world.give(holder, address, piece.kind === "claim");
   }
 }
 

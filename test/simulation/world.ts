@@ -10,16 +10,18 @@ import { type Random, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
+import type { Range } from "../../ipam-crdt/range.ts";
 import { createRouterCore } from "../../router/core.ts";
 import { isWithinNetworks, validateValue } from "../../router/shared-values.ts";
-import { AddressLedger } from "./address-ledger.ts";
+import { AddressLedger, type Holder } from "./address-ledger.ts";
 import { DatapathTwin } from "./datapath-twin.ts";
-import { Excuses } from "./excuses.ts";
+import { Excuses, singles } from "./excuses.ts";
 import type { Containers, FaultKind } from "./faults.ts";
+import { keepEndingExcuses } from "./healing.ts";
 import { Host } from "./host.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { Network } from "./network.ts";
-import { Operator } from "./operator.ts";
+import { Operator, ownedOnDisk } from "./operator.ts";
 import { OwnershipChecker } from "./ownership-checker.ts";
 import { RecordSamples } from "./record-samples.ts";
 import { Trace } from "./trace.ts";
@@ -49,6 +51,8 @@ interface Clone {
   readonly at: Millis;
   /** All hosts could communicate at that time. */
   readonly isHeard: boolean;
+  /** The ranges that it gave to other hosts. It may receive one and pass it on in one step, unseen by the ownership checker. */
+  readonly given: Range[];
 }
 
 export class World {
@@ -79,8 +83,8 @@ export class World {
   #disturbedAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #clones = new Map<Host, Clone>();
   readonly #cloned = new Set<PeerKey>();
-  /** When the last copy was taken that each host's disk was put back to. */
-  readonly #copies = new Map<Host, Millis>();
+  /** The addresses that each restored host gave or released in the time that it forgot. */
+  readonly #forgotten = new Map<Host, readonly Range[]>();
   /** Hosts whose store is an old copy. Their ranges are known only when the store check ends. */
   readonly #catchingUp = new Set<Host>();
   readonly #cuts = new Map<string, number>();
@@ -104,8 +108,7 @@ export class World {
       const random = this.random(`host ${index}`);
       const onRing = () => this.ownership.changed(host);
       const onEvent = (event: EventOutput) => this.onEvent(host, event);
-      const holdings = () =>
-        [...this.ledger.holdings()].filter(([, holder]) => holder.host === index && !holder.orphan);
+      const holdings = () => this.ledger.holdings().filter(([, holder]) => holder.host === index && !holder.orphan);
       const deps = {
         time,
         network,
@@ -129,6 +132,8 @@ export class World {
   launch(host: Host): void {
     if (!host.launch.membership) this.operator.invite(host);
     else host.start();
+    // A store that knows no other host is not checked.
+    if (this.#catchingUp.has(host) && host.ipam?.state === "ready") this.#excuseForgotten(host);
   }
 
   host(index: number): Host {
@@ -172,10 +177,16 @@ export class World {
     if (this.violations.length < violationsMax) this.violations.push(`at ${this.time.now.toFixed(1)} ms: ${rule}`);
   }
 
-  /** A rule about one address is broken, unless something excuses it there. */
-  judge(address: Ipv4, broken: string | undefined): void {
+  /** An answer gave the address to the container. `chosen`: the caller named it. */
+  give(holder: Holder, address: Ipv4, chosen: boolean): void {
+    const host = this.host(holder.host);
+    const before = this.ledger.heldBy(holder) ?? address;
+    const concerned = [host, ...this.ledger.hostsOf(address).map((index) => this.host(index))];
+    const broken = this.ledger.give(this.time.now, holder, address, host.launch.range, chosen);
+    if (host.launch.spare) this.count("clone-started-container");
     if (broken === undefined) return;
-    if (this.excuses.covers(address)) this.log(`excused: ${broken}`);
+    const rule = this.ledger.duplicates().has(address) ? "address given twice" : "address reused early, or changed";
+    if (this.excuses.covers(rule, concerned, before)) this.log(`excused: ${broken}`);
     else this.violate(broken);
   }
 
@@ -214,20 +225,26 @@ export class World {
     copy.disk.restore(host.disk.copy());
     copy.identity = host.identity;
     this.#cloned.add(host.identity.key);
-    // The ownership checker excuses the ranges.
-    this.excuses.excuse(host, []);
     copy.launch = { ...copy.launch, membership: host.launch.membership };
     copy.start();
     const isConnected = host.router?.status().mesh.connections.some(({ state }) => state === "established") ?? false;
     const isHeard = isConnected && this.network.isSound && !this.hosts.some(({ stopped }) => stopped);
-    this.#clones.set(copy, { original: host, launches: host.launches, at: this.time.now, isHeard });
+    this.#clones.set(copy, { original: host, launches: host.launches, at: this.time.now, isHeard, given: [] });
   }
 
   /** The copy is switched off and wiped. */
   endClone(onto: number): void {
     const copy = this.host(onto);
     if (!copy.running) return;
-    this.#checkFenced(copy);
+    const clone = this.#clones.get(copy);
+    if (clone) {
+      this.#checkFenced(copy, clone);
+      this.excuses.endFor(copy);
+      const lost = this.ownership.lostSince(copy, clone.at, []);
+      const changed = singles(this.ledger.changedSince(onto, clone.at));
+      this.excuses.add("clone", clone.original, [...lost, ...changed, ...clone.given]);
+    }
+    this.ledger.forgetHost(onto);
     copy.powerCut(true);
     // Hosts that took it for the original dial the other one only after its silence has lasted long enough.
     this.disturbed();
@@ -235,17 +252,16 @@ export class World {
   }
 
   /**
-   * Two hosts that were connected to all others, one of them at least for long enough, were reported; except in a
-   * sparse mesh, where they may have no neighbour in common.
+   * A host is fenced if the copy and the original ran for long enough, and a third party could notice it. In a sparse mesh they
+   * may have no neighbour in common.
    */
-  #checkFenced(copy: Host): void {
-    if (this.isLimited || this.operator.ejections.has(copy.identity.key)) return;
-    const clone = this.#clones.get(copy);
-    if (!clone || clone.original.launches !== clone.launches || !clone.original.running) return;
-    const undisturbed = clone.isHeard && this.#disturbedAt < clone.at && this.time.now - clone.at >= fencedWithinMs;
-    if (!undisturbed || this.hosts.some(isDown)) return;
-    if ([copy, clone.original].some(({ router }) => router?.status().mesh.fenced)) return;
-    this.violate(`${copy.name} ran with the identity of ${clone.original.name}, and no host was fenced`);
+  #checkFenced(copy: Host, { original, launches, at, isHeard }: Clone): void {
+    if ([copy, original].some(({ router }) => router?.status().mesh.fenced)) return;
+    const ranTogether = original.launches === launches && original.running && this.time.now - at >= fencedWithinMs;
+    if (!ranTogether || this.operator.ejections.has(copy.identity.key)) return;
+    const isUndisturbed = isHeard && this.#disturbedAt < at && !this.hosts.some(isDown);
+    if (this.isLimited || !isUndisturbed) this.excuses.count("clone: not fenced in a cut or sparse mesh");
+    else this.violate(`${copy.name} ran with the identity of ${original.name}, and no host was fenced`);
   }
 
   /** Call it when all clones are gone. Runs until the fences have lifted, and then for `settleMs`. */
@@ -267,17 +283,18 @@ export class World {
    */
   restored(index: number, takenAt: Millis, containers: Containers): void {
     const host = this.host(index);
+    const lost = this.ownership.lostSince(host, takenAt, ownedOnDisk(this, host, host.identity.key));
+    const changed = singles(this.ledger.changedSince(index, takenAt));
+    this.#forgotten.set(host, [...lost, ...changed, ...(this.#forgotten.get(host) ?? [])]);
     this.#catchingUp.add(host);
     if (containers === "gone") this.ledger.forgetHost(index);
     if (containers === "hidden") this.ledger.orphan(this.time.now, index);
-    this.#copies.set(host, takenAt);
     const others = this.hosts.filter((other) => other !== host && other.launches > 0 && !other.launch.spare);
     // Each may have been the other's witness, and may confirm its store by the other's old records.
-    const alike = others.filter((other) => this.#copies.has(other) && other.ipam?.state !== "ready");
-    for (const other of alike) this.#excuseSince(other, this.#copies.get(other) ?? takenAt);
+    const alike = others.filter((other) => this.wasRestored(other) && other.ipam?.state !== "ready");
+    for (const other of alike) this.#excuseForgotten(other);
     const isSound = this.network.isSound && this.#disturbedAt < takenAt && !others.some(isDown);
-    if (!isSound || alike.length > 0) this.#excuseSince(host, takenAt);
-    else this.excuses.watch(host);
+    if (!isSound || alike.length > 0) this.#excuseForgotten(host);
   }
 
   wasCloned(host: Host): boolean {
@@ -285,17 +302,17 @@ export class World {
   }
 
   wasRestored(host: Host): boolean {
-    return this.#copies.has(host);
+    return this.#forgotten.has(host);
   }
 
-  /** It may claim addresses again that it gave away in between. */
-  #excuseSince(host: Host, takenAt: Millis): void {
-    this.excuses.excuse(host, this.ownership.rangesSince(host, takenAt));
+  #excuseForgotten(host: Host): void {
+    this.excuses.add("restore", host, this.#forgotten.get(host) ?? []);
   }
 
   /** Faults stop: every link is sound, every host that was not given up runs. */
   heal(): void {
     this.healed = true;
+    keepEndingExcuses(this);
     for (const host of this.hosts) if (host.launch.spare) this.endClone(host.index);
     this.#cuts.clear();
     for (const { index: from } of this.hosts) {
@@ -321,14 +338,13 @@ export class World {
     if (event.name === "store-outdated") this.#catchingUp.add(host);
     if ((event.name === "store-confirmed" || event.name === "store-unconfirmed") && this.#catchingUp.delete(host))
       this.ledger.doubt(host.ipam?.owned ?? []);
-    if (event.name === "store-unconfirmed" && this.excuses.isWatched(host)) {
-      // The space from which it may assign addresses as of this step, which has not been checked yet.
-      this.excuses.excuse(host, host.ipam?.owned ?? []);
-    }
-    // A clone may receive space and pass it on in one step. Then the ownership checker never sees it as the clone's.
-    if (event.name === "space-donated" && (host.launch.spare || (host.ejected && host.leaving))) {
+    if (event.name === "store-unconfirmed") this.#excuseForgotten(host);
+    if (event.name === "space-donated") {
       const start = Number(event.facts["first"]);
-      this.excuses.excuse(host, [{ start, end: start + Number(event.facts["size"]) }]);
+      const given = { start, end: start + Number(event.facts["size"]) };
+      this.#clones.get(host)?.given.push(given);
+      if (host.launch.spare) this.excuses.add("clone", host, [given]);
+      if (host.ejected && host.leaving) this.excuses.add("takeover", host, [given]);
     }
     if (this.#log) this.log(`${host.name} ${event.level} ${event.name} ${JSON.stringify(event.facts)}`);
   }

@@ -41,7 +41,7 @@ export function checkFeatures(world: World, sites: readonly Site[]): void {
       world.time.runUntil(world.time.now + checkEveryMs);
     for (const rule of brokenRules(world, sites, rules)) world.violate(rule);
   };
-  awaitRules(networksAgree, bridgesMatch, namesResolve, policiesHold, routesLead, lanHasForwarder);
+  awaitRules(addressesAreOwn, networksAgree, bridgesMatch, namesResolve, policiesHold, routesLead, lanHasForwarder);
   if (world.violations.length === 0) checkRestart(world, sites);
   if (world.violations.length === 0) checkAbsence(world, sites);
 }
@@ -51,7 +51,7 @@ function checkAbsence(world: World, sites: readonly Site[]): void {
   const reader = sites[pick(world.random("absence"), world.runningHosts).index] as Running;
   const component = componentsOf(world).get(reader.host) ?? [];
   const others = sites.filter((site): site is Running => site !== reader && component.includes(site.host));
-  if (component.some(({ fenced }) => fenced) || !reader.router?.isReady) return;
+  if (!reader.router?.isReady) return;
   const containers = withOwnAddress(containersOf(reader, [reader, ...others])).filter(({ site }) => site !== reader);
   const check = (when: string) => {
     for (const text of containers.flatMap((container) => [...forgotten(reader, container)]))
@@ -131,8 +131,6 @@ function passes(rules: Whole, from: string, to: string): boolean {
 function brokenRules(world: World, sites: readonly Site[], rules: readonly Rule[]): readonly string[] {
   return [...componentsOf(world)].flatMap(([host, component]) => {
     const all = sites.filter((site) => component.includes(site.host));
-    // A fenced host publishes nothing.
-    if (component.some(({ fenced }) => fenced)) return [];
     if (!all.every((site): site is Running => site.router?.isReady === true))
       return ["a router's features never begin"];
     const site = sites[host.index] as Running;
@@ -201,6 +199,20 @@ function containersOf({ router }: Running, all: readonly Running[]): readonly Pl
       return { ...container, site, address, isDoubtful };
     }),
   );
+}
+
+/** The other rules leave out the containers that break this one. */
+function* addressesAreOwn(site: Running, all: readonly Running[]): Iterable<string> {
+  const containers = containersOf(site, all);
+  const own = withOwnAddress(containers);
+  for (const { address, attachment } of containers.filter((one) => one.site === site && !own.includes(one))) {
+    const { addressOwners } = site.router.context.ipam();
+    const sharers = containers.filter((one) => one.address === address).map((one) => one.site.host);
+    const owners = site.world.hosts.filter(({ identity }) => addressOwners?.isOwner(identity.key, address));
+    const number = (attachment.addresses[0] as Cidr).address;
+    if (!site.world.excuses.covers("name and label", [...sharers, ...owners], number))
+      yield `the address ${address} of its container belongs to another host or container`;
+  }
 }
 
 function withOwnAddress(all: readonly Placed[]): readonly Placed[] {

@@ -38,14 +38,14 @@ export class Site implements HostObserver {
   machine = new Machine();
   router: FeatureRouter | undefined;
   readonly lan: Lan;
-  readonly #world: World;
+  readonly world: World;
   /** Containers for which a command runs. */
   #busy = new Set<string>();
 
   constructor(world: World, lan: Lan, host: Host) {
     this.lan = lan;
     lan.members.push(this);
-    this.#world = world;
+    this.world = world;
     this.host = host;
     host.observer = this;
   }
@@ -63,9 +63,9 @@ export class Site implements HostObserver {
   }
 
   launched(core: RouterCore): void {
-    const router = new FeatureRouter(this.#world, this.lan, this, core);
+    const router = new FeatureRouter(this.world, this.lan, this, core);
     this.router = router;
-    router.begin().catch((error: Error) => this.#world.violate(`${this.host.name} cannot launch: ${error.stack}`));
+    router.begin().catch((error: Error) => this.world.violate(`${this.host.name} cannot launch: ${error.stack}`));
   }
 
   take(output: RouterOutput): void {
@@ -90,9 +90,9 @@ export class Site implements HostObserver {
     if (container !== undefined && busy.has(container)) return;
     if (container !== undefined) busy.add(container);
     this.host.run(() => {
-      this.#world.log(`USE ${JSON.stringify(work)}`);
+      this.world.log(`USE ${JSON.stringify(work)}`);
       this.#command(router, work)
-        .then(() => this.#world.count(work.kind))
+        .then(() => this.world.count(work.kind))
         .catch((error: unknown) => router.failed(work.kind, error))
         .finally(() => busy.delete(container ?? ""));
     });
@@ -125,7 +125,7 @@ export class Site implements HostObserver {
         return api["DELETE /v1/routes"]({ network: work.destination }, signal);
       case "approve-route":
       case "revoke-route": {
-        const request = { network: work.destination, host: this.#world.host(work.gateway).identity.id };
+        const request = { network: work.destination, host: this.world.host(work.gateway).identity.id };
         return api[`${work.kind === "approve-route" ? "PUT" : "DELETE"} /v1/routes/approvals`](
           { ...request, use: false },
           signal,
@@ -140,9 +140,9 @@ export class Site implements HostObserver {
 
   #unplug(port: string, forMs: number): void {
     const { machine } = this;
-    this.#world.log(`${this.host.name}: ${port} is unplugged for ${forMs} ms`);
+    this.world.log(`${this.host.name}: ${port} is unplugged for ${forMs} ms`);
     machine.changePort(port, { isPlugged: false });
-    this.#world.time.after(forMs, () => machine.changePort(port, { isPlugged: true }));
+    this.world.time.after(forMs, () => machine.changePort(port, { isPlugged: true }));
   }
 
   /** In the order of `features/containers/attach.ts`. */
