@@ -3,6 +3,7 @@
  * counters, and whether its datapath answers. In a large mesh most peers have no traffic, so the state of sessions is
  * created on first use.
  */
+import type { Endpoint } from "../base/address.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { DatapathOptions, OverlayPeer } from "./datapath-types.ts";
@@ -109,6 +110,11 @@ export class ControlPeer {
     const { identity } = this.#options;
     this.#handshake ??= new SessionHandshake(this.#deps, { identity, remotePublicKey: keyBytes(this.peer.key) });
     return this.#handshake;
+  }
+
+  /** Where the process sends its datagrams. */
+  get endpoint(): Endpoint | undefined {
+    return this.counters?.endpoint ?? this.peer.underlay;
   }
 
   get isHandshaking(): boolean {

@@ -3,17 +3,13 @@ import { expect, it } from "vitest";
 import { expectAgreement } from "./testing/expectations.ts";
 import { calm, type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 
-/** Two hosts with a session, between which neither gossip nor the processes carry handshakes. `a` has the lower key. */
+/** Two hosts with a session, between which gossip carries no handshakes. `a` has the lower key. */
 function pair() {
   const mesh = new ToyMesh(2, 1);
   const [a, b] = mesh.hosts.toSorted((x, y) => (x.identity.key < y.identity.key ? -1 : 1)) as [ToyHost, ToyHost];
   mesh.startAll();
   mesh.run(30_000);
   mesh.weather = { ...calm, loss: 1 };
-  for (const { process } of mesh.hosts) {
-    const router = process!.router!;
-    process!.router = (message) => (message.kind === "handshake" ? undefined : router(message));
-  }
   const lastOf = ({ identity }: ToyHost) => mesh.carried.findLast(({ from }) => from === identity.key)!.payload;
   const other = (host: ToyHost) => (host === a ? b : a);
   /** Returns the host's init. */

@@ -27,7 +27,6 @@ import type {
 import { FastPath } from "./fast-path.ts";
 import type { FastPathInput } from "./fast-path-types.ts";
 import { FlappingMacs } from "./flapping-macs.ts";
-import { heldPeers, withHeldPeers } from "./held-peers.ts";
 import { KeptPaths } from "./kept-paths.ts";
 import { NatKeepalive } from "./nat-keepalive.ts";
 import { ownershipMessage } from "./ownership-table.ts";
@@ -59,9 +58,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   /** Sessions that the process has with peers that our overlay does not show yet. */
   #orphans: Message<"state">["sessions"] = [];
   #shortId = 0;
-  /** The overlay as the core derived it, and the peers that we keep in addition (held-peers.ts). */
+  /** The overlay as the core derived it, without the members that we only meet (reunion.ts). */
   #shown: Overlay | undefined;
-  #held: ReadonlySet<PeerKey> = new Set();
   #counters: Message<"counters"> | undefined;
   #countersAt: Millis = 0;
   readonly #pendingHandshakes = new PendingHandshakes();
@@ -93,7 +91,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (this.#fastPath.wakeAt() <= now) this.#fast({ kind: "wake" });
     if (this.#tables.settlesAt <= now) this.#endGracePeriod();
     if (this.#peersWakeAt <= now) this.#advanceAll();
-    if (this.#shown && this.#hasLostHeld()) this.#overlayReceived(this.#shown);
     // Sessions and tables go first, so that a session exists before a unicast announces it.
     const messages = this.#tables.flush(now).map((message) => ({ kind: "process", message }) as const);
     const outputs = [...messages, ...this.#outputs];
@@ -184,6 +181,11 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         if (peer && this.#tables.isUp) this.#tellProcess([{ kind: "tcp-fallback", peer, datagrams: input.datagrams }]);
         break;
       }
+      case "segment": {
+        const peer = this.#peers.get(input.to)?.peer.shortId;
+        if (peer && this.#tables.isUp) this.#tellProcess([{ kind: "segment", peer, payload: toHex(input.bytes) }]);
+        break;
+      }
       case "unicast":
         this.#unicastReceived(input.source, input.payload);
         break;
@@ -192,18 +194,17 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   #overlayReceived(shown: Overlay): void {
     this.#shown = shown;
-    this.#held = heldPeers(shown, this.#peers, this.#deps.isMember);
-    const overlay = withOwnShortIds(this.#reunion.withMet(withHeldPeers(shown, this.#held, this.#peers)));
+    const overlay = withOwnShortIds(this.#reunion.withMet(shown));
     this.#shortId = overlay.self.shortId;
     const present = new Set(overlay.peers.map((peer) => peer.key));
     for (const [key, peer] of this.#peers) {
       if (present.has(key)) continue;
       this.#sessions.clear(peer);
       this.#peers.delete(key);
+      if (peer.liveness.alive) this.#outputs.push({ kind: "alive", peer: key, alive: false });
     }
     const isEager = eagerness(overlay.peers);
-    for (const peer of overlay.peers)
-      this.#peerSeen(peer).isNeeded = isEager(peer) || this.#held.has(peer.key) || this.#reunion.isMet(peer.key);
+    for (const peer of overlay.peers) this.#peerSeen(peer).isNeeded = isEager(peer) || this.#reunion.isMet(peer.key);
     this.#keptPaths.setPeers(overlay.self.key, this.#peers.values());
     this.#peersByShortId.clear();
     for (const peer of this.#peers.values()) this.#peersByShortId.set(peer.peer.shortId, peer);
@@ -214,19 +215,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#peersWakeAt = this.#now;
   }
 
-  #hasLostHeld(): boolean {
-    return [...this.#held].some((key) => !this.#peers.get(key)?.liveness.alive || !this.#deps.isMember(key));
-  }
-
-  /** Gossip leads to no peer that is held. */
   #emit(output: DatapathOutput): void {
     if (output.kind === "unicast") this.#reunion.carry(this.#now, output.to, output.payload);
-    const held = output.kind === "unicast" && this.#held.has(output.to) ? this.#peers.get(output.to) : undefined;
-    if (output.kind !== "unicast" || !held) this.#outputs.push(output);
-    else {
-      const message = { kind: "handshake", peer: held.peer.shortId, payload: toHex(output.payload) } as const;
-      this.#outputs.push({ kind: "process", message });
-    }
+    this.#outputs.push(output);
   }
 
   #peerSeen(peer: OverlayPeer): ControlPeer {
@@ -281,9 +272,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         if (peer) this.#event("info", "endpoint-changed", { peer: peer.peer.id, address });
         break;
       }
-      case "handshake": {
-        const [source, payload] = [this.#peersByShortId.get(message.peer)?.peer.key, fromHex(message.payload)];
-        if (source !== undefined && payload) this.#unicastReceived(source, payload);
+      case "segment": {
+        const [from, bytes] = [this.#peersByShortId.get(message.peer), fromHex(message.payload)];
+        if (from && bytes) this.#outputs.push({ kind: "segment", peer: from.peer.key, endpoint: from.endpoint, bytes });
         break;
       }
       case "tcp-fallback": {
@@ -432,7 +423,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (peer.isIdle) return;
     this.#sessions.advance(this.#now, peer);
     const { liveness } = peer;
-    if (liveness.update(this.#now)) this.#outputs.push({ kind: "alive", peer: peer.peer.key, alive: liveness.alive });
+    if (liveness.update(this.#now))
+      this.#outputs.push({ kind: "alive", peer: peer.peer.key, alive: liveness.alive, endpoint: peer.endpoint });
     this.#peersWakeAt = Math.min(this.#peersWakeAt, peer.deadline(this.#tables.isUp));
   }
 

@@ -61,6 +61,8 @@ export type DatapathInput =
   | { readonly kind: "fast-path-used"; readonly peers: readonly number[] }
   /** Datagrams for us that the control connection with the peer carried. */
   | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly datagrams: DatagramBatch }
+  /** A segment of a control connection by datagrams, to send in the peer's session. It may be lost. */
+  | { readonly kind: "segment"; readonly to: PeerKey; readonly bytes: Uint8Array }
   /** A delivery on the unicast channel `session`. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array };
 
@@ -72,7 +74,19 @@ export type DatapathOutput =
   /** The wanted state of the fast path in the kernel. */
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
   /** The peer's datapath answers ours directly, or no longer does. */
-  | { readonly kind: "alive"; readonly peer: PeerKey; readonly alive: boolean }
+  | {
+      readonly kind: "alive";
+      readonly peer: PeerKey;
+      readonly alive: boolean;
+      readonly endpoint?: Endpoint | undefined;
+    }
+  /** A segment that came in the peer's session. `endpoint`: where the peer is. */
+  | {
+      readonly kind: "segment";
+      readonly peer: PeerKey;
+      readonly endpoint: Endpoint | undefined;
+      readonly bytes: Uint8Array;
+    }
   | PersistOutput
   | EventOutput;
 

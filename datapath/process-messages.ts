@@ -138,8 +138,8 @@ export type ToProcess =
   | { readonly kind: "probe-path"; readonly peer: number }
   /** Datagrams that came from the peer over the control connection. */
   | { readonly kind: "tcp-fallback"; readonly peer: number; readonly datagrams: DatagramBatch }
-  /** A message of a session's handshake, up to 1024 bytes in hex, to send by datagram. Lost if the direct path is dead. */
-  | { readonly kind: "handshake"; readonly peer: number; readonly payload: string }
+  /** A segment of a control connection, up to 1024 bytes in hex. It takes the direct UDP path, or is lost. */
+  | { readonly kind: "segment"; readonly peer: number; readonly payload: string }
   /** Takes the TAP devices that the router handed over (native/tap_handover.h), and answers with `networks`. */
   | { readonly kind: "take-taps" }
   /** Ends the process; the TAP device stays. */
@@ -326,8 +326,8 @@ const event = v.variant("kind", [
     silenceMs: count,
     outcome: v.picklist(["kept", "lost", "unknown"]),
   }),
-  /** A message of a session's handshake that came by datagram, in hex. */
-  v.object({ kind: v.literal("handshake"), peer: id, payload: text(/^([0-9a-f]{2}){1,1024}$/) }),
+  /** A segment of a control connection that came on the direct UDP path, in hex. */
+  v.object({ kind: v.literal("segment"), peer: id, payload: text(/^([0-9a-f]{2}){1,1024}$/) }),
   /** Packets of up to `mtu` bytes pass directly to the peer: found for the first time, or changed. */
   v.object({ kind: v.literal("path-mtu"), peer: id, mtu: count }),
   /** A MAC was learned from an authenticated frame of `peer` (0: our own bridge), or moved there. */

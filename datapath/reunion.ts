@@ -141,8 +141,7 @@ export class Reunion {
   }
 
   #remember(control: ControlPeer): void {
-    const { peer, counters, pairShare } = control;
-    const endpoint = counters?.endpoint ?? peer.underlay;
+    const { peer, endpoint, pairShare } = control;
     if (!control.isReachedByUdp || !endpoint || !pairShare || !this.#deps.isMember(peer.key)) return;
     if (!this.#pairKeys.has(control))
       this.#pairKeys.set(control, pairKeyOf(this.#deps.crypto, this.#identity, peer.key, pairShare));

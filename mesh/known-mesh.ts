@@ -9,11 +9,11 @@
 
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { datagramLink, isDatagramLink, linkAddress } from "../base/link-address.ts";
 import { type DurableWrite, event } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
 import { randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import { linkAddress } from "../base/tunnel-link.ts";
 import { authorOf } from "../gossip/signed-record.ts";
 import type { Connection } from "./connections/connection.ts";
 import { EventRateLimit } from "./event-rate-limit.ts";
@@ -54,6 +54,8 @@ export class KnownMesh {
   readonly own: OwnRecord;
   readonly rejected = new RejectedRecords();
   readonly topology: Topology;
+  /** The members whose datapath answers ours directly, and where. Without those whose router is known to be away. */
+  readonly answering = new Map<PeerKey, Endpoint>();
   readonly #deps: KnownMeshDeps;
   readonly #self: PeerKey;
   readonly #defaultPort: number;
@@ -121,6 +123,17 @@ export class KnownMesh {
     return this.#graph.hasDetour(this.#self, peer, (neighbour) => this.#active.has(neighbour));
   }
 
+  /** Those of `peers` to which no chain of TCP connections leads. A neighbour that is late or stale is no part of a chain. */
+  withoutTcpChain(peers: readonly PeerKey[]): ReadonlySet<PeerKey> {
+    const isTcp = (peer: PeerKey) => this.#active.get(peer)?.isTcp === true;
+    const isSilent = (peer: PeerKey) => this.#active.get(peer)?.isOverdue ?? this.own.isStale(peer);
+    return this.#graph.withoutTcpChain(
+      this.#self,
+      peers.filter((peer) => !isTcp(peer)),
+      { isTcp, isSilent },
+    );
+  }
+
   /** Cached since the routes were last derived, because every handshake needs it. */
   reachableRecords(): readonly PeerRecord[] {
     this.#reachable ??= Array.from(this.#routes.reachable()).flatMap((peer) => this.topology.records.get(peer) ?? []);
@@ -143,6 +156,17 @@ export class KnownMesh {
   /** We list it, perhaps from our last launch. */
   wasLinked(peer: PeerKey): boolean {
     return this.own.remoteOf(peer) !== undefined;
+  }
+
+  wasLinkedByTcp(peer: PeerKey): boolean {
+    return this.wasLinked(peer) && !isDatagramLink(this.own.remoteOf(peer) ?? "");
+  }
+
+  /** A report of our datapath. `endpoint`: where the peer's datapath answers; undefined: it does not. */
+  datapath(now: Millis, peer: PeerKey, endpoint: Endpoint | undefined): void {
+    if (endpoint && this.#isMember(peer)) this.answering.set(peer, endpoint);
+    else this.answering.delete(peer);
+    this.own.datapath(now, peer, endpoint !== undefined);
   }
 
   /** Where `peer` may listen: where we saw it ourselves, then where others see it. */
@@ -210,8 +234,9 @@ export class KnownMesh {
 
   /** Forgets the records of, and our links to, hosts that are not members any more. */
   dropStrangers(): void {
-    for (const peer of new Set([...this.topology.records.keys(), ...this.own.linkedPeers])) {
+    for (const peer of new Set([...this.topology.records.keys(), ...this.own.linkedPeers, ...this.answering.keys()])) {
       if (peer === this.#self || this.#isMember(peer)) continue;
+      this.answering.delete(peer);
       this.own.linkDown(peer);
       this.topology.drop(peer);
       this.#graph.remove(peer);
@@ -261,6 +286,7 @@ export class KnownMesh {
   runTimers(now: Millis): boolean {
     for (const peer of this.own.expire(now)) {
       this.#deps.emit(event("info", "restart-window-over", { peer }));
+      this.answering.delete(peer);
       this.#changed = true;
     }
     if (this.own.mayPublish(now)) this.publishOwn(now);
@@ -296,6 +322,7 @@ export class KnownMesh {
     this.#deriveBy = never;
     this.#pacing.took(now, this.#routes.reached);
     const routes = this.#deriveRoutes();
+    this.#keepAnswering(now, routes);
     this.#routes = routes;
     this.#reachable = undefined;
     for (const peer of this.topology.collect(now, (peer) => routes.reaches(peer))) {
@@ -308,6 +335,20 @@ export class KnownMesh {
     this.#deps.emit({ kind: "topology-changed", view: this.#view });
     this.#publish();
     if (this.#rememberAt === never) this.#rememberAt = now + rememberMs;
+  }
+
+  /**
+   * A peer that the new routes no longer reach becomes stale if its datapath answers. So it stays present, and its frames pass, until
+   * the connection by datagrams is up.
+   */
+  #keepAnswering(now: Millis, routes: Routes): void {
+    for (const [peer, { host }] of this.answering) {
+      if (routes.reaches(peer) || !this.reaches(peer) || this.wasLinked(peer)) continue;
+      if (this.topology.records.get(peer)?.withdrawn !== false) continue;
+      this.own.linkUp(peer, datagramLink(host), this.#self < peer);
+      this.own.linkStale(now, peer);
+      this.#deps.emit({ kind: "neighbour-overdue", peer });
+    }
   }
 
   /**

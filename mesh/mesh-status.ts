@@ -1,8 +1,9 @@
 /**
- * The rows of `weave status connections`: each TCP connection, each destination that is not connected with the reason of its last
+ * The rows of `weave status connections`: each control connection, each destination that is not connected with the reason of its last
  * failure, and each stale neighbour. A dial to a host that is cut off takes seconds, and the reason stays visible meanwhile.
  */
 import { formatEndpoint } from "../base/address.ts";
+import { linkAddress } from "../base/link-address.ts";
 import type { Millis } from "../base/time.ts";
 import type { Connection } from "./connections/connection.ts";
 import type { ConnectionMaker } from "./connections/connection-maker.ts";
@@ -25,18 +26,21 @@ export function connectionStatuses(
   // One address of a host that works is enough: a token has all of them. An earlier failure there is over, too.
   const reached = new Set(
     connections
-      .filter(({ state }) => state === "active")
+      .filter(({ state, isTcp }) => state === "active" && isTcp)
       .flatMap(({ endpoints }) => endpoints.flatMap((endpoint) => [endpoint.host, formatEndpoint(endpoint)])),
   );
   const isSpare = ({ target = "" }: Destination) => reached.has(target);
   const tried = [...maker.destinations, ...maker.failingFronts].filter(
     (at) => at.state !== "connected" && !answered.has(at) && !isSpare(at),
   );
+  // TCP cannot connect two hosts behind NATs, so its attempts beside their connection by datagrams are no news.
+  const behindNats = new Set(open.filter((row) => row.byDatagrams && row.translated).map(({ peer }) => peer));
   const atTargets = new Set(tried.filter(({ target }) => target !== undefined).map(({ peer }) => peer));
   const waiting = tried
     .filter(
       (at) =>
-        at.target !== undefined || (at.peer !== undefined && !atTargets.has(at.peer) && !isShownOtherwise(at, view)),
+        at.target !== undefined ||
+        (at.peer !== undefined && !atTargets.has(at.peer) && !behindNats.has(at.peer) && !isShownOtherwise(at, view)),
     )
     .map((at) => waitingStatus(now, at, view));
   const stale = [...view.peers.values()]
@@ -75,6 +79,7 @@ function openStatus(connection: Connection, maker: ConnectionMaker, translated: 
     outbound,
     address: connection.address,
     ...(connection.isTunnelled && { through: remoteEndpoint.host, isForwarded: connection.forwardedFor !== undefined }),
+    ...(!connection.isTcp && { byDatagrams: true }),
     target: maker.destinationOf(id)?.target,
     state: openState(connection),
     oneWay: outbound ? connection.theyCannotDial : connection.weCannotDial,
@@ -92,18 +97,19 @@ function openStatus(connection: Connection, maker: ConnectionMaker, translated: 
 
 /**
  * Whether the dialling end is behind a NAT: whether the other end sees it at an address that is not its own. The peer's
- * record lists where it sees us. False while either is unknown.
+ * record lists where it sees us. By datagrams either end may open, so both must be. False while either is unknown.
  */
 function isTranslated(
-  { outbound, remote, remoteEndpoint, theirAddresses }: Connection,
+  { outbound, isTcp, remote, remoteEndpoint, theirAddresses }: Connection,
   ownAddresses: readonly string[],
   view: TopologyView,
 ): boolean {
-  if (!outbound) return theirAddresses.length > 0 && !theirAddresses.includes(remoteEndpoint.host);
-  if (ownAddresses.length === 0) return false;
+  const isPeerHidden = theirAddresses.length > 0 && !theirAddresses.includes(remoteEndpoint.host);
+  if (isTcp && !outbound) return isPeerHidden;
+  if (ownAddresses.length === 0 || !(isTcp || isPeerHidden)) return false;
   const links = (remote && view.peers.get(remote.key)?.connections) ?? [];
-  const back = links.find((link) => link.peer === view.self && !link.outbound);
-  return back !== undefined && !ownAddresses.includes(back.remote);
+  const back = links.find((link) => link.peer === view.self && !(isTcp && link.outbound));
+  return back !== undefined && !ownAddresses.includes(isTcp ? back.remote : linkAddress(back.remote));
 }
 
 function openState({ state }: Connection): ConnectionStatus["state"] {

@@ -15,7 +15,7 @@ import type { RecordReader } from "./record-reader.ts";
 import type { RejectedRecord } from "./rejected-records.ts";
 import type { MeshSummary } from "./wire.ts";
 
-/** The number of a TCP connection, unique in the life of a router. The mesh chooses odd ones for dials, the shell even ones for accepts. */
+/** The number of a connection, unique in the life of a router. The shell chooses even ones for accepts, the mesh odd ones for the rest. */
 export type ConnectionId = number;
 
 import type { Millis } from "../base/time.ts";
@@ -81,8 +81,20 @@ export type MeshInput =
   | { readonly kind: "own-addresses"; readonly addresses: readonly string[] }
   /** This host's wall clock. Sent to neighbours, for display only. */
   | { readonly kind: "unix-time"; readonly unixMs: number }
-  /** Whether the datapath of a peer answers ours. If it does, a peer whose connection is lost is stale rather than gone. */
-  | { readonly kind: "datapath"; readonly peer: PeerKey; readonly alive: boolean }
+  /** Whether the datapath of a peer answers ours, and where. If it does, a peer that no connections lead to is stale rather than gone. */
+  | {
+      readonly kind: "datapath";
+      readonly peer: PeerKey;
+      readonly alive: boolean;
+      readonly endpoint?: Endpoint | undefined;
+    }
+  /** A segment of a connection by datagrams, from the datapath's session with the peer at `endpoint`. */
+  | {
+      readonly kind: "segment";
+      readonly peer: PeerKey;
+      readonly endpoint: Endpoint | undefined;
+      readonly bytes: Uint8Array;
+    }
   /** This host depends on the neighbour: drop it within seconds unless it answers. */
   | { readonly kind: "check"; readonly peer: PeerKey }
   /** The router ends: close all connections. `leave` also withdraws our record. */
@@ -106,6 +118,8 @@ export type MeshOutput =
   | { readonly kind: "received"; readonly from: PeerKey; readonly bytes: Uint8Array }
   /** Datagrams of a neighbour's datapath, for ours. */
   | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly datagrams: Uint8Array }
+  /** A segment of a connection by datagrams, for our datapath to send. */
+  | { readonly kind: "segment"; readonly to: PeerKey; readonly bytes: Uint8Array }
   /** Another living host has our identity: allocate nothing until `fence-lifted`. See `status().fenced`. */
   | { readonly kind: "fenced"; readonly addresses: readonly string[]; readonly reason: string }
   | { readonly kind: "fence-lifted" }
@@ -141,7 +155,7 @@ export interface PeerView {
   readonly shortId: number;
   /** Reachable from us over established links. */
   readonly reachable: boolean;
-  /** Its control connections were lost, but its datapath answers, or did within the restart window. */
+  /** The control connections to it were lost, but its datapath answers, or did within the restart window. */
   readonly stale: boolean;
   /** It has no port and no datapath. */
   readonly isControlOnly?: boolean;
@@ -273,6 +287,8 @@ export interface ConnectionStatus {
   readonly reason: { readonly code: string; readonly message: string; readonly byRemote: boolean } | undefined;
   /** When `reason` happened. */
   readonly failedAt?: Millis;
+  /** It runs in the session of the two datapaths, not over TCP. */
+  readonly byDatagrams?: boolean;
   /** The end that was dialled cannot dial the other one. */
   readonly oneWay?: boolean;
   /** The dialling end is behind a NAT: its address as the other end sees it is not one of its own. */

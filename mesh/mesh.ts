@@ -2,11 +2,11 @@
  * The mesh of one router, as a state machine without I/O: control connections, topology and routes.
  *
  * It composes `Neighbours` (connections), `ConnectionMaker` (which peers to dial), `KnownMesh` (the topology, routes
- * and view), `ConnectionLimit` (which connections to keep) and `ReachabilityCheck`. Each input goes to one of them.
- * Then everything runs that is due: heartbeats and deadlines, publication, routes, dials.
+ * and view), `ConnectionLimit` (which connections to keep) and `ReachabilityCheck`; for connections by datagrams, `DatagramDialer` and
+ * `DatagramTransport`. Each input goes to one of them. Then everything runs that is due: heartbeats and deadlines, publication, routes, dials.
  */
 
-import { formatEndpoint, parseHostPort } from "../base/address.ts";
+import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
 import { assert, unreachable } from "../base/assert.ts";
 import { toHex } from "../base/bytes.ts";
 import { parseTarget } from "../base/dial-target.ts";
@@ -14,9 +14,16 @@ import type { PeerKey } from "../base/host-id.ts";
 import { event, type Machine } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
-import { type Connection, type ConnectionEnd, defaultConnectionLimits } from "./connections/connection.ts";
+import {
+  type Connection,
+  type ConnectionEnd,
+  defaultConnectionLimits,
+  dummyAddress,
+} from "./connections/connection.ts";
 import { ConnectionLimit } from "./connections/connection-limit.ts";
 import { ConnectionMaker } from "./connections/connection-maker.ts";
+import { DatagramDialer } from "./connections/datagram-dialer.ts";
+import { DatagramTransport } from "./connections/datagram-transport.ts";
 import { dialLimitMs } from "./connections/destination.ts";
 import { FailedConnections, isUneventful } from "./connections/failed-connections.ts";
 import { OwnLaunch } from "./connections/launch-proof.ts";
@@ -46,6 +53,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   readonly #targets: StoredTargets;
   readonly #limit: ConnectionLimit;
   readonly #reachability: ReachabilityCheck;
+  readonly #datagramDialer: DatagramDialer;
+  readonly #datagrams: DatagramTransport;
   readonly #stale = new StaleNeighbours();
   readonly #counters = new Map<string, number>();
   readonly #failures = new FailedConnections();
@@ -85,6 +94,24 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       (one) => this.#neighbours.ping(this.#now, one),
       (peer, seen) => throughMapping(seen, this.#known.mapped.get(peer)),
     );
+    this.#datagrams = new DatagramTransport({
+      crypto: deps.crypto,
+      random: deps.random,
+      self: options.identity.key,
+      send: (to, bytes) => void this.#outputs.push({ kind: "segment", to, bytes }),
+      report: (input) => this.#take(this.#now, input),
+    });
+    this.#datagramDialer = new DatagramDialer({
+      self: options.identity.key,
+      random: deps.random,
+      connectionLimit: options.connectionLimit,
+      neighbours: this.#neighbours,
+      known: this.#known,
+      open: (peer) => {
+        const endpoint = this.#endpointOr(this.#known.answering.get(peer));
+        this.#datagrams.open(this.#neighbours.openedByDatagrams(this.#now, peer, endpoint, true), peer);
+      },
+    });
   }
 
   /** The state of gossip's channel `topology`. */
@@ -140,7 +167,11 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     if (input.kind === "send" || input.kind === "tcp-fallback") {
       if (input.kind === "send") this.#send(input.to, input.bytes);
       else if (!this.#neighbours.send(now, input.to, "datagrams", input.datagrams)) this.#count("datagrams-dropped");
-      this.#wakeAt = Math.min(this.#wakeAt, Math.max(now, this.#neighbours.wakeAt()));
+      this.#datagrams.flush(now);
+      this.#wakeAt = Math.min(
+        this.#wakeAt,
+        Math.max(now, Math.min(this.#neighbours.wakeAt(), this.#datagrams.wakeAt())),
+      );
       return this.#outputs;
     }
     if (this.#lifetime === "new") this.#start(now);
@@ -150,13 +181,11 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       if (this.#fence.wakeAt() <= now) this.#fence.renew(now);
     }
     if (input.kind === "topology") this.#knownWakeAt = undefined;
-    else if (input.kind !== "bytes") this.#forgetWakeAts();
+    else if (input.kind !== "bytes" && input.kind !== "segment") this.#forgetWakeAts();
     this.#take(now, input);
-    this.#wakeAt = this.#earliestWake();
-    if (this.#wakeAt <= now) {
-      this.#runTimers(now);
-      this.#wakeAt = Math.max(now, this.#earliestWake()); // not late, although a new deadline may lie in the past
-    }
+    if (this.#earliestWake() <= now) this.#runTimers(now);
+    this.#datagrams.flush(now);
+    this.#wakeAt = Math.max(now, this.#earliestWake()); // not late, although a new deadline may lie in the past
     return this.#outputs;
   }
 
@@ -210,7 +239,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   #neighbourListener(): NeighbourListener {
     return {
-      output: (output) => void this.#outputs.push(output),
+      output: (output) => this.#fromNeighbours(output),
       count: (what) => this.#count(what),
       whyRefuse: (connection) => this.#whyRefuse(connection),
       introduced: (connection) => this.#introduced(connection),
@@ -237,6 +266,15 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       },
       fenced: (addresses) => this.#twinSeen(addresses, "a neighbour met both hosts"),
     };
+  }
+
+  #fromNeighbours(output: MeshOutput): void {
+    if (output.kind === "neighbour-overdue") this.#datagramDialer.changed(this.#now);
+    if (output.kind === "write" && this.#datagrams.has(output.connection))
+      this.#datagrams.write(output.connection, output.bytes);
+    else if (output.kind === "close" && this.#datagrams.has(output.connection))
+      this.#datagrams.close(this.#now, output.connection);
+    else this.#outputs.push(output);
   }
 
   #makeKnownMesh(): KnownMesh {
@@ -288,6 +326,9 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       case "bytes":
         this.#neighbours.received(now, input.connection, input.bytes);
         return;
+      case "segment":
+        this.#segmentReceived(now, input);
+        return;
       case "backlog":
         this.#takeBacklog(input);
         return;
@@ -322,7 +363,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         return;
       case "datapath":
         this.#stale.datapath(input.peer, input.alive);
-        this.#known.own.datapath(now, input.peer, input.alive);
+        this.#known.datapath(now, input.peer, input.alive ? this.#endpointOr(input.endpoint) : undefined);
+        this.#datagramDialer.changed(now);
         if (!input.alive && this.#known.reaches(input.peer)) this.#neighbours.suspect(now, "path-died");
         return;
       case "check":
@@ -334,6 +376,18 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       default:
         unreachable(input);
     }
+  }
+
+  #segmentReceived(now: Millis, { peer, endpoint, bytes }: Extract<MeshInput, { kind: "segment" }>): void {
+    if (this.#lifetime === "stopped") return;
+    this.#datagrams.received(now, peer, bytes, () =>
+      this.#neighbours.openedByDatagrams(now, peer, this.#endpointOr(endpoint), false),
+    );
+  }
+
+  /** A datapath may answer before the process has reported where. */
+  #endpointOr(reported: Endpoint | undefined): Endpoint {
+    return reported ?? { host: dummyAddress, port: this.#options.port };
   }
 
   #takeBacklog(input: Extract<MeshInput, { kind: "backlog" }>): void {
@@ -410,8 +464,14 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       forwardedFor ?? remoteEndpoint.host,
       ...connection.endpoints.map(({ host }) => host),
     ]);
-    this.#maker.connected(this.#now, peer, connection.endpoints);
-    this.#outputs.push(...this.#targets.announced(peer, connection.endpoints));
+    this.#datagramDialer.changed(this.#now);
+    if (connection.isTcp) {
+      this.#maker.connected(this.#now, peer, connection.endpoints);
+      this.#outputs.push(...this.#targets.announced(peer, connection.endpoints));
+    } else {
+      // TCP is still dialled beside a connection by datagrams, which may have replaced a dead one.
+      this.#maker.disconnected(this.#now, peer, { code: "lost", message: "TCP does not answer", byRemote: false });
+    }
     this.#outputs.push({ kind: "neighbour-up", peer, endpoint: remoteEndpoint });
     const facts = { peer, name: this.#deps.nameOf(peer), address, outbound };
     this.#outputs.push(event("info", "connection-up", facts));
@@ -423,6 +483,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#limit.neighboursChanged(this.#now);
     this.#known.neighbourDown(this.#now, peer, stale);
     if (stale && unconfirmed) this.#known.own.datapath(this.#now, peer, false);
+    if (end.code === "stopping") this.#known.answering.delete(peer);
+    this.#datagramDialer.changed(this.#now);
     if (end.record) this.#known.mergeRecord(this.#now, peer, end.record);
     this.#maker.disconnected(this.#now, peer, end);
     this.#outputs.push({ kind: "neighbour-down", peer });
@@ -436,6 +498,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     if (connection.outbound) this.#limit.neighboursChanged(this.#now);
     if (!isUneventful(end)) this.#count(`ended ${end.code}`);
     if (["ejected", "not-a-member"].includes(end.code) && end.byRemote) this.#credentialsShown(connection, end.record);
+    // The peer's router may be restarting, and its TCP port then shows the same.
+    if (!connection.isTcp && !connection.remote) return;
     const isNeighbour = connection.remote !== undefined && this.#neighbours.active.has(connection.remote.key);
     const refused = this.#failures.ended(this.#now, connection, end, isNeighbour);
     if (refused) this.#outputs.push(refused);
@@ -466,9 +530,11 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#neighbours.wake(now);
     if (this.#fence.wakeAt() <= now) this.#advanceFence(now);
     this.#outputs.push(...this.#reachability.wake(now));
+    this.#datagramDialer.wake(now);
     if (Math.min(this.#knownWakeAt ?? now, this.#makerWakeAt ?? now) > now) return; // heartbeats alone
     this.#forgetWakeAts();
     const changed = this.#known.runTimers(now);
+    if (changed) this.#datagramDialer.changed(now);
     this.#limit.wake(now, changed);
     for (const made of this.#maker.wake(now, this.#limit.room()))
       if (made.kind === "resolve") this.#outputs.push(made);
@@ -484,6 +550,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       this.#neighbours.wakeAt(),
       this.#reachability.wakeAt(),
       this.#fence.wakeAt(),
+      this.#datagramDialer.wakeAt(),
+      this.#datagrams.wakeAt(),
       this.#knownWakeAt,
       this.#makerWakeAt,
     );

@@ -15,6 +15,7 @@ import { formatIpv4, parseIpv4 } from "../base/address.ts";
 import { concatBytes, toHex, utf8Encode } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { isDatagramLink } from "../base/link-address.ts";
 import { isPrintable } from "../base/printable.ts";
 import { addressTextMax, linksPerRecordMax } from "./wire.ts";
 
@@ -124,6 +125,16 @@ export function findLink(packed: Uint8Array, publicKey: Uint8Array): number | un
     if (order > 0) return undefined;
   }
   return undefined;
+}
+
+/** The ids of the links by datagrams. Decodes only addresses that are text, which few are. */
+export function datagramLinkIds(packed: Uint8Array): ReadonlySet<LinkId> {
+  const ids = new Set<LinkId>();
+  forEachLink(packed, (at) => {
+    const form = ((packed[at + idLength] as number) >> 1) & 3;
+    if (form === textAddress && isDatagramLink(remoteAt(packed, at))) ids.add(idAt(packed, at));
+  });
+  return ids;
 }
 
 /** Numbers are; text need not be. */

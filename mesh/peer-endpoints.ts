@@ -5,7 +5,7 @@
  */
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
-import { isTunnelLink, linkAddress } from "../base/tunnel-link.ts";
+import { linkAddress } from "../base/link-address.ts";
 import type { Link } from "./packed-links.ts";
 import { linkTo, type PeerRecord } from "./peer-record.ts";
 
@@ -54,7 +54,7 @@ export function throughMapping(seen: Endpoint, mapped: Endpoint | undefined): En
   return mapped?.host === seen.host ? mapped : seen;
 }
 
-/** The links to `peer` in its neighbours' records. Links through tunnels have guessed addresses, and count only if there is no other. */
+/** The links to `peer` in its neighbours' records. Links through tunnels or by datagrams count only if there is no other. */
 function* sightingsOf(records: ReadonlyMap<PeerKey, PeerRecord>, peer: PeerRecord, notBy: PeerKey): Generator<Link> {
   const guesses: Link[] = [];
   let isSeen = false;
@@ -63,7 +63,8 @@ function* sightingsOf(records: ReadonlyMap<PeerKey, PeerRecord>, peer: PeerRecor
     const neighbour = records.get(key);
     const sighting = neighbour && linkTo(neighbour, peer);
     if (!sighting) continue;
-    if (isTunnelLink(sighting.remote)) guesses.push({ ...sighting, remote: linkAddress(sighting.remote) });
+    const remote = linkAddress(sighting.remote);
+    if (remote !== sighting.remote) guesses.push({ ...sighting, remote });
     else {
       isSeen = true;
       yield sighting;

@@ -4,7 +4,7 @@
  */
 import { type Endpoint, parseHostPort } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
-import { linkAddress } from "../base/tunnel-link.ts";
+import { linkAddress } from "../base/link-address.ts";
 import type { Connection } from "./connections/connection.ts";
 import type { PeerView, TopologyView } from "./mesh-types.ts";
 import type { OwnRecord } from "./own-record.ts";
@@ -30,6 +30,11 @@ export function topologyViewOf(sources: ViewSources): TopologyView {
   return { self: sources.self, peers, routes: sources.routes.view() };
 }
 
+/** The one meaning of *present*: connections lead to the peer, or it is stale. The datapath and all features go by it. */
+export function isPresent(peer: Pick<PeerView, "reachable" | "stale"> | undefined): boolean {
+  return peer !== undefined && (peer.reachable || peer.stale);
+}
+
 /** Computes the endpoint and the links lazily, because most are never read. */
 class RecordView implements PeerView {
   readonly reachable: boolean;
@@ -44,7 +49,9 @@ class RecordView implements PeerView {
     this.#sources = sources;
     this.#record = record;
     this.reachable = isSelf || sources.routes.reaches(record.key);
-    this.stale = sources.own.isStale(record.key);
+    // A new connection by datagrams counts for routes only when both records list it. Frames must pass meanwhile.
+    const isUnlisted = !this.reachable && sources.active.get(record.key)?.isTcp === false;
+    this.stale = sources.own.isStale(record.key) || isUnlisted;
     this.#isUnderlayKnown = isSelf || this.isControlOnly;
   }
 

@@ -8,12 +8,13 @@
 import { type Endpoint, parseHostPort } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
+import { isDatagramLink, isTunnelLink } from "../base/link-address.ts";
 import { areSameItems } from "../base/lists.ts";
-import { isTunnelLink } from "../base/tunnel-link.ts";
 import type { DatapathInput, OverlayPeer } from "../datapath/datapath-types.ts";
 import type { IpamInput } from "../ipam-crdt/ipam-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { PeerView, TopologyView } from "../mesh/mesh-types.ts";
+import { isPresent } from "../mesh/topology-view.ts";
 
 export type OverlayInput = Extract<DatapathInput, { readonly kind: "overlay" }>;
 export type PeersInput = Extract<IpamInput, { readonly kind: "peers" }>;
@@ -30,7 +31,7 @@ export function overlayOf(
   const self = view.peers.get(view.self);
   if (!self || self.isControlOnly) return undefined;
   const known = new Map(before?.peers.map((peer) => [peer.key, peer]));
-  const outbound = new Map(self.connections.map((link) => [link.peer, link.outbound]));
+  const links = new Map(self.connections.map((link) => [link.peer, link]));
   const hasDatapath = (key: PeerKey) => !view.peers.get(key)?.isControlOnly;
   const withDatapath = (hops: readonly PeerKey[]) => (hops.every(hasDatapath) ? hops : hops.filter(hasDatapath));
   const peers: OverlayPeer[] = [];
@@ -42,7 +43,7 @@ export function overlayOf(
     floods.set(peer.key, hopsBefore && areSameItems(hopsBefore, hops) ? hopsBefore : hops);
     if (peer.key === view.self) continue;
     const networks = confinementOf(peer.key)?.map(({ number }) => number);
-    const made = overlayPeer(peer, withDatapath(view.routes.nextHops(peer.key)), networks, outbound.get(peer.key));
+    const made = overlayPeer(peer, withDatapath(view.routes.nextHops(peer.key)), networks, links.get(peer.key));
     const there = known.get(peer.key);
     peers.push(there && isSamePeer(there, made) ? there : made);
   }
@@ -94,26 +95,33 @@ export function samePeers(a: PeersInput, b: PeersInput): boolean {
   return true;
 }
 
-function isPresent(peer: PeerView): boolean {
-  return peer.reachable || peer.stale;
-}
-
 /** `routes`: the next hops by links. Frames prefer the peer itself, as soon as it answers at its address in the topology. */
 function overlayPeer(
   peer: PeerView,
   routes: readonly PeerKey[],
   networks?: readonly number[],
-  outbound?: boolean,
+  link?: PeerView["connections"][number],
 ): OverlayPeer {
   const { key, id, shortId, underlay, stale } = peer;
   const isFirst = routes[0] === key;
   const hops = isFirst || underlay === undefined ? routes : [key].concat(routes); // no longer than it is
-  return { key, id, shortId, underlay, hops, linked: isFirst && !stale, outbound, networks };
+  const byDatagrams = link !== undefined && isDatagramLink(link.remote);
+  return {
+    key,
+    id,
+    shortId,
+    underlay,
+    hops,
+    linked: isFirst && !stale,
+    outbound: link?.outbound,
+    byDatagrams,
+    networks,
+  };
 }
 
 function isSamePeer(a: OverlayPeer, b: OverlayPeer): boolean {
   const isThere = a.underlay?.host === b.underlay?.host && a.underlay?.port === b.underlay?.port;
   const hasSameNetworks = a.networks?.join() === b.networks?.join();
-  const hasSameLink = a.linked === b.linked && a.outbound === b.outbound;
+  const hasSameLink = a.linked === b.linked && a.outbound === b.outbound && a.byDatagrams === b.byDatagrams;
   return isThere && hasSameNetworks && hasSameLink && a.shortId === b.shortId && areSameItems(a.hops, b.hops);
 }

@@ -330,6 +330,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       case "neighbour-backlog":
         this.#post({ to: "gossip", input: { kind: "backlog", peer: output.peer, bytes: output.bytes } });
         return;
+      case "segment":
       case "tcp-fallback":
         this.#post({ to: "datapath", input: output });
         return;
@@ -428,11 +429,12 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       case "unicast":
         this.#unicast("session", output);
         return;
+      case "segment":
       case "tcp-fallback":
         this.#post({ to: "mesh", input: output });
         return;
       case "alive":
-        this.#post({ to: "mesh", input: { kind: "datapath", peer: output.peer, alive: output.alive } });
+        this.#post({ to: "mesh", input: { ...output, kind: "datapath" } });
         if (!output.alive) this.#check([output.peer]);
         return;
       case "process":

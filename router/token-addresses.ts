@@ -23,6 +23,7 @@ export function tokenAddressesOf(
   const withPort = (target: string) => formatTarget(parseTarget(target, port) ?? { host: target, port });
   const beyondNat = connections
     .filter(({ state, outbound, translated }) => state === "established" && outbound && translated === true)
+    .filter(({ byDatagrams }) => byDatagrams !== true)
     .map(({ target, address }) => (target === undefined ? address : withPort(target)));
   // Many home routers do not forward from the inside, so hosts of the same home need the private address.
   const others = [...beyondNat, ...hosts.map((host) => formatEndpoint({ host, port }))];

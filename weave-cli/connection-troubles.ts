@@ -2,7 +2,7 @@
 import { hostArgument } from "../api/host-label.ts";
 import type { ConnectionView, StatusView } from "../api/status.ts";
 import { parseTarget } from "../base/dial-target.ts";
-import { isTunnelLink } from "../base/tunnel-link.ts";
+import { isDatagramLink, isTunnelLink } from "../base/link-address.ts";
 import { duration } from "./render.ts";
 
 /** One for each host that the router cannot connect to, or refused. */
@@ -40,9 +40,13 @@ export function isBeyondTunnel(connection: ConnectionView, status: StatusView): 
 /** Neither host can dial the other, because both are behind NATs. Hosts behind the same NAT as the other one may dial it. */
 export function areBehindNats({ id, state }: ConnectionView, { connections, peers }: StatusView): boolean {
   const other = peers.find((peer) => peer.id === id);
-  const isHidden = connections.some(({ outbound, translated }) => outbound && translated === true);
+  const isHidden = connections.some(
+    ({ outbound, remote, translated }) => (outbound || isDatagramLink(remote)) && translated === true,
+  );
   const neighbours = new Set(connections.filter((one) => one.state === "established").map((one) => one.id));
-  const dialsOnly = other?.connections.every((link) => link.outbound || !neighbours.has(link.id)) === true;
+  const dialsOnly =
+    other?.connections.every((link) => link.outbound || isDatagramLink(link.remote) || !neighbours.has(link.id)) ===
+    true;
   return state === "retrying" && isHidden && dialsOnly && other.reachable;
 }
 

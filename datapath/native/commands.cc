@@ -286,9 +286,9 @@ Command probePath(const Json &from) {
   return [shortId = id(from, "peer")](Datapath &self) { self.paths.watch(shortId); };
 }
 
-Command handshake(const Json &from) {
-  return [shortId = id(from, "peer"), payload = bytes(from, "payload", 1, handshakeBytesMax)](Datapath &self) {
-    self.heartbeats.sendHandshake(shortId, payload);
+Command segment(const Json &from) {
+  return [shortId = id(from, "peer"), payload = bytes(from, "payload", 1, controlSegmentBytesMax)](Datapath &self) {
+    self.heartbeats.sendSegment(shortId, payload);
   };
 }
 
@@ -320,7 +320,7 @@ const std::unordered_map<std::string, Command (*)(const Json &)> commands = {
     {"keep-alive", keepAlive},
     {"measure-nat-timeout", measureNatTimeout},
     {"probe-path", probePath},
-    {"handshake", handshake},
+    {"segment", segment},
 };
 
 }  // namespace

@@ -17,8 +17,9 @@ using Json = nlohmann::json;
 
 // Rate limit: MACs that move with every frame must not keep the router busy.
 constexpr unsigned macEventsPerSecondMax = 1000;
-// Each handshake costs the router work.
-constexpr unsigned handshakesPerSecondMax = 100;
+// Each segment costs the router work. One peer must leave room for the others.
+constexpr unsigned segmentsPerSecondMax = 3000;
+constexpr unsigned segmentsOfPeerPerSecondMax = 1000;
 constexpr size_t macsPerEvent = 512;
 
 std::string macText(uint64_t mac) {
@@ -67,12 +68,14 @@ void Events::natTimeout(uint32_t peer, Micros silence, const char *outcome) {
   send({{"kind", "nat-timeout"}, {"peer", peer}, {"silenceMs", silence / 1_ms}, {"outcome", outcome}});
 }
 
-void Events::handshake(uint32_t peer, const uint8_t *payload, size_t length) {
-  if (++handshakes_ > handshakesPerSecondMax) return counters_.add(Counter::eventsLost);
+void Events::segment(uint32_t peer, const uint8_t *payload, size_t length) {
+  if (++segmentsOf_[peer] > segmentsOfPeerPerSecondMax || ++segments_ > segmentsPerSecondMax) {
+    return counters_.add(Counter::eventsLost);
+  }
   std::string hex(2 * length + 1, '\0');
   sodium_bin2hex(&hex[0], hex.size(), payload, length);
   hex.pop_back();
-  send({{"kind", "handshake"}, {"peer", peer}, {"payload", std::move(hex)}});
+  send({{"kind", "segment"}, {"peer", peer}, {"payload", std::move(hex)}});
 }
 
 void Events::probe(const Address &from, const uint8_t *datagram, size_t length) {

@@ -45,10 +45,10 @@ class Events {
   bool tcpFallback(uint32_t peer, std::vector<uint8_t> batch);
 
   // These have rate limits, which `beginSecond` renews.
-  void handshake(uint32_t peer, const uint8_t *payload, size_t length);
+  void segment(uint32_t peer, const uint8_t *payload, size_t length);
   void mac(uint64_t mac, uint32_t owner);
   void macFlapping(uint64_t mac, uint32_t before, uint32_t owner);
-  void beginSecond() { macEvents_ = handshakes_ = 0; }
+  void beginSecond() { macEvents_ = segments_ = 0, segmentsOf_.clear(); }
 
   // A path died, lives again, or lost a request, so the counters are due early (reports.h).
   void notePathNews() { hasPathNews_ = true; }
@@ -60,7 +60,8 @@ class Events {
   const Emit emit_;
   // In this second.
   unsigned macEvents_ = 0;
-  unsigned handshakes_ = 0;
+  unsigned segments_ = 0;
+  std::map<uint32_t, unsigned> segmentsOf_;
   bool hasPathNews_ = false;
 };
 

@@ -46,7 +46,7 @@ void Heartbeats::receive(Session &session, const uint8_t *content, size_t length
     }
     return receiveEcho(peer, content, from);
   }
-  if (content[0] == heartbeatHandshake) return receiveHandshake(peer, content + heartbeatBytes, length - heartbeatBytes);
+  if (content[0] == heartbeatSegment) return receiveSegment(peer, content + heartbeatBytes, length - heartbeatBytes, from);
   if (content[0] != heartbeatRequest) return counters_.add(Counter::dropVersion);
   if (from.isTcpFallback && (content[1] & heartbeatHasCandidates) != 0) return holePunching_.receive(session, content, length);
   if (load16(content + 2) != 0) return keepalive_.delayEcho(peer, content, from);
@@ -84,11 +84,11 @@ void Heartbeats::noteRelayedData(Peer &peer) {
   peer.path.lastUse = now_;
 }
 
-void Heartbeats::sendHandshake(uint32_t shortId, const std::vector<uint8_t> &payload) {
+void Heartbeats::sendSegment(uint32_t shortId, const std::vector<uint8_t> &payload) {
   Peer *peer = peers_.find(shortId);
-  if (peer == nullptr || peer->current == nullptr || peer->path.state != PathState::alive) return;
+  if (peer == nullptr || peer->current == nullptr || !peer->endpoint.isSet() || peer->endpoint.isTcpFallback) return;
   std::vector<uint8_t> heartbeat(heartbeatBytes);
-  heartbeat[0] = heartbeatHandshake;
+  heartbeat[0] = heartbeatSegment;
   heartbeat.insert(heartbeat.end(), payload.begin(), payload.end());
   datagrams_.sendHeartbeat(*peer->current, peer->endpoint, heartbeat.data(), heartbeat.size());
 }
@@ -121,9 +121,9 @@ void Heartbeats::receiveEcho(Peer &peer, const uint8_t *content, const Address &
   paths_.noteEcho(peer, sent);
 }
 
-void Heartbeats::receiveHandshake(const Peer &peer, const uint8_t *payload, size_t length) {
-  if (length == 0 || length > handshakeBytesMax) return counters_.add(Counter::dropMalformed);
-  events_.handshake(peer.shortId, payload, length);
+void Heartbeats::receiveSegment(const Peer &peer, const uint8_t *payload, size_t length, const Address &from) {
+  if (length == 0 || length > controlSegmentBytesMax || from.isTcpFallback) return counters_.add(Counter::dropMalformed);
+  events_.segment(peer.shortId, payload, length);
 }
 
 }  // namespace weave

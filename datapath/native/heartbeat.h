@@ -2,7 +2,8 @@
 // there is traffic (and a minute longer), while the router watches the path, and at most that while an echo is overdue; otherwise 2 s or
 // what nat_keepalive.h allows. None of this needs the router.
 //
-// Heartbeats also transport handshakes between routers that no control connection joins.
+// Heartbeats also transport the control connection between routers that no TCP connections join. Its segments take only the direct
+// UDP path, because relays and the TCP fallback depend on control connections. They do not count as traffic.
 #pragma once
 #include <vector>
 
@@ -38,13 +39,12 @@ class Heartbeats {
   void receiveRelayed(Session &session, Peer &via, const uint8_t *content, size_t length);
   // Call it when data of the peer came through a relay.
   void noteRelayedData(Peer &peer);
-  // Does nothing unless the direct path is alive.
-  void sendHandshake(uint32_t shortId, const std::vector<uint8_t> &payload);
+  void sendSegment(uint32_t shortId, const std::vector<uint8_t> &payload);
 
  private:
   void beatDirectly(Peer &peer);
   void receiveEcho(Peer &peer, const uint8_t *content, const Address &from);
-  void receiveHandshake(const Peer &peer, const uint8_t *payload, size_t length);
+  void receiveSegment(const Peer &peer, const uint8_t *payload, size_t length, const Address &from);
 
   const Micros &now_;
   Counters &counters_;

@@ -53,8 +53,8 @@ enum HeartbeatKind : uint8_t {
   heartbeatEcho = 2,
   heartbeatFastRequest = 3,
   heartbeatFastEcho = 4,
-  // A message of a session's handshake for the receiver's router, behind the 16 bytes.
-  heartbeatHandshake = 5
+  // A segment of a control connection for the receiver's router, behind the 16 bytes.
+  heartbeatSegment = 5
 };
 constexpr size_t heartbeatBytes = 16;
 // In the first byte of the requester's clock, which is echoed: the heartbeat travels through a relay. A relay could unwrap it and
@@ -87,7 +87,8 @@ enum HeartbeatFlag : uint8_t {
   // The receiver's datagrams arrive at the sender directly.
   heartbeatHears = 4
 };
-constexpr size_t handshakeBytesMax = 1024;
+// The same as in mesh/connections/segment.ts.
+constexpr size_t controlSegmentBytesMax = 1024;
 
 // Enough for a relay chain across any mesh that still works; a loop ends after as many hops.
 constexpr uint8_t hopLimitStart = 16;

@@ -11,7 +11,7 @@ import { standInCrypto } from "../../crypto/stand-in.ts";
 import { DatapathControl } from "../control.ts";
 import type { DatapathInput, DatapathOutput, OverlayPeer } from "../datapath-types.ts";
 import type { FastPathOptions } from "../fast-path-types.ts";
-import type { FromProcess, ProbeMessage, ToProcess } from "../process-messages.ts";
+import type { FromProcess, ProbeMessage } from "../process-messages.ts";
 import { type DataSuite, suitePreference } from "../suite.ts";
 import { ToyProcess } from "./toy-process.ts";
 
@@ -171,7 +171,6 @@ export class ToyMesh {
     switch (output.kind) {
       case "process":
         host.process?.told(this.now, output.message);
-        if (output.message.kind === "handshake") this.#letter(host, output.message);
         if (output.message.kind === "probe") this.#probe(host, output.message);
         break;
       case "persist":
@@ -194,12 +193,6 @@ export class ToyMesh {
       case "tcp-fallback":
         break;
     }
-  }
-
-  /** Datagrams arrive whatever becomes of gossip. */
-  #letter(from: ToyHost, { peer, payload }: Extract<ToProcess, { readonly kind: "handshake" }>): void {
-    const to = this.hosts.find(({ shortId }) => shortId === peer);
-    this.at(this.now + 1, () => to?.process?.router?.({ kind: "handshake", peer: from.shortId, payload }));
   }
 
   #probe(from: ToyHost, probe: ProbeMessage): void {

@@ -77,7 +77,7 @@ export class ToyProcess {
         for (const index of message.remove) this.sessions.delete(index);
         for (const entry of message.set) this.#setSession(now, entry);
         break;
-      case "handshake":
+      case "segment":
       case "ownership":
       case "underlay":
       case "tcp-fallback":

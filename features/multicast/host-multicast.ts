@@ -11,6 +11,7 @@ import { listGroupEntries } from "../../host/netlink/neighbour.ts";
 import { networkOfBridge } from "../../host/network-devices.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
+import { isPresent } from "../../mesh/topology-view.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -140,7 +141,7 @@ export class HostMulticast implements Feature {
     const hasGroups = new Map(counters.map((one) => [one.peer, one.hasGroups === true]));
     for (const shortId of this.#pushed.keys()) if (!hasGroups.has(shortId)) this.#pushed.delete(shortId);
     for (const peer of this.#deps.peers()?.values() ?? []) {
-      if (!hasGroups.has(peer.shortId) || !(peer.reachable || peer.stale)) continue;
+      if (!hasGroups.has(peer.shortId) || !isPresent(peer)) continue;
       const pushed = this.#pushed.get(peer.shortId);
       const isCurrent = this.#pushed.has(peer.shortId) && pushed === this.#shared.get({ host: peer.key });
       if (!isCurrent || (pushed !== undefined) !== hasGroups.get(peer.shortId)) this.#push(peer);

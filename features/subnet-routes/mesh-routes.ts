@@ -13,6 +13,7 @@ import type { Task } from "../../host/periodic.ts";
 import { ownNetworks } from "../../host/route.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
+import { isPresent } from "../../mesh/topology-view.ts";
 import type { Destinations } from "../containers/entrances.ts";
 import type { HostAddress } from "../containers/host-address.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -312,7 +313,7 @@ export class MeshRoutes {
   /** A host that hears no other host may be the one that failed. It claims nothing, so that the gateway stays. */
   #claim(elections: readonly Election[]): void {
     const claims = elections.flatMap((election) => {
-      const term = termToClaim(election, this.#deps.self, (host) => this.#deps.peers()?.get(host)?.reachable === true);
+      const term = termToClaim(election, this.#deps.self, (host) => isPresent(this.#deps.peers()?.get(host)));
       return term === undefined ? [] : [{ network: election.network, term }];
     });
     const rounds = new Map<string, number>();

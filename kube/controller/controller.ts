@@ -14,6 +14,7 @@ import type { Millis } from "../../base/time.ts";
 import { systemRandom } from "../../crypto/primitives.ts";
 import { admissionsMax } from "../../mesh/members/statement.ts";
 import type { MeshStatus } from "../../mesh/mesh-types.ts";
+import { isPresent } from "../../mesh/topology-view.ts";
 import type { ApiServer } from "../api-server.ts";
 import { follow, listAll } from "../collection.ts";
 import { factsOf, type NodeFacts, Nodes } from "../nodes.ts";
@@ -165,7 +166,7 @@ export class Controller {
     const { members, mesh } = peer.status();
     // Without a connection it cannot see which routers run.
     const isAlone = !mesh.connections.some(({ state }) => state === "established");
-    const mayRun = (key: PeerKey) => isAlone || mesh.peers.get(key)?.reachable === true;
+    const mayRun = (key: PeerKey) => isAlone || isPresent(mesh.peers.get(key));
     const departed = (nodes: readonly NodeFacts[]) => departures.update(now(), nodes, members.hosts, mayRun);
     if (departed(this.#nodes.all()).length === 0) return;
     // The watch may have missed that a Node returned, and an ejection disconnects all its pods.

@@ -228,11 +228,13 @@ export class ConnectionMaker {
     if (this.#connected.has(peer)) this.#connected.set(peer, endpoints);
   }
 
+  /** Does nothing for a peer that had no TCP connection. */
   disconnected(now: Millis, peer: PeerKey, end: ConnectionEnd): void {
     const metAt = this.#connected.get(peer);
+    if (!metAt) return;
     this.#connected.delete(peer);
     for (const at of this.#destinationsOf(peer)) {
-      at.metAt = metAt ?? at.metAt;
+      at.metAt = metAt;
       if (now - at.connectedAt < steadyMs || isPeerFull(end)) {
         this.#failed(now, at, end);
         continue;

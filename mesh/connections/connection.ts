@@ -1,6 +1,7 @@
 /**
  * One connection to another router, from dial or accept to its end: framing, the proofs of the mesh's secret, heartbeats,
- * deadlines, and a reason for the end that both sides can show. The shell does TLS.
+ * deadlines, and a reason for the end that both sides can show. The shell does TLS; by datagrams, the
+ * datapath's session takes its place (datagram-transport.ts).
  *
  *   connecting -> handshaking -> authenticated -> (both sides accept) -> active -> ended
  *
@@ -15,10 +16,10 @@ import { bytesEqual } from "../../base/bytes.ts";
 import { type DialTarget, formatTarget, isTunnel } from "../../base/dial-target.ts";
 import { type HostId, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isLoopback, parseIp, unmapped } from "../../base/ip.ts";
+import { datagramLink, tunnelLink } from "../../base/link-address.ts";
 import { printable } from "../../base/printable.ts";
 import type { Millis } from "../../base/time.ts";
 import { never } from "../../base/time.ts";
-import { tunnelLink } from "../../base/tunnel-link.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
 import { type RefusalCode, refusalCodeOf, refusalMeanings } from "../../crypto/refusal.ts";
@@ -112,7 +113,7 @@ export const defaultConnectionLimits: ConnectionLimits = {
 /** tunnel.ts limits each step, and reports which one failed. */
 const tunnelDialMs = 60_000;
 /** For a peer without a usable address (RFC 7600). It never answers, so the datapath takes the TCP fallback. */
-const dummyAddress = "192.0.0.8";
+export const dummyAddress = "192.0.0.8";
 
 /** The only reasons that a peer can give without the mesh's secret. Any host can answer at an address, so its text is not shown. */
 const codesOfStrangers: readonly RefusalCode[] = ["wrong-password", "no-common-version", "timeout", "stopping"];
@@ -141,6 +142,8 @@ export class Connection {
   localEndpoint: Endpoint | undefined;
   /** The target, if we dialled it through a proxy or a front. `remoteEndpoint` is then that machine. */
   readonly tunnel: DialTarget | undefined;
+  /** The peer in whose datapath session the connection runs; undefined: it runs over TCP. */
+  readonly sessionPeer: PeerKey | undefined;
   /** The client's address, if a front forwarded the connection to us (fronts.ts). */
   forwardedFor: string | undefined;
   state: ConnectionState = "connecting";
@@ -184,7 +187,7 @@ export class Connection {
 
   constructor(
     deps: ConnectionDeps,
-    options: Pick<Connection, "id" | "outbound" | "ownNonce"> & {
+    options: Pick<Connection, "id" | "outbound" | "ownNonce" | "sessionPeer"> & {
       readonly remote: DialTarget;
       readonly dialMs: Millis;
     },
@@ -197,6 +200,7 @@ export class Connection {
     this.id = options.id;
     this.outbound = options.outbound;
     this.ownNonce = options.ownNonce;
+    this.sessionPeer = options.sessionPeer;
     this.remoteEndpoint = options.remote;
     this.tunnel = isTunnel(options.remote) ? options.remote : undefined;
     this.#deadline = now + (this.tunnel ? tunnelDialMs : options.dialMs);
@@ -213,7 +217,16 @@ export class Connection {
     return this.state === "authenticated" || this.state === "active";
   }
 
+  get isTcp(): boolean {
+    return this.sessionPeer === undefined;
+  }
+
+  get isOverdue(): boolean {
+    return this.#heartbeat.isOverdue;
+  }
+
   get isTunnelled(): boolean {
+    if (!this.isTcp) return false;
     return this.outbound
       ? this.tunnel !== undefined
       : this.hello?.tunnelled === true || this.forwardedFor !== undefined;
@@ -228,11 +241,13 @@ export class Connection {
 
   /** The other end, for display. */
   get address(): string {
+    if (!this.isTcp) return datagramLink(formatTarget(this.remoteEndpoint));
     return this.forwardedFor ?? formatTarget(this.tunnel ?? this.remoteEndpoint);
   }
 
   /** The other end, for our record in the topology. */
   get link(): string {
+    if (!this.isTcp) return datagramLink(this.peerHost);
     if (this.isTunnelled) return tunnelLink(this.peerHost);
     return this.outbound ? this.address : this.peerHost;
   }
@@ -243,8 +258,8 @@ export class Connection {
     return [this.peerHost, ...this.theirAddresses].map((host) => ({ host, port }));
   }
 
-  /** TCP is open. */
-  opened(now: Millis, local: Endpoint): void {
+  /** The socket is open. */
+  opened(now: Millis, local?: Endpoint): void {
     this.localEndpoint = local;
     this.state = "handshaking";
     this.#nextStage(now);
@@ -397,8 +412,9 @@ export class Connection {
     this.#backlog = { bytes, since: bytes === 0 ? never : Math.min(now, this.#backlog.since) };
   }
 
-  /** Drops the datagrams and returns nothing while the connection is busy: gossip must not wait behind them. */
+  /** Drops the datagrams and returns nothing while the connection is busy: gossip must not wait behind them. Only TCP takes any. */
   sendDatagrams(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
+    if (!this.isTcp) return [];
     this.#datagrams ??= new DatagramsInFlight();
     const admitted = this.#datagrams.admit(now, bytes.length, this.#backlog.bytes > 0);
     if (!admitted) return [];
@@ -509,6 +525,7 @@ export class Connection {
         this.#heartbeat.gossipReceived(now);
         return [{ kind: "gossip", bytes: control.bytes }];
       case "datagrams":
+        if (!this.isTcp) return this.close("malformed", "datagrams in a connection by datagrams");
         this.#announced = control;
         return [];
       case "receipt":

@@ -1,8 +1,8 @@
 /**
  * Several connections to one peer: which one survives.
  *
- * Two connections to the same launch of a peer are duplicates. The one with the lower nonces survives; both ends know
- * both nonces of each connection, so they choose alike. If the survivor has been active for a while it is pinged first,
+ * Two connections to the same launch of a peer are duplicates. TCP beats datagrams, and otherwise the lower nonces
+ * win; both ends know both nonces of each connection, so they choose alike. If the survivor has been active for a while it is pinged first,
  * because the peer may have lost it without our notice. A peer that accepts the new connection has lost the old one for
  * certain, so then no answer is awaited.
  *
@@ -75,7 +75,7 @@ export class DuplicateConnections {
       this.#deps.accept(now, fresh);
       return;
     }
-    const survivor = others.find((other) => compareNonces(other, fresh) < 0);
+    const survivor = others.find((other) => compareDuplicates(other, fresh) < 0);
     if (!survivor) this.#deps.accept(now, fresh);
     else if (survivor.state === "active" && now - survivor.activeSince >= crossingMs) this.#probe(now, survivor, fresh);
     else this.#deps.run(now, fresh, fresh.close("duplicate-connection"));
@@ -188,9 +188,9 @@ export function sameLaunch(a: Connection, b: Connection): boolean {
   return a.hello !== undefined && b.hello !== undefined && bytesEqual(a.hello.bootNonce, b.hello.bootNonce);
 }
 
-/** By the nonces of both ends, the dialler's first. */
-export function compareNonces(a: Connection, b: Connection): number {
-  return compareBytes(noncesOf(a), noncesOf(b));
+/** Negative if `a` survives: TCP first, then by the nonces of both ends, the dialler's first. */
+export function compareDuplicates(a: Connection, b: Connection): number {
+  return Number(b.isTcp) - Number(a.isTcp) || compareBytes(noncesOf(a), noncesOf(b));
 }
 
 function noncesOf(connection: Connection): Uint8Array {

@@ -57,6 +57,11 @@ export class Heartbeat {
     return Math.min(marginMsMax, this.roundTrip.timeoutMs + 2 * this.roundTrip.expectedMs);
   }
 
+  /** The answer to a check is late. */
+  get isOverdue(): boolean {
+    return this.#deadAt !== never && this.#overdueAt === never;
+  }
+
   heard(now: Millis): void {
     this.heardAt = now;
     this.#checkAt = now + idleCheckAfterMs;

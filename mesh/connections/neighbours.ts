@@ -19,7 +19,7 @@ import {
   type ConnectionLimits,
   type EndCode,
 } from "./connection.ts";
-import { compareNonces, DuplicateConnections, sameLaunch } from "./duplicate-connections.ts";
+import { compareDuplicates, DuplicateConnections, sameLaunch } from "./duplicate-connections.ts";
 import { Fronts } from "./fronts.ts";
 import { type HandshakeLimit, HandshakeSlots } from "./handshake-limit.ts";
 import { type IntroductionDeps, Introductions } from "./introductions.ts";
@@ -80,7 +80,7 @@ export class Neighbours {
   /** Accepted, and not yet authenticated; with the limit and the source that count it. */
   readonly #halfOpen = new Map<ConnectionId, { readonly limit: HandshakeLimit; readonly host: string }>();
   readonly #fronts = new Fronts();
-  #nextDial: ConnectionId = 1;
+  #lastId: ConnectionId = -1;
   #ownAddresses: readonly string[] = [];
   readonly clock: WallClock = new WallClock();
   /** A lower bound of the earliest deadline. Most are extended before they pass, so the exact one is computed lazily. */
@@ -159,11 +159,18 @@ export class Neighbours {
   }
 
   dial(now: Millis, endpoint: DialTarget, dialMs: Millis): ConnectionId {
-    const id = this.#nextDial;
-    this.#nextDial += 2;
-    this.#wakeBy(this.#add(now, id, true, endpoint, dialMs).wakeAt());
+    const id = this.#newId();
+    this.#wakeBy(this.#add(now, id, true, endpoint, { dialMs }).wakeAt());
     this.#listener.output({ kind: "dial", connection: id, endpoint });
     return id;
+  }
+
+  /** A connection in the datapath's session with a member, so the limits for strangers do not apply. */
+  openedByDatagrams(now: Millis, sessionPeer: PeerKey, remote: Endpoint, outbound: boolean): ConnectionId {
+    const connection = this.#add(now, this.#newId(), outbound, remote, { sessionPeer });
+    connection.opened(now);
+    this.#wakeBy(connection.wakeAt());
+    return connection.id;
   }
 
   dialed(now: Millis, id: ConnectionId, remote: Endpoint, local: Endpoint): void {
@@ -313,11 +320,22 @@ export class Neighbours {
     return admitted === "admitted";
   }
 
-  #add(now: Millis, id: ConnectionId, outbound: boolean, remote: DialTarget, dialMs = 0): Connection {
+  #newId(): ConnectionId {
+    this.#lastId += 2;
+    return this.#lastId;
+  }
+
+  #add(
+    now: Millis,
+    id: ConnectionId,
+    outbound: boolean,
+    remote: DialTarget,
+    { dialMs = 0, sessionPeer }: { readonly dialMs?: Millis; readonly sessionPeer?: PeerKey } = {},
+  ): Connection {
     const ownNonce = this.#deps.random.bytes(8);
     const { crypto, secrets, launch } = this.#deps;
     const deps = { crypto, secrets, launchProof: () => launch.proof(), clock: this.clock, slowestMs: this.#slowestMs };
-    const connection = new Connection(deps, { id, outbound, remote, ownNonce, dialMs }, this.#limits, now);
+    const connection = new Connection(deps, { id, outbound, remote, ownNonce, dialMs, sessionPeer }, this.#limits, now);
     this.#connections.set(id, connection);
     return connection;
   }
@@ -410,7 +428,7 @@ export class Neighbours {
     this.#wakeBy(connection.wakeAt());
     const restarted = before !== undefined && !sameLaunch(before, connection);
     for (const other of this.#othersOf(connection))
-      if (!sameLaunch(other, connection) || compareNonces(other, connection) > 0)
+      if (!sameLaunch(other, connection) || compareDuplicates(other, connection) > 0)
         this.#run(now, other, other.close("duplicate-connection"));
     this.#listener.up(connection, peer, restarted);
     this.#run(now, connection, connection.sendAddresses(this.#ownAddresses));

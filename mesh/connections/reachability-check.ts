@@ -79,7 +79,7 @@ export class ReachabilityCheck {
   #dialNext(now: Millis): readonly MeshOutput[] {
     for (const [peer, neighbour] of this.#neighbours) {
       const { outbound, activeSince, remoteEndpoint, hello } = neighbour;
-      if (outbound || neighbour.isTunnelled || !hello || hello.port === noPort) continue;
+      if (outbound || !neighbour.isTcp || neighbour.isTunnelled || !hello || hello.port === noPort) continue;
       if (now < (this.#dueAt.get(neighbour) ?? activeSince + firstAfterMs)) continue;
       this.#dial = { id: this.#nextId--, neighbour, until: now + timeoutMs + neighbour.marginMs };
       const endpoint = this.#listensAt(peer, { host: remoteEndpoint.host, port: hello.port });

@@ -6,6 +6,7 @@
  * Peers are ordered by id, then by key, so that routers with the same records compute the same routes.
  */
 import type { PeerKey } from "../../base/host-id.ts";
+import { datagramLinkIds, linkIdOf } from "../packed-links.ts";
 import { lists, type PeerRecord } from "../peer-record.ts";
 import { LinkRows, type Slot } from "./link-rows.ts";
 
@@ -85,6 +86,33 @@ export class LinkGraph {
         queue.push(neighbour);
       }
     return false;
+  }
+
+  /**
+   * Those of `peers` to which no chain of TCP connections leads from `self`. It begins at a neighbour that `isTcp`, and passes no peer
+   * that `isSilent`. Ends when all are found; O(links) at worst.
+   */
+  withoutTcpChain(
+    self: PeerKey,
+    peers: readonly PeerKey[],
+    { isTcp, isSilent }: Record<"isTcp" | "isSilent", (peer: PeerKey) => boolean>,
+  ): ReadonlySet<PeerKey> {
+    const missing = new Set(peers);
+    const own = this.#slots.get(self);
+    if (own === undefined || missing.size === 0) return missing;
+    const queue = new Set(this.#rows.of(own).filter((slot) => isTcp(this.#keyOf(slot))));
+    for (const slot of queue) {
+      if (missing.size === 0) break;
+      if (isSilent(this.#keyOf(slot))) continue;
+      const byDatagrams = datagramLinkIds((this.#records[slot] as PeerRecord).packed);
+      for (const next of this.#rows.of(slot)) {
+        if (next === own || queue.has(next)) continue;
+        if (byDatagrams.size > 0 && byDatagrams.has(linkIdOf(this.#keyOf(next)))) continue;
+        missing.delete(this.#keyOf(next));
+        queue.add(next);
+      }
+    }
+    return missing;
   }
 
   #admit(key: PeerKey): Slot {

@@ -132,6 +132,9 @@ export class ToyHost {
         this.dials.delete(output.connection);
         this.world.close(this.sockets.get(output.connection));
         return;
+      case "segment":
+        this.world.deliverSegment(this, output.to, output.bytes);
+        return;
       case "resolve":
         this.world.after(latencyMs, () =>
           this.step({ kind: "resolved", target: output.target, endpoints: this.world.resolve(output.target) }),
@@ -365,6 +368,14 @@ export class ToyWorld {
       );
       if (rest.length > 0) owner.step({ kind: "bytes", connection, bytes: rest });
     });
+  }
+
+  /** The datapaths carry segments whatever NATs do, but not over a cut. */
+  deliverSegment(from: ToyHost, to: PeerKey, bytes: Uint8Array): void {
+    const far = [...this.hosts.values()].find(({ key }) => key === to);
+    if (!far || this.#cuts.has(linkName(from, far))) return;
+    const endpoint = { host: from.host, port: 6783 };
+    this.after(latencyMs, () => far.step({ kind: "segment", peer: from.key, endpoint, bytes }));
   }
 
   close(socket: Socket | undefined): void {

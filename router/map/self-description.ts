@@ -158,5 +158,5 @@ function flowOf({ from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict }
 }
 
 function isBehindNat({ mesh }: RouterStatus): boolean {
-  return mesh.connections.some(({ outbound, translated }) => outbound && translated);
+  return mesh.connections.some(({ outbound, byDatagrams, translated }) => (outbound || byDatagrams) && translated);
 }

@@ -11,6 +11,7 @@ import { ipOf } from "../../base/ip.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
 import type { AddressExplanation, ClaimExplanation, Origin, PeerExplanation } from "../../ipam-crdt/ipam-types.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
+import { isPresent } from "../../mesh/topology-view.ts";
 import { peerKeyOf } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 import { labelsIn, namesIn } from "./status-view.ts";
@@ -165,7 +166,7 @@ function peerAnswer(status: RouterStatus, about: string, key: PeerKey): ExplainV
     ...namesIn(status)(key),
     key,
     self,
-    reachable: self || (status.mesh.peers.get(key)?.reachable ?? false),
+    reachable: self || isPresent(status.mesh.peers.get(key)),
     otherMeshId: foreign ? toHex(foreign.meshId) : null,
     ranges: found.ranges.map(rangeText),
     addresses: found.addresses,

@@ -51,10 +51,11 @@ function mayBeDirect(a: NatKind, b: NatKind): boolean {
   return !(both.includes("symmetric") && both.every(isStrict));
 }
 
-/** Whether no link leads from a host to any other. */
-async function seesNoPeer({ name }: Host): Promise<boolean> {
+async function reachesNoPublicHost({ name }: Host): Promise<boolean> {
   const peers = (await lab.client(name).call("GET /v1/status")).peers;
-  return peers.every((peer) => peer.name === name || !peer.reachable);
+  return hosts.every(
+    (host) => host.kind !== "none" || !peers.some((peer) => peer.name === host.name && peer.reachable),
+  );
 }
 
 /** Every two of them; where kinds come twice, every kind with every kind once. */
@@ -150,8 +151,8 @@ test("hosts behind NATs that are direct go on when the public ones die", async (
   }
   for (const { name, kind } of hosts) if (kind === "none") await lab.lab("kill", name, "--host");
   const left = [...new Set(direct.flat())];
-  await until(async () => (await Promise.all(left.map(seesNoPeer))).every(Boolean), {
-    what: "the hosts behind NATs to forget the peers behind the public ones",
+  await until(async () => (await Promise.all(left.map(reachesNoPublicHost))).every(Boolean), {
+    what: "the hosts behind NATs to miss the public ones",
   });
   // From now on nothing but the holes keeps a pair together.
   await sleep(5_000);

@@ -165,8 +165,10 @@ export class DatapathTwin {
       case "measure-nat-timeout":
       case "probe-path":
       case "tcp-fallback":
-      case "handshake": // lost, as datagrams may be
         break;
+      case "segment":
+        this.#sendSegment(message.peer, message.payload);
+        return;
       case "stop":
         this.stop();
     }
@@ -202,6 +204,18 @@ export class DatapathTwin {
   /** Sizes, for the checkers. */
   tableSizes(): { readonly peers: number; readonly sessions: number; readonly floods: number } {
     return { peers: this.#peers.size, sessions: this.#sessions.size, floods: this.#floods.size };
+  }
+
+  /** On the direct path alone. Unlike a frame it takes time, so segments overtake each other. */
+  #sendSegment(peer: number, payload: string): void {
+    const session = this.#sendingSession(peer);
+    const remote = this.#datagram(peer, session);
+    const from = remote && session && remote.#sessions.get(session.entry.remoteIndex)?.entry.peer;
+    if (!remote || !from) return;
+    for (const delayMs of datagramCopies(this.#network.link(this.host, remote.host), this.#random))
+      this.#time.after(delayMs, () => {
+        if (!remote.asleep) remote.#report({ kind: "segment", peer: from, payload });
+      });
   }
 
   #forward(destination: number, hopsLeft: number): boolean {

@@ -7,7 +7,7 @@ import type { TraceView } from "../../api/diagnosis.ts";
 import { hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView, PeerView, StatusView } from "../../api/status.ts";
 import { parseHostPort } from "../../base/address.ts";
-import { isTunnelLink } from "../../base/tunnel-link.ts";
+import { isTunnelLink } from "../../base/link-address.ts";
 import { needsTunnel } from "../connection-troubles.ts";
 import type { Way } from "./probe-ways.ts";
 

@@ -1,0 +1,171 @@
+/**
+ * One end of a reliable byte stream over datagrams that may be lost, repeated or reordered. Without I/O.
+ *
+ * It follows TCP: selective acknowledgements (RFC 2018), round trips from an echoed clock (RFC 7323), a retransmission timer
+ * (RFC 6298), and a congestion window that a loss halves (RFC 5681). An idle stream sends nothing. It never gives up: the control
+ * connection above it has the time limits, and limits `backlogBytes`. Each end buffers at most `windowSegments` segments.
+ */
+import { concatBytes } from "../../base/bytes.ts";
+import { RoundTrip } from "../../base/round-trip.ts";
+import { type Millis, never } from "../../base/time.ts";
+import { type StreamSegment, segmentDataBytesMax } from "./segment.ts";
+
+/** As many as an acknowledgement has bits. */
+export const windowSegments = 64;
+const congestionWindow = { first: 10, least: 2 };
+/** A segment is lost when one that was sent this many later has arrived. */
+const reorderingMax = 3;
+/** `backedOff` is short, because the connection ends after a few seconds of silence. */
+const timeoutMs = { first: 500, least: 200, backedOff: 1_000 };
+/** An echo that seems older is not one of our clock. */
+const roundTripMsMax: Millis = 60_000;
+
+interface Unacknowledged {
+  readonly data: Uint8Array;
+  sentAt: Millis;
+  /** Counts all transmissions. Undefined: the segment must be sent, for the first time or again. */
+  transmission: number | undefined;
+}
+
+export class DatagramStream {
+  readonly #unsent: Uint8Array[] = [];
+  #unsentBytes = 0;
+  /** By number, ascending. */
+  readonly #unacknowledged = new Map<number, Unacknowledged>();
+  #nextNumber = 0;
+  #transmissions = 0;
+  readonly #roundTrip = new RoundTrip();
+  #isMeasured = false;
+  #timeoutsInRow = 0;
+  /** In segments. */
+  #window = congestionWindow.first;
+  #slowStartUntil = windowSegments;
+  /** Losses up to this transmission have shrunk the window already. */
+  #shrunkAt = 0;
+
+  #expected = 0;
+  /** Segments that arrived before the expected one. */
+  readonly #early = new Map<number, Uint8Array>();
+  #echo = 0;
+  #owesAcknowledgement = false;
+
+  /** Written, and not sent yet. */
+  get backlogBytes(): number {
+    return this.#unsentBytes;
+  }
+
+  /** The peer has all that was written. */
+  get isDelivered(): boolean {
+    return this.#unsentBytes === 0 && this.#unacknowledged.size === 0;
+  }
+
+  write(bytes: Uint8Array): void {
+    this.#unsent.push(bytes);
+    this.#unsentBytes += bytes.length;
+  }
+
+  /** Returns the next bytes of the peer's stream; often none. */
+  receive(now: Millis, segment: StreamSegment): Uint8Array {
+    this.#takeAcknowledgement(now, segment);
+    const { number, data, clock } = segment;
+    if (data.length === 0) return data;
+    this.#owesAcknowledgement = true;
+    this.#echo = clock;
+    if (number >= this.#expected && number < this.#expected + windowSegments) this.#early.set(number, data);
+    const inOrder: Uint8Array[] = [];
+    for (let next = this.#early.get(this.#expected); next; next = this.#early.get(this.#expected)) {
+      inOrder.push(next);
+      this.#early.delete(this.#expected++);
+    }
+    return concatBytes(...inOrder);
+  }
+
+  /** The segments to send now. Call it after `write` and `receive`, and at `wakeAt`. */
+  poll(now: Millis): readonly StreamSegment[] {
+    if (this.wakeAt() <= now) this.#timedOut();
+    const segments: StreamSegment[] = [];
+    let room = Math.floor(this.#window) - this.#inFlight().length;
+    this.#cutSegments(room);
+    for (const [number, waiting] of this.#unacknowledged) {
+      if (waiting.transmission !== undefined || room-- <= 0) continue;
+      waiting.transmission = ++this.#transmissions;
+      waiting.sentAt = now;
+      segments.push(this.#segment(now, number, waiting.data));
+    }
+    if (segments.length === 0 && this.#owesAcknowledgement) segments.push(this.#segment(now, 0, new Uint8Array()));
+    this.#owesAcknowledgement = false;
+    return segments;
+  }
+
+  wakeAt(): Millis {
+    const baseMs = this.#isMeasured ? timeoutMs.least + this.#roundTrip.timeoutMs : timeoutMs.first;
+    const waitMs = Math.min(baseMs * 2 ** this.#timeoutsInRow, Math.max(baseMs, timeoutMs.backedOff));
+    return Math.min(never, ...this.#inFlight().map(({ sentAt }) => sentAt + waitMs));
+  }
+
+  #inFlight(): readonly Unacknowledged[] {
+    return [...this.#unacknowledged.values()].filter(({ transmission }) => transmission !== undefined);
+  }
+
+  /** Makes up to `count` new segments, as far as the peer's buffer takes them. */
+  #cutSegments(count: number): void {
+    const [oldest = this.#nextNumber] = this.#unacknowledged.keys();
+    const end = Math.min(this.#nextNumber + count, oldest + windowSegments);
+    while (this.#nextNumber < end && this.#unsentBytes > 0)
+      this.#unacknowledged.set(this.#nextNumber++, { data: this.#takeUnsent(), sentAt: 0, transmission: undefined });
+  }
+
+  #takeUnsent(): Uint8Array {
+    const data = new Uint8Array(Math.min(segmentDataBytesMax, this.#unsentBytes));
+    for (let filled = 0; filled < data.length; ) {
+      const first = this.#unsent[0] as Uint8Array;
+      const taken = first.subarray(0, data.length - filled);
+      data.set(taken, filled);
+      filled += taken.length;
+      if (taken.length === first.length) this.#unsent.shift();
+      else this.#unsent[0] = first.subarray(taken.length);
+    }
+    this.#unsentBytes -= data.length;
+    return data;
+  }
+
+  #segment(now: Millis, number: number, data: Uint8Array): StreamSegment {
+    let received = 0n;
+    for (const early of this.#early.keys()) received |= 1n << BigInt(early - this.#expected);
+    return { number, acknowledged: this.#expected, received, clock: now >>> 0, echo: this.#echo, data };
+  }
+
+  #takeAcknowledgement(now: Millis, { acknowledged, received, echo }: StreamSegment): void {
+    const before = this.#unacknowledged.size;
+    let newest = 0;
+    for (const [number, { transmission = 0 }] of this.#unacknowledged) {
+      if (number >= acknowledged && ((received >> BigInt(number - acknowledged)) & 1n) === 0n) continue;
+      this.#unacknowledged.delete(number);
+      newest = Math.max(newest, transmission);
+      const growth = this.#window < this.#slowStartUntil ? 1 : 1 / this.#window;
+      this.#window = Math.min(windowSegments, this.#window + growth);
+    }
+    if (this.#unacknowledged.size === before) return;
+    this.#timeoutsInRow = 0;
+    const sampleMs = (now - echo) >>> 0;
+    if (sampleMs <= roundTripMsMax) {
+      this.#roundTrip.sample(sampleMs);
+      this.#isMeasured = true;
+    }
+    for (const sent of this.#inFlight()) if ((sent.transmission as number) + reorderingMax <= newest) this.#lost(sent);
+  }
+
+  #timedOut(): void {
+    for (const sent of this.#inFlight()) this.#lost(sent);
+    this.#window = congestionWindow.least;
+    this.#timeoutsInRow++;
+  }
+
+  #lost(sent: Unacknowledged): void {
+    if ((sent.transmission as number) > this.#shrunkAt) {
+      this.#shrunkAt = this.#transmissions;
+      this.#window = this.#slowStartUntil = Math.max(congestionWindow.least, this.#window / 2);
+    }
+    sent.transmission = undefined;
+  }
+}
