@@ -91,7 +91,7 @@ const event = fc.oneof(
     silenceMs: count,
     outcome: fc.constantFrom("kept", "lost", "unknown"),
   }),
-  fc.record({ kind: kind("handshake"), peer: id, payload: fc.uint8Array({ minLength: 1, maxLength: 99 }).map(hex) }),
+  fc.record({ kind: kind("segment"), peer: id, payload: fc.uint8Array({ minLength: 1, maxLength: 99 }).map(hex) }),
   fc.record({ kind: kind("probe"), endpoint, datagram: fc.uint8Array({ minLength: 44, maxLength: 99 }).map(hex) }),
   fc.record({ kind: kind("path-mtu"), peer: id, mtu: count }),
   fc.record({ kind: kind("mac"), mac, peer: idOrNone }),
