@@ -69,7 +69,7 @@ hooks := $(out)/testing/hooks.node $(out)/testing/hooks-openssl.node
 datapath: $(addprefix $(out)/,weave-datapath testing/weave-datapath-openssl testing/confine) $(hooks) ; @:
 $(out)/weave-datapath: $(main) $(thread) $(cipher) $(out)/objects/cipher
 	$(call link,-l:libsodium.a $(linkage))
-$(out)/datapath.node: $(foreach name,addon tap_handover tap_device,$(call object,datapath/native/$(name))) $(values)
+$(out)/datapath.node: $(foreach name,addon descriptors socket_holder tap_handover tap_device,$(call object,datapath/native/$(name))) $(values)
 	$(call link,-shared)
 $(out)/testing/weave-datapath-openssl: $(main) $(thread) $(openssl)
 	$(call link,-l:libsodium.a -lcrypto)

@@ -2977,7 +2977,7 @@ components:
           items:
             type: object
             properties:
-              name: {enum: [datapath, bridge, addresses, peers, protection, policy], type: string}
+              name: {enum: [datapath, bridge, addresses, peers, protection, policy, names], type: string}
               ok: {type: boolean}
               detail: {type: string}
             required: [name, ok, detail]

@@ -4,7 +4,7 @@
 export interface ReadyView {
   readonly ready: boolean;
   readonly checks: readonly {
-    /** `datapath`, `bridge`, `addresses`, `peers`, `protection`, `policy`. */
+    /** `datapath`, `bridge`, `addresses`, `peers`, `protection`, `policy`, `names`. */
     readonly name: string;
     readonly ok: boolean;
     readonly detail: string;

@@ -341,7 +341,7 @@ export const ReadyView = v.object({
   ready: v.boolean(),
   checks: v.array(
     v.object({
-      name: v.picklist(["datapath", "bridge", "addresses", "peers", "protection", "policy"]),
+      name: v.picklist(["datapath", "bridge", "addresses", "peers", "protection", "policy", "names"]),
       ok: v.boolean(),
       detail: v.string(),
     }),

@@ -100,11 +100,14 @@ export function killProcess(socket: string): boolean {
   return addon().killListener(socket) === "";
 }
 
-/** native/addon.cc. Each function returns an error message, or "". */
+/** native/addon.cc. A string is an error message, or "". */
 function addon() {
   return createRequire(import.meta.url)(fileURLToPath(new URL("../build/datapath.node", import.meta.url))) as {
     handOverTap(socket: string, tap: string, network: number): string;
     killListener(socket: string): string;
+    connectToHolder(socket: string): readonly number[];
+    fetchSockets(connection: number): readonly number[];
+    depositSockets(connection: number, descriptors: readonly number[]): string;
   };
 }
 
@@ -121,6 +124,32 @@ export function handOverTap(socket: string, tap: string, network: number): void 
 /** The process's second socket, as native/options.h names it. */
 export function tapSocketOf(socket: string): string {
   return `${socket}.taps`;
+}
+
+/** The process's third socket (native/socket_holder.h). */
+export function holderSocketOf(socket: string): string {
+  return `${socket}.held`;
+}
+
+export interface HolderConnection {
+  /** Copies of the descriptors that the process holds. Blocks for a second at most. */
+  fetch(): readonly number[];
+  /** The process holds copies of these in place of the former ones. False: close the connection. */
+  deposit(descriptors: readonly number[]): boolean;
+  /** The process keeps the descriptors for 10 more seconds. */
+  close(): void;
+}
+
+/** Undefined: no process serves `socket`. */
+export function connectToHolder(socket: string): HolderConnection | undefined {
+  const native = addon();
+  const [connection] = native.connectToHolder(holderSocketOf(socket));
+  if (connection === undefined) return undefined;
+  return {
+    fetch: () => native.fetchSockets(connection),
+    deposit: (descriptors) => native.depositSockets(connection, descriptors) === "",
+    close: () => closeSync(connection),
+  };
 }
 
 /** Why it did not start; empty when it wrote nothing. */

@@ -29,8 +29,8 @@ export interface Feature extends Partial<AttachHooks> {
   beforeConnect?(): void;
   /** An exception ends the launch. */
   begin?(): void | Promise<void>;
-  /** Stops timers and closes sockets. The kernel's state stays, so that a restart loses no packet. */
-  close?(): void;
+  /** Stops timers and closes sockets. The kernel's state stays, so that a restart loses no packet. `isFinal`: no router will follow. */
+  close?(isFinal: boolean): void;
   /** Repeated after all features have begun. */
   readonly tasks?: readonly Task[];
 

@@ -16,8 +16,21 @@ interface Addon {
    * not report changes made through it.
    */
   openNetlink(netns: string, protocol: number, isForChanges: boolean): number;
-  /** A descriptor, or a negative errno. With `peerPort` 0 it does not connect, and a TCP socket listens. */
-  openSocketIn(netns: string, isStream: boolean, address: number, mark: number, peer: number, peerPort: number): number;
+  /** A descriptor, or a negative errno. With an empty `peer` it does not connect, and a TCP socket listens. */
+  openSocket(
+    netns: string,
+    isStream: boolean,
+    address: string,
+    port: number,
+    mark: number,
+    isShared: boolean,
+    peer: string,
+    peerPort: number,
+  ): number;
+  /** Sets SO_REUSEADDR. */
+  sharePort(socket: number, isShared: boolean): void;
+  /** `NAMESPACE udp ADDRESS PORT`, the same with `tcp` for a listener, or `NAMESPACE nftables`. Empty for other descriptors. */
+  describeSocket(descriptor: number): string;
   /** The kernel's messages in answer, or an errno. One at a time for each descriptor. */
   askNetlink(
     descriptor: number,

@@ -10,6 +10,8 @@ import { everythingChanged, type KernelChanges, watchKernel } from "./kernel/wat
 export interface Task {
   /** From the end of one run to the next, rounded to half a second. At least a second. */
   readonly everyMs: Millis;
+  /** The first run does not wait for `everyMs`. */
+  readonly startsAtOnce?: boolean;
   /** `changed`: since the last run that succeeded. */
   run(changed: KernelChanges): Promise<void>;
 }
@@ -45,5 +47,6 @@ function startTask(task: Task, report: (event: EventOutput) => void, signal: Abo
     const dueAt = Math.round((now + task.everyMs) / spacingMs) * spacingMs;
     setTimeout(() => void run(), Math.ceil(dueAt - now)).unref();
   };
-  runLater();
+  if (task.startsAtOnce) void run();
+  else runLater();
 }

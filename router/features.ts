@@ -1,6 +1,7 @@
 /** The list of features. `features/README.md` shows how to add one. */
 
 import type { RunPaths } from "../api/paths.ts";
+import type { ReadyView } from "../api/status.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { podmanFeature } from "../cni/netavark/feature.ts";
 import { Containers } from "../features/containers/containers.ts";
@@ -54,7 +55,12 @@ export function featuresOf(
   const directory = new Directory(context, record);
   const policy = policyFeature({ ...context, directory }, config, restAfterWork);
   const containers = new Containers({ ...context, networks, table, record, stored, storedNames }, config.dns.domain);
-  const names = namesFeature(context, config.dns, { networks, directory, own: containers.names });
+  const names = namesFeature(context, config.dns, {
+    networks,
+    directory,
+    own: containers.names,
+    datapathSocket: paths.datapathSocket,
+  });
   const entrances = new Entrances(
     { ...context, networks, policy },
     config.exposeFrom,
@@ -63,11 +69,12 @@ export function featuresOf(
   const hostAddress = new HostAddress({ ...context, networks, entrances }, !config.isNode);
   const routes = routesFeature(context, { entrances, hostAddress });
   const exposure = new Exposure({ ...context, networks, entrances, hostAddress });
-  const ready = async () =>
+  const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
       bridge: await bridgeTrouble(),
       protection: missingProtections().join("; ") || undefined,
       policy: policy.state().trouble ?? undefined,
+      names: names.trouble() ?? docker.namesTrouble(),
     });
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
@@ -88,12 +95,13 @@ export function featuresOf(
     // Claims the addresses that containers have, before anything allocates one.
     containers,
     dnsAddressFeature(context, config.dns, { networks }),
-    names,
     entrances,
     hostAddress,
     hostResolverFeature(context, () => (hostAddress.isInUse ? names.servedDomain() : undefined)),
     exposure,
     record,
+    // Answers the questions that have waited, so the directory must have this host's own entries.
+    names,
     reversePathFeature(context, networks),
     hostNameFeature(context, config),
     routes,

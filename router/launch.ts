@@ -264,11 +264,11 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       closeFastPath: () => path.kernelPath.end(),
       closeTransport: () => transport.stop(),
       closeApi: () => servers.end(),
-      closeState: () => {
+      closeState: (isFinal) => {
         // A task would restore the rules that `weave reset` removes next.
         tasksEnd.abort();
         kernel.close();
-        for (const feature of list.all) feature.close?.();
+        for (const feature of list.all) feature.close?.(isFinal);
         store.close();
         state[Symbol.dispose]();
       },

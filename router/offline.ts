@@ -16,9 +16,12 @@ import { configFile } from "../api/launch-options.ts";
 import { parseOrders } from "../api/launch-orders.ts";
 import { runPaths } from "../api/paths.ts";
 import { WeaveError } from "../base/error.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { stopProcess } from "../datapath/process-client.ts";
 import { leaveDockerOffline } from "../features/docker/offline-driver.ts";
+import { overlayBridge } from "../host/bridge.ts";
+import { resolvedInstance, unrouteDomain } from "../host/resolved.ts";
 import { sourceStack } from "../host/source-stack.ts";
 import { readConfig } from "./config/config.ts";
 import { readIfAny } from "./config/settings.ts";
@@ -49,6 +52,8 @@ async function main(what: string | undefined): Promise<void> {
     if (what === "stop") throw error;
   });
   await removeFloodFilter();
+  if (resolvedInstance() !== undefined)
+    await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
   if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
   if (what === "reset") {
     await takeDownNetwork(paths);

@@ -8,7 +8,7 @@ import { problemOf } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
 import type { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
-import { tapSocketOf } from "../datapath/process-client.ts";
+import { holderSocketOf, tapSocketOf } from "../datapath/process-client.ts";
 import { readText } from "../host/text-file.ts";
 
 export function announce(paths: RunPaths): void {
@@ -41,7 +41,7 @@ export function clearLeftOver(paths: RunPaths): void {
 export function clearRunDirectory(paths: RunPaths): void {
   const { datapathSocket, mapKey, failure, datapathFlags, token } = paths;
   for (const file of [datapathSocket, mapKey, failure, datapathFlags, token]) rmSync(file, { force: true });
-  rmSync(tapSocketOf(datapathSocket), { force: true });
+  for (const socketOf of [tapSocketOf, holderSocketOf]) rmSync(socketOf(datapathSocket), { force: true });
 }
 
 /** An error here is ignored, because it must not hide the failure itself. */

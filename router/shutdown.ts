@@ -29,7 +29,7 @@ export interface Running {
   /** Stops accepting API requests, and finishes those under way. */
   closeApi(): Promise<void>;
   /** Closes store and lock. */
-  closeState(): void;
+  closeState(isFinal: boolean): void;
   readonly stateDirectory: string;
   readonly paths: RunPaths;
 }
@@ -69,7 +69,7 @@ export function endsOf(running: Running, exit: () => void): Ends {
       await Promise.all([endProcess?.(running.paths.datapathSocket), running.closeTransport()]);
     } finally {
       await running.unmapPort();
-      running.closeState();
+      running.closeState(endProcess !== undefined);
     }
   };
 

@@ -6,6 +6,7 @@
 #include <csignal>
 
 #include "addon_values.h"
+#include "socket_holder.h"
 #include "tap_handover.h"
 
 namespace weave {
@@ -33,11 +34,33 @@ napi_value killListener(napi_env env, const Values &values) {
   return toText(env, listener.pid > 0 && kill(listener.pid, SIGKILL) == 0 ? "" : "cannot kill it from here");
 }
 
+// connectToHolder(socket): returns a list with the connection's descriptor, or an empty one.
+napi_value connectHolder(napi_env env, const Values &values) {
+  const int connection = connectToHolder(textOf(env, values.at(0)));
+  return connection < 0 ? toNumbers(env, {}) : toNumbers(env, {static_cast<size_t>(connection)});
+}
+
+// fetchSockets(connection): returns descriptors.
+napi_value fetch(napi_env env, const Values &values) {
+  const std::vector<int> sockets = fetchSockets(static_cast<int>(numberOf(env, values.at(0))));
+  return toNumbers(env, {sockets.begin(), sockets.end()});
+}
+
+// depositSockets(connection, descriptors): returns an error message, or "".
+napi_value deposit(napi_env env, const Values &values) {
+  const std::vector<uint32_t> sockets = numbersOf(env, values.at(1));
+  const bool isSent = depositSockets(static_cast<int>(numberOf(env, values.at(0))), {sockets.begin(), sockets.end()});
+  return toText(env, isSent ? "" : "cannot send the sockets");
+}
+
 }  // namespace
 }  // namespace weave
 
 NAPI_MODULE_INIT() {
   weave::define<weave::handOver, 3>(env, exports, "handOverTap");
   weave::define<weave::killListener, 1>(env, exports, "killListener");
+  weave::define<weave::connectHolder, 1>(env, exports, "connectToHolder");
+  weave::define<weave::fetch, 1>(env, exports, "fetchSockets");
+  weave::define<weave::deposit, 2>(env, exports, "depositSockets");
   return exports;
 }

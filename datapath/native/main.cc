@@ -15,6 +15,7 @@
 #include "log.h"
 #include "router_socket.h"
 #include "sandbox.h"
+#include "socket_holder.h"
 
 namespace weave {
 namespace {
@@ -130,6 +131,7 @@ void passEvents(RouterSocket &router) {
   datapath = new Datapath(options, [](nlohmann::json &&event) { return events.push(std::move(event)); });
   // If two processes start at the same time, one does not get the port and ends here.
   check(datapath->open());
+  SocketHolder holder(options.socket + ".held");
   RouterSocket router(options.socket, {obey, receiveDatagrams});
   check(enterSandbox());
   check(datapath->start());
@@ -137,11 +139,13 @@ void passEvents(RouterSocket &router) {
           "; dropped all privileges");
   for (;;) {
     std::vector<pollfd> watched = {{signals, POLLIN, 0}, {events.descriptor(), POLLIN, 0}};
+    const timespec *timeout = holder.watch(&watched);
     router.watch(&watched);
-    ppoll(watched.data(), watched.size(), nullptr, nullptr);
+    ppoll(watched.data(), watched.size(), timeout, nullptr);
     if (watched[0].revents != 0) end(Exit::stopped, "ended by SIGTERM; the TAP device stays");
     if (watched[1].revents != 0) passEvents(router);
-    router.serve(&watched[2]);
+    holder.serve(&watched[2]);
+    router.serve(&watched[4]);
   }
 }
 

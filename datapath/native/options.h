@@ -6,7 +6,8 @@
 namespace weave {
 
 struct DatapathOptions {
-  // Path of the router's socket. The socket that takes the TAP devices of separate networks has ".taps" appended.
+  // Path of the router's socket. The socket that takes the TAP devices of separate networks has ".taps" appended, and
+  // that of socket_holder.h ".held".
   std::string socket;
   std::string tap = "weave-tap";
   uint16_t port = 6783;

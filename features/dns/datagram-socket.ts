@@ -7,6 +7,8 @@
 
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { familyOf } from "../../base/ip.ts";
+import { loadAddon } from "../../host/addon.ts";
+import type { HeldSockets } from "./held-sockets.ts";
 
 export interface DatagramHandlers {
   message(datagram: Buffer, from: RemoteInfo): void;
@@ -14,54 +16,69 @@ export interface DatagramHandlers {
   failed(): void;
 }
 
+interface Bound {
+  readonly socket: Socket;
+  readonly descriptor: number;
+}
+
 export class DatagramSocket {
+  readonly #held: HeldSockets;
   readonly #address: string;
   readonly #port: number;
   readonly #handlers: DatagramHandlers;
   /** Undefined: closed. */
-  #socket: Socket | undefined;
+  #bound: Bound | undefined;
 
   /** @throws the system's error if it cannot bind */
-  constructor(address: string, port: number, handlers: DatagramHandlers) {
+  constructor(held: HeldSockets, address: string, port: number, handlers: DatagramHandlers) {
+    this.#held = held;
     this.#address = address;
     this.#port = port;
     this.#handlers = handlers;
-    this.#socket = this.#bind();
+    this.#bound = this.#bind(false);
   }
 
   /** Drops the datagram if it cannot be sent at once. @throws for port 0 */
   send(datagram: Uint8Array, port: number, address: string): void {
-    this.#socket?.send(datagram, port, address);
-    if (this.#socket === undefined || this.#socket.getSendQueueCount() === 0) return;
+    this.#bound?.socket.send(datagram, port, address);
+    if (this.#bound === undefined || this.#bound.socket.getSendQueueCount() === 0) return;
+    // The datapath process closes its copy a moment later. Until then both have the port, and the newer one gets the questions.
+    loadAddon().sharePort(this.#bound.descriptor, true);
     this.close();
     try {
-      this.#socket = this.#bind();
+      this.#bound = this.#bind(true);
     } catch {
       this.#handlers.failed();
     }
-    this.#socket?.send(datagram, port, address);
+    this.#bound?.socket.send(datagram, port, address);
   }
 
   close(): void {
-    this.#socket?.close();
-    this.#socket = undefined;
+    if (this.#bound === undefined) return;
+    this.#held.remove(this.#bound.descriptor);
+    this.#bound.socket.close();
+    this.#bound = undefined;
   }
 
-  #bind(): Socket {
-    const family = familyOf(this.#address) === "IPv6" ? 6 : 4;
-    // All addresses are numeric. With a synchronous `lookup`, `bind` and `send` are synchronous too.
-    const socket = createSocket({ type: `udp${family}`, lookup: (address, _, found) => found(null, address, family) });
-    let failure: Error | undefined;
-    socket.on("error", (error) => {
-      failure = error;
-      if (socket !== this.#socket) return;
+  #bind(isShared: boolean): Bound {
+    const descriptor = this.#held.listen("udp", this.#address, this.#port, isShared);
+    const socket = datagramSocketOn(descriptor, familyOf(this.#address) === "IPv6" ? 6 : 4);
+    socket.on("error", () => {
+      if (socket !== this.#bound?.socket) return;
       this.close();
       this.#handlers.failed();
     });
     socket.on("message", (datagram, from) => this.#handlers.message(datagram, from));
-    socket.bind(this.#port, this.#address);
-    if (failure === undefined) return socket;
-    socket.close();
-    throw failure;
+    return { socket, descriptor };
   }
+}
+
+/** Node's socket for a bound descriptor, which it closes in the end. No other socket can bind its port. */
+export function datagramSocketOn(descriptor: number, family: 4 | 6): Socket {
+  // All addresses are numeric. With a synchronous `lookup`, `send` is synchronous too.
+  const socket = createSocket({ type: `udp${family}`, lookup: (address, _, found) => found(null, address, family) });
+  socket.bind({ fd: descriptor });
+  // libuv has just allowed it.
+  loadAddon().sharePort(descriptor, false);
+  return socket;
 }

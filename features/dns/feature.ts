@@ -15,17 +15,17 @@ interface Parts {
   readonly networks: Networks;
   readonly directory: DirectoryView;
   readonly own: ContainerNames;
+  readonly datapathSocket?: string;
 }
 
-export function namesFeature(context: FeatureContext, options: NamesOptions, { networks, directory, own }: Parts) {
-  const names = new MeshNames(options, { ...context, networks, directory });
-  networks.watch(async () => names.networksChanged());
+export function namesFeature(context: FeatureContext, options: NamesOptions, { own, ...parts }: Parts) {
+  const names = new MeshNames(options, { ...context, ...parts });
+  parts.networks.watch(async () => names.networksChanged());
   return Object.assign(names, {
     handlers: namesHandlers({ ...context, names, own }),
     metrics: async () => withReading(namesMetrics, { names: names.status() }),
     presentChanged: () => names.hostsChanged(),
     membersChanged: () => names.hostsChanged(),
-    prepare: () => names.started(),
     /** For `weave expose --name`. */
     addName: (owner: string, name: string, addresses: readonly string[]) =>
       addName({ names, own }, owner, { name }, addresses),

@@ -24,7 +24,7 @@ export function namesHandlers(parts: NamesParts): Pick<Handlers, NamesRoute> {
   const { names, own, peerKeyOf } = parts;
   const approvable = (text: string) => outsideName(text, own.domain) ?? checkedName(text, own.domain);
   return {
-    "GET /v1/names": () => names.started().then(() => names.status()),
+    "GET /v1/names": () => names.status(),
     "POST /v1/names": (request) => add(parts, request),
     "POST /v1/names/lookup": ({ name, networks, from }) => ({ addresses: names.lookUp(name, networks, from) }),
     "DELETE /v1/names": (request) => remove(parts, request),

@@ -53,6 +53,7 @@ export function hostResolverFeature(
     name: "host's resolver",
     tasks: [{ everyMs: checkEveryMs, run: reconcile }],
     begin: () => void reconcile().catch(() => ignoreError("resolved-setup-is-retried")),
-    close: () => void withdraw(),
+    // During a restart the questions wait.
+    close: (isFinal) => void (isFinal && withdraw()),
   };
 }

@@ -11,6 +11,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
+import type { FromProcess } from "../../datapath/process-messages.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
@@ -29,6 +30,7 @@ import {
   refusalOf,
 } from "./approval.ts";
 import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
+import { HeldSockets } from "./held-sockets.ts";
 import type { Holding } from "./name-index.ts";
 import { DnsServer } from "./server.ts";
 
@@ -48,6 +50,8 @@ export interface NamesDeps
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
   readonly networks: Pick<Networks, "usedHere" | "find">;
   readonly directory: DirectoryView;
+  /** The socket of the datapath process, which holds the server's sockets. */
+  readonly datapathSocket?: string;
 }
 
 /** The names of one host in the index, and the facts about the host with which they were read. */
@@ -61,10 +65,11 @@ const listenEveryMs: Millis = 2_000;
 
 export class MeshNames {
   readonly name = "names";
-  readonly tasks: readonly Task[] = [{ everyMs: listenEveryMs, run: () => this.#listen() }];
+  readonly tasks: readonly Task[] = [{ everyMs: listenEveryMs, run: async () => this.#listen() }];
   readonly server: DnsServer;
   readonly #options: NamesOptions;
   readonly #deps: NamesDeps;
+  readonly #held: HeldSockets;
   readonly #hosts = new Map<PeerKey, Indexed>();
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
   /** With the rows that they follow from. */
@@ -72,13 +77,15 @@ export class MeshNames {
   readonly #networkName = (number: number) =>
     number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
   #failures = "";
-  #started: Promise<void> | undefined;
+  #isServing = false;
 
   constructor(options: NamesOptions, deps: NamesDeps) {
     this.#options = options;
     this.#deps = deps;
     this.#approvals = nameApprovals.on(deps);
+    this.#held = new HeldSockets(deps.datapathSocket);
     this.server = new DnsServer(options, {
+      held: this.#held,
       onUse: (hosts) => deps.check(hosts),
       clients: () => this.#currentClients(),
       networkName: this.#networkName,
@@ -87,17 +94,28 @@ export class MeshNames {
     deps.directory.watch((change) => this.#take(change));
   }
 
+  /** Questions that have waited are answered now, so the directory must be complete. */
   begin(): void {
-    this.#started = this.#listen();
-  }
-
-  /** Returns when the DNS server has tried its addresses for the first time. The launch does not wait for that. */
-  async started(): Promise<void> {
-    await this.#started;
+    this.#isServing = true;
+    this.#held.begin();
+    this.#listen();
   }
 
   close(): void {
+    this.#isServing = false;
     this.server.end();
+  }
+
+  processMessage({ kind }: FromProcess): void {
+    if (kind === "state") this.#held.deposit();
+  }
+
+  /** Why containers get no answers; undefined: they do, or this host is to have no DNS server. */
+  trouble(): string | undefined {
+    const { addresses, failures } = this.server.listening;
+    const [address] = this.#options.listenAt;
+    if (address === undefined || addresses.length > 0) return undefined;
+    return `no DNS server answers at ${address}: ${failures[address] ?? "it has not started"}`;
   }
 
   update(names: Iterable<string>): void {
@@ -107,7 +125,7 @@ export class MeshNames {
   /** The first ring brings the ranges of reverse look-ups. */
   ownersChanged(): void {
     this.networksChanged();
-    if (this.#started !== undefined) void this.#listen();
+    this.#listen();
   }
 
   networksChanged(): void {
@@ -308,10 +326,12 @@ export class MeshNames {
   }
 
   /** Also retries the addresses that failed. */
-  async #listen(): Promise<void> {
+  #listen(): void {
+    if (!this.#isServing) return;
+    this.#held.reconcile();
     const { range, ipv6Prefix } = this.#deps.ipam();
     const ranges = [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((one) => one ?? []);
-    await this.server.listen(this.#options.listenAt, ranges);
+    this.server.listen(this.#options.listenAt, ranges);
     const { failures } = this.server.listening;
     if (JSON.stringify(failures) === this.#failures) return;
     this.#failures = JSON.stringify(failures);

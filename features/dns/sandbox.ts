@@ -1,74 +1,159 @@
 /**
  * The DNS server inside a container's network namespace, in front of Docker's resolver (decision 0075). It answers the names that the
- * mesh has, and passes all other questions on to that resolver.
+ * mesh has, and passes all other questions on to that resolver. The rules divert questions only while the router sends heartbeats
+ * (decision 0124).
  */
-import { closeSync } from "node:fs";
-import { parseIpv4 } from "../../base/address.ts";
+import type { Socket as UdpSocket } from "node:dgram";
+import { close } from "node:fs";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { ignoreError } from "../../base/ignored-errors.ts";
+import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../../host/addon.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
-import { commitOwned } from "../../host/nftables/kernel.ts";
-import { drop, match } from "../../host/nftables/rules.ts";
+import type { NetnsIdentity } from "../../host/netns.ts";
+import { commitBy, openOwner } from "../../host/nftables/kernel.ts";
+import { drop, match, type NamedSet, set, update } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
+import { datagramSocketOn } from "./datagram-socket.ts";
 import { changePort, dnsPort } from "./dns-address.ts";
-
-/** The server's sockets in a namespace. */
-export interface SandboxSockets {
-  /** The namespace's path. */
-  readonly netns: string;
-  /** Descriptors. The server closes them. */
-  readonly udp: number;
-  readonly tcp: number;
-}
+import type { HeldSockets } from "./held-sockets.ts";
 
 export const dockersResolver = "127.0.0.11";
 /** The source of the questions that we pass on, by which the rules know them. */
 const forwarder = "127.0.67.83";
 
-/** The mark of our sockets. A process of the container can take their ports when the router ends, a moment before the rules are gone. */
+/** The mark of our sockets. A process of the container can take their ports when they close, a moment before the rules are gone. */
 const ownMark = 0x6783;
+const tableName = "weave_dns";
 
-/** The kernel chooses the ports, so no process of the container can occupy them first. @throws the system's error */
-export function listenIn(netns: string): SandboxSockets {
-  const udp = open(netns, false, dockersResolver);
+export const heartbeatEveryMs: Millis = 500;
+/** Questions wait so long for a silent router. musl gives up after 5 seconds. */
+const silenceMsMax: Millis = 4_000;
+/** Has `dockersResolver` while heartbeats come. The kernel counts the time, so it needs no process that still works. */
+const alive: NamedSet = {
+  name: "alive",
+  key: "ipv4_addr",
+  flags: ["dynamic", "timeout"],
+  size: 64,
+  timeoutMs: silenceMsMax + heartbeatEveryMs,
+};
+const heartbeat = Buffer.alloc(0);
+
+export interface SandboxHandlers {
+  datagram(query: Buffer, send: (answer: Uint8Array) => void): void;
+  connection(connection: Socket): void;
+}
+
+export class Sandbox {
+  /** The namespace's path. */
+  readonly netns: string;
+  readonly #held: HeldSockets;
+  readonly #descriptors: Readonly<Record<"udp" | "tcp" | "nftables", number>>;
+  readonly #udp: UdpSocket;
+  readonly #tcp: Server;
+  readonly #connections = new Set<Socket>();
+
+  /** Takes over the previous router's sockets, or opens new ones. @throws the system's error */
+  constructor(held: HeldSockets, netns: string, identity: NetnsIdentity, handlers: SandboxHandlers) {
+    this.netns = netns;
+    this.#held = held;
+    this.#descriptors = socketsIn(held, netns, identity);
+    for (const descriptor of Object.values(this.#descriptors)) held.add(descriptor);
+    const udp = datagramSocketOn(this.#descriptors.udp, 4);
+    udp.on("error", () => ignoreError("dns-client-retries"));
+    udp.on("message", (query, { port, address }) =>
+      // The container decides whether its answers can be sent, so none may wait here.
+      handlers.datagram(query, (answer) => udp.getSendQueueCount() === 0 && udp.send(answer, port, address, () => {})),
+    );
+    this.#udp = udp;
+    this.#tcp = createServer({ allowHalfOpen: true }, (connection) => {
+      this.#connections.add(connection.once("close", () => this.#connections.delete(connection)));
+      handlers.connection(connection);
+    });
+    this.#tcp.on("error", () => ignoreError("dns-client-retries")).listen({ fd: this.#descriptors.tcp });
+  }
+
+  /** Sends the namespace's questions to our sockets. It replaces the rules of a previous router. @throws HOST_NFTABLES_REFUSED */
+  async divert(): Promise<void> {
+    const ports = { udp: this.#udp.address().port, tcp: (this.#tcp.address() as AddressInfo).port };
+    await commitBy(this.#descriptors.nftables, diversion(ports));
+    this.beat();
+  }
+
+  /** Call it every `heartbeatEveryMs`. The rules drop the datagram. */
+  beat(): void {
+    if (this.#udp.getSendQueueCount() === 0) this.#udp.send(heartbeat, dnsPort, dockersResolver);
+  }
+
+  /** Gives the questions back to Docker's resolver, and closes. */
+  async leave(): Promise<void> {
+    const transaction = new Transaction("ip", tableName);
+    transaction.deleteTable(true);
+    // Else it would last until the datapath process has closed its copy, and the container might join again before that.
+    await commitBy(this.#descriptors.nftables, transaction).catch(() => ignoreError("dns-table-ends-with-its-socket"));
+    this.close();
+  }
+
+  /** The rules stay while the datapath process holds the sockets. */
+  close(): void {
+    for (const descriptor of Object.values(this.#descriptors)) this.#held.remove(descriptor);
+    this.#udp.close();
+    this.#tcp.close();
+    for (const connection of this.#connections) connection.destroy();
+    close(this.#descriptors.nftables, () => {});
+  }
+}
+
+/** The kernel chooses the ports, so no process of the container can occupy them first. */
+function socketsIn(held: HeldSockets, netns: string, identity: NetnsIdentity) {
+  const descriptors: number[] = [];
+  const keep = (descriptor: number) => {
+    descriptors.push(descriptor);
+    return descriptor;
+  };
   try {
-    return { netns, udp, tcp: open(netns, true, dockersResolver) };
+    return {
+      udp: keep(held.take(identity, "udp", dockersResolver) ?? open(netns, false, dockersResolver)),
+      tcp: keep(held.take(identity, "tcp", dockersResolver) ?? open(netns, true, dockersResolver)),
+      nftables: held.take(identity, "nftables") ?? openOwner(netns),
+    };
   } catch (error) {
-    closeSync(udp);
+    for (const descriptor of descriptors) close(descriptor, () => {});
     throw error;
   }
 }
 
 /** A descriptor of a socket for questions to Docker's resolver. Only one for TCP is connected. @throws the system's error */
 export function connectIn(netns: string, isStream: boolean): number {
-  return open(netns, isStream, forwarder, isStream ? dnsPort : 0);
+  return open(netns, isStream, forwarder, isStream ? dockersResolver : "");
 }
 
-function open(netns: string, isStream: boolean, address: string, peerPort = 0): number {
-  const [own, peer] = [parseIpv4(address) ?? 0, parseIpv4(dockersResolver) ?? 0];
-  const descriptor = loadAddon().openSocketIn(netns, isStream, own, ownMark, peer, peerPort);
+function open(netns: string, isStream: boolean, address: string, peer = ""): number {
+  const descriptor = loadAddon().openSocket(netns, isStream, address, 0, ownMark, false, peer, dnsPort);
   if (descriptor >= 0) return descriptor;
   throw new Error(`cannot bind ${address} in ${netns}: ${describeErrno(-descriptor).text}`);
 }
 
-/**
- * Sends the namespace's questions to our sockets, until the returned function is called or the router ends. Then Docker's resolver gets
- * them again.
- * @throws HOST_NFTABLES_REFUSED
- */
-export function divertQuestions(netns: string, ports: Readonly<Record<"udp" | "tcp", number>>): Promise<() => void> {
-  const transaction = new Transaction("ip", "weave_dns");
+function diversion(ports: Readonly<Record<"udp" | "tcp", number>>): Transaction {
+  const transaction = new Transaction("ip", tableName);
   transaction.addTable(true);
+  transaction.addSet(alive);
+  // A heartbeat cannot be sent before the loopback interface is up.
+  transaction.addElements(alive, [{ key: dockersResolver }]);
   // Before Docker's NAT, and after it.
   transaction.addChain("questions", { type: "filter", hook: "output", priority: -300 });
   transaction.addChain("answers", { type: "filter", hook: "postrouting", priority: 300 });
+  for (const chain of ["questions", "answers"]) transaction.flushChain(chain);
   for (const [protocol, port] of Object.entries(ports)) {
     const isIn = match("meta l4proto", "==", protocol);
-    const isAnswer = [isIn, match("ip saddr", "==", dockersResolver), match("th sport", "==", port)];
-    const toServer = changePort("to", dockersResolver, dnsPort, port);
+    const isFromServer = [isIn, match("ip saddr", "==", dockersResolver), match("th sport", "==", port)];
+    const isHeartbeat = [...isFromServer, match("ip daddr", "==", dockersResolver), match("th dport", "==", dnsPort)];
+    const isForServer = [isIn, match("ip saddr", "!=", forwarder), match("ip daddr", "==", set(alive.name))];
     // Here, because the container's own rules may change the mark later.
-    transaction.addRule("questions", [...isAnswer, match("meta mark", "!=", ownMark), drop]);
-    transaction.addRule("questions", [isIn, match("ip saddr", "!=", forwarder), ...toServer]);
+    transaction.addRule("questions", [...isFromServer, match("meta mark", "!=", ownMark), drop]);
+    if (protocol === "udp") transaction.addRule("questions", [...isHeartbeat, update(alive.name, "ip daddr"), drop]);
+    transaction.addRule("questions", [...isForServer, ...changePort("to", dockersResolver, dnsPort, port)]);
     transaction.addRule("answers", [isIn, ...changePort("from", dockersResolver, port, dnsPort)]);
   }
-  return commitOwned(transaction, netns);
+  return transaction;
 }

@@ -1,15 +1,14 @@
 /** The DNS server. It receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
 
 import { randomBytes } from "node:crypto";
-import { createSocket } from "node:dgram";
-import { once } from "node:events";
-import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { createServer, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { type Random, seededRandom, shuffled } from "../../base/random.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
+import type { NetnsIdentity } from "../../host/netns.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import { ClientQuota } from "./client-quota.ts";
@@ -17,11 +16,12 @@ import { type Clients, networksOf } from "./clients.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { dnsPort, excessPort, socketPort } from "./dns-address.ts";
 import { FairQueue } from "./fair-queue.ts";
+import type { HeldSockets } from "./held-sockets.ts";
 import { LocalNames } from "./local-names.ts";
 import { type IndexDeps, NameIndex } from "./name-index.ts";
 import { isPlainQuery } from "./question.ts";
 import { failure, Responder } from "./responder.ts";
-import { divertQuestions, listenIn, type SandboxSockets } from "./sandbox.ts";
+import { heartbeatEveryMs, Sandbox } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { isRefusal, Upstream } from "./upstream.ts";
 
@@ -43,17 +43,6 @@ interface Listening {
   readonly failures: Readonly<Record<string, string>>;
 }
 
-interface Sockets {
-  readonly udp: readonly DatagramSocket[];
-  readonly tcp: Server;
-}
-
-/** A container that asks in its own namespace. */
-interface Sandbox {
-  readonly netns: string;
-  close(): void;
-}
-
 interface Asked {
   readonly query: Buffer;
   readonly isStream: boolean;
@@ -67,6 +56,7 @@ interface Deps extends Pick<IndexDeps, "networkName"> {
   /** Answers had names of these hosts, which are in random order. */
   readonly onUse: (hosts: readonly PeerKey[]) => void;
   readonly clients: () => Clients;
+  readonly held: HeldSockets;
 }
 
 const reportUseEveryMs = 1_000;
@@ -85,19 +75,21 @@ export class DnsServer {
   readonly #clients: () => Clients;
   readonly #responder: Responder;
   readonly #upstream = new Upstream((address): boolean => this.#open.has(address));
-  readonly #open = new Map<string, Sockets>();
+  readonly #held: HeldSockets;
+  /** By address, the function that closes its sockets. */
+  readonly #open = new Map<string, () => void>();
+  /** The containers that ask in their own namespaces. */
   readonly #sandboxes = new Map<string, Sandbox>();
-  /** For each sandbox whose questions are diverted to us: the function that ends that. */
-  readonly #diversions = new Map<string, () => void>();
+  #heartbeat: NodeJS.Timeout | undefined;
   readonly #connections = new ClientQuota(connectionsMax);
   #ranges: readonly Prefix[] = [];
   readonly #isOfMesh = (address: string) => this.#ranges.some((range) => prefixContains(range, address));
   /** Serializes the queries of all TCP connections. */
   readonly #inTurn = oneAtATime();
-  readonly #binding = oneAtATime();
   readonly #queue = new FairQueue();
 
-  constructor(zone: Zone, { onUse, clients, networkName }: Deps) {
+  constructor(zone: Zone, { onUse, clients, networkName, held }: Deps) {
+    this.#held = held;
     this.#zone = zone;
     this.#clients = clients;
     this.index = new NameIndex({ isOwn: this.#isOfMesh, networkName });
@@ -123,110 +115,98 @@ export class DnsServer {
   }
 
   /**
-   * Listens on exactly these addresses, and resolves when `listening` has the result. Another call retries those that failed.
+   * Listens on exactly these addresses. `listening` has the result. Another call retries those that failed.
    * `ranges`: the mesh's, such as `10.32.0.0/12`; the names of other addresses are not served.
    */
-  async listen(addresses: readonly string[], ranges: readonly Prefix[]): Promise<void> {
+  listen(addresses: readonly string[], ranges: readonly Prefix[]): void {
     this.#ranges = ranges;
-    this.listening = await this.#binding(() => this.#listen(addresses));
-  }
-
-  end(): void {
-    for (const id of this.#diversions.keys()) this.stopIn(id);
-    void this.listen([], []);
-  }
-
-  async #listen(addresses: readonly string[]): Promise<Listening> {
-    for (const [address, sockets] of this.#open) {
-      if (addresses.includes(address)) continue;
-      this.#open.delete(address);
-      close(sockets);
-    }
+    for (const address of this.#open.keys()) if (!addresses.includes(address)) this.#close(address);
     const failures: Record<string, string> = {};
     for (const address of addresses) {
       if (this.#open.has(address)) continue;
       try {
-        this.#open.set(address, await this.#bind(address));
+        this.#bind(address);
       } catch (error) {
+        this.#close(address);
         failures[address] = (error as Error).message;
       }
     }
-    return { addresses: [...this.#open.keys()], failures };
+    this.listening = { addresses: [...this.#open.keys()], failures };
+  }
+
+  /** Questions wait for the next router, unless the datapath process ends too. */
+  end(): void {
+    this.#held.end();
+    clearTimeout(this.#heartbeat);
+    for (const sandbox of this.#sandboxes.values()) sandbox.close();
+    this.#sandboxes.clear();
+    this.listen([], []);
   }
 
   /**
-   * Answers a container's questions in its namespace. `id`: its `Attachment.sandbox`. Calls must not overlap.
+   * Answers a container's questions in its namespace. `id`: its `Attachment.sandbox`. Calls of this and `stopIn` must not overlap.
    * @throws if the kernel refuses
    */
-  async serveIn(id: string, netns: string): Promise<void> {
-    if (this.#diversions.has(id)) return;
-    const { udp, tcp } = this.#addSandbox(id, listenIn(netns));
+  async serveIn(id: string, netns: string, identity: NetnsIdentity): Promise<void> {
+    if (this.#sandboxes.has(id)) return;
+    const sandbox = new Sandbox(this.#held, netns, identity, {
+      datagram: (query, send) => this.#admit({ query, isStream: false, client: id, isInSandbox: true, send }),
+      connection: (connection) => this.#serve(connection, id),
+    });
+    this.#sandboxes.set(id, sandbox);
+    if (this.#heartbeat === undefined) this.#beat();
     try {
-      const ports = { udp: udp.address().port, tcp: (tcp.address() as AddressInfo).port };
-      this.#diversions.set(id, await divertQuestions(netns, ports));
+      await sandbox.divert();
     } catch (error) {
-      this.stopIn(id);
+      await this.stopIn(id);
       throw error;
     }
   }
 
-  stopIn(id: string): void {
-    this.#diversions.get(id)?.();
-    this.#diversions.delete(id);
-    this.#sandboxes.get(id)?.close();
+  async stopIn(id: string): Promise<void> {
+    const sandbox = this.#sandboxes.get(id);
     this.#sandboxes.delete(id);
+    await sandbox?.leave();
   }
 
-  #addSandbox(id: string, sockets: SandboxSockets) {
-    const udp = createSocket("udp4", (query, { port, address }) => {
-      // The container decides whether its answers can be sent, so none may wait here.
-      const send = (answer: Uint8Array) => udp.getSendQueueCount() === 0 && udp.send(answer, port, address, () => {});
-      this.#admit({ query, isStream: false, client: id, isInSandbox: true, send });
-    });
-    const connections = new Set<Socket>();
-    const tcp = createServer({ allowHalfOpen: true }, (connection) => {
-      connections.add(connection.once("close", () => connections.delete(connection)));
-      this.#serve(connection, id);
-    });
-    udp.on("error", () => ignoreError("dns-client-retries")).bind({ fd: sockets.udp });
-    tcp.on("error", () => ignoreError("dns-client-retries")).listen({ fd: sockets.tcp });
-    const close = () => {
-      udp.close();
-      tcp.close();
-      for (const connection of connections) connection.destroy();
+  /** At multiples of the interval, like the router's tasks, so that an idle router wakes once for both. */
+  #beat(): void {
+    const beat = () => {
+      this.#heartbeat = undefined;
+      for (const sandbox of this.#sandboxes.values()) sandbox.beat();
+      if (this.#sandboxes.size > 0) this.#beat();
     };
-    this.#sandboxes.set(id, { netns: sockets.netns, close });
-    return { udp, tcp };
+    this.#heartbeat = setTimeout(beat, Math.ceil(heartbeatEveryMs - (performance.now() % heartbeatEveryMs))).unref();
   }
 
-  async #bind(address: string): Promise<Sockets> {
-    const ports = address === linkLocalAddress ? [socketPort, excessPort] : [dnsPort];
+  #bind(address: string): void {
+    const [port = dnsPort, ...morePorts] = address === linkLocalAddress ? [socketPort, excessPort] : [];
+    const descriptor = this.#held.listen("tcp", address, port);
     const tcp = createServer({ allowHalfOpen: true }, (connection) => this.#serve(connection));
-    const udp: DatagramSocket[] = [];
-    // An address that goes away takes its sockets with it; the next call finds that.
-    const failed = () => {
-      this.#open.delete(address);
-      close({ udp, tcp });
-    };
-    try {
-      for (const port of ports) udp.push(this.#bindUdp(address, port, failed));
-      await once(tcp.listen(ports[0], address), "listening");
-    } catch (error) {
-      close({ udp, tcp });
-      throw error;
-    }
     // An accept that fails (no descriptors left) concerns that attempt only.
-    tcp.on("error", () => ignoreError("dns-client-retries"));
-    return { udp, tcp };
+    tcp.on("error", () => ignoreError("dns-client-retries")).listen({ fd: descriptor });
+    const udp: DatagramSocket[] = [];
+    this.#open.set(address, () => {
+      for (const socket of udp) socket.close();
+      this.#held.remove(descriptor);
+      tcp.close();
+    });
+    for (const one of [port, ...morePorts]) udp.push(this.#bindUdp(address, one));
   }
 
-  #bindUdp(address: string, ownPort: number, failed: () => void): DatagramSocket {
-    const socket: DatagramSocket = new DatagramSocket(address, ownPort, {
+  #bindUdp(address: string, ownPort: number): DatagramSocket {
+    const socket: DatagramSocket = new DatagramSocket(this.#held, address, ownPort, {
       message: (query, { port, address: client }) =>
         this.#admit({ query, isStream: false, client, send: (answer) => socket.send(answer, port, client) }),
-      failed,
+      // An address that goes away takes its sockets with it; the next call of `listen` finds that.
+      failed: () => this.#close(address),
     });
     return socket;
+  }
+
+  #close(address: string): void {
+    this.#open.get(address)?.();
+    this.#open.delete(address);
   }
 
   #serve(connection: Socket, client = connection.remoteAddress ?? ""): void {
@@ -303,11 +283,6 @@ export class DnsServer {
       send(response.otherwise ?? answer ?? failure(query));
     }
   }
-}
-
-function close({ udp, tcp }: Sockets): void {
-  for (const socket of udp) socket.close();
-  tcp.close();
 }
 
 /** Reports the first use at once, and further ones together. */

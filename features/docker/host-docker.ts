@@ -62,7 +62,8 @@ const followed = {
 export class HostDocker {
   readonly name = "docker";
   readonly tasks: readonly Task[] = [
-    { everyMs: reconcileEveryMs, run: () => this.#reconcile() },
+    // At once, because DNS questions wait in the containers.
+    { everyMs: reconcileEveryMs, startsAtOnce: true, run: () => this.#reconcile() },
     { everyMs: reconcileEveryMs, run: (changed) => this.#checkRules(changed) },
     { everyMs: sweepMs, run: (changed) => this.#sweep(changed) },
     { everyMs: sweepMs, run: () => this.#reconcileStopped() },
@@ -89,6 +90,8 @@ export class HostDocker {
   #redirected = "";
   /** Undefined: not checked since Docker started. */
   #areRulesGone: boolean | undefined;
+  /** The containers that ran before the router were read. */
+  #hasReadAll = false;
   #isClosed = false;
 
   /** `socket`: the path of the router's API. */
@@ -113,6 +116,17 @@ export class HostDocker {
     if (this.#domain !== undefined && (await this.#needsRedirection(this.overlay.endpoints.all())))
       this.#usedAt = performance.now();
     else await removeDockerDns();
+    this.#hasReadAll = !this.#hasContainers();
+  }
+
+  /** Why containers that ran before the router get no names from the mesh; undefined: they do. */
+  namesTrouble(): string | undefined {
+    if (this.#hasReadAll || this.#resolvers === undefined || !this.#hasContainers()) return undefined;
+    return "Docker has not reported its containers yet, so they do not find the mesh's names";
+  }
+
+  #hasContainers(): boolean {
+    return this.overlay.endpoints.all().some(({ sandbox }) => sandbox !== undefined) && dockerPid() !== undefined;
   }
 
   /** Before a container gets its interface, so that its first question is answered. */
@@ -207,6 +221,7 @@ export class HostDocker {
       await this.overlay.dockerNetworks.read();
       void this.#retrying(() => this.#deps.allowForwarding());
       await this.#readAll();
+      this.#hasReadAll = true;
       await this.#redirectFor(this.overlay.endpoints.all());
     });
     return true;

@@ -35,8 +35,7 @@ export class DockerResolvers {
     this.#server = server;
     this.#table = table;
     table.watch(({ removed }) => {
-      for (const { sandbox } of removed)
-        if (sandbox !== undefined) void this.#inTurn(async () => this.#leaveIfGone(sandbox));
+      for (const { sandbox } of removed) if (sandbox !== undefined) void this.#inTurn(() => this.#leaveIfGone(sandbox));
     });
   }
 
@@ -89,11 +88,11 @@ export class DockerResolvers {
   }
 
   /** Our sockets would keep the namespace of a container alive that is not on the mesh any more. */
-  #leaveIfGone(id: string): void {
+  async #leaveIfGone(id: string): Promise<void> {
     if (this.#table.all().some(({ sandbox }) => sandbox === id)) return;
     this.#sandboxes.delete(id);
-    this.#server.stopIn(id);
     this.#server.localNames.set(id, undefined);
+    await this.#server.stopIn(id);
   }
 
   /** Never fails: a container must start even if it cannot find names. */
@@ -103,14 +102,14 @@ export class DockerResolvers {
       const sandbox = this.#sandboxes.get(id) ?? { isLate: false };
       this.#sandboxes.set(id, sandbox);
       try {
-        if (((await netnsIdentityIfAny(netns)) ?? ownNetnsIdentity) === ownNetnsIdentity)
-          throw new Error(`${netns} is not a container's network namespace`);
-        await this.#server.serveIn(id, netns);
+        const identity = (await netnsIdentityIfAny(netns)) ?? ownNetnsIdentity;
+        if (identity === ownNetnsIdentity) throw new Error(`${netns} is not a container's network namespace`);
+        await this.#server.serveIn(id, netns, identity);
         sandbox.failure = undefined;
       } catch (error) {
         sandbox.failure = (error as Error).message;
       }
-      this.#leaveIfGone(id);
+      await this.#leaveIfGone(id);
       return sandbox;
     });
   }

@@ -83,5 +83,6 @@ void defineDropLog(napi_env env, napi_value exports);       // drop_log.cc
 void defineNftables(napi_env env, napi_value exports);      // nftables.cc
 void definePacketSocket(napi_env env, napi_value exports);  // packet_socket.cc
 void defineProbe(napi_env env, napi_value exports);         // probe.cc
+void defineSockets(napi_env env, napi_value exports);       // sockets.cc
 
 }  // namespace weave

@@ -7,5 +7,6 @@ NAPI_MODULE_INIT() {
   weave::defineNftables(env, exports);
   weave::definePacketSocket(env, exports);
   weave::defineProbe(env, exports);
+  weave::defineSockets(env, exports);
   return exports;
 }

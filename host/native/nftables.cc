@@ -5,7 +5,6 @@
 #include <linux/membarrier.h>
 #include <linux/netlink.h>
 #include <net/if.h>
-#include <netinet/in.h>
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -126,33 +125,6 @@ napi_value openNetlink(napi_env env, napi_callback_info info) {
   return integer(env, descriptor);
 }
 
-// openSocketIn(path of a network namespace; whether it is TCP; IPv4 address; mark; address to connect to, or 0; its port): a
-// descriptor that does not block, or a negative errno. The kernel chooses its port. A TCP socket that does not connect listens.
-napi_value openSocketIn(napi_env env, napi_callback_info info) {
-  const bool isStream = flagArgument<1>(env, info);
-  const auto endpoint = [](int32_t address, int32_t port) {
-    return sockaddr_in{AF_INET, htons(static_cast<uint16_t>(port)), {htonl(static_cast<uint32_t>(address))}, {}};
-  };
-  const sockaddr_in own = endpoint(argument<2>(env, info), 0);
-  const int mark = argument<3>(env, info);
-  const sockaddr_in peer = endpoint(argument<4>(env, info), argument<5>(env, info));
-  const int descriptor = inNamespace(textArgument<0>(env, info), [isStream] {
-    const int opened = socket(AF_INET, (isStream ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    return opened < 0 ? -errno : opened;
-  });
-  if (descriptor < 0) return integer(env, descriptor);
-  const int on = 1;
-  // The loopback interface may still be down.
-  setsockopt(descriptor, IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
-  if (setsockopt(descriptor, SOL_SOCKET, SO_MARK, &mark, sizeof mark) < 0) return integer(env, closeWith(descriptor, errno));
-  const auto begin = [&] {
-    if (peer.sin_port == 0) return !isStream || listen(descriptor, SOMAXCONN) == 0;
-    return connect(descriptor, reinterpret_cast<const sockaddr *>(&peer), sizeof peer) == 0 || errno == EINPROGRESS;
-  };
-  if (bind(descriptor, reinterpret_cast<const sockaddr *>(&own), sizeof own) == 0 && begin()) return integer(env, descriptor);
-  return integer(env, closeWith(descriptor, errno));
-}
-
 // Whether these messages end an answer: an acknowledgement, an error or the end of a list.
 bool isEnd(const char *bytes, ssize_t length) {
   int left = static_cast<int>(length);
@@ -230,7 +202,6 @@ napi_value packetsGone(napi_env env, napi_callback_info) {
 
 void defineNftables(napi_env env, napi_value exports) {
   define(env, exports, "openNetlink", openNetlink);
-  define(env, exports, "openSocketIn", openSocketIn);
   define(env, exports, "askNetlink", askNetlink);
   define(env, exports, "writeSysctl", writeSysctl);
   define(env, exports, "createTap", createTap);

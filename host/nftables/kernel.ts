@@ -39,14 +39,25 @@ export async function commit(transaction: Transaction, netns?: string): Promise<
  * @throws HOST_NFTABLES_REFUSED
  */
 export async function commitOwned(transaction: Transaction, netns: string): Promise<() => void> {
-  const addon = loadAddon();
-  const descriptor = addon.openNetlink(netns, NETLINK_NETFILTER, false);
-  if (descriptor < 0) throw refusal(-descriptor, `cannot enter ${netns}`);
-  const release = () => close(descriptor, () => {});
-  const answer = answerOf(await addon.askNetlink(descriptor, transaction.end(), false));
-  if (answer.refusals.length > 0) release();
-  assertAccepted(transaction, answer);
+  const owner = openOwner(netns);
+  const release = () => close(owner, () => {});
+  await commitBy(owner, transaction).catch((error: unknown) => {
+    release();
+    throw error;
+  });
   return release;
+}
+
+/** A socket for `commitBy`. The tables that it owns last until all copies of the descriptor are closed. @throws HOST_NFTABLES_REFUSED */
+export function openOwner(netns: string): number {
+  const descriptor = loadAddon().openNetlink(netns, NETLINK_NETFILTER, false);
+  if (descriptor < 0) throw refusal(-descriptor, `cannot enter ${netns}`);
+  return descriptor;
+}
+
+/** One call at a time for each owner. @throws HOST_NFTABLES_REFUSED */
+export async function commitBy(owner: number, transaction: Transaction): Promise<void> {
+  assertAccepted(transaction, answerOf(await loadAddon().askNetlink(owner, transaction.end(), false)));
 }
 
 /**

@@ -128,8 +128,8 @@ export class Transaction {
   }
 
   /** Deletes the table with its contents. A missing table is not an error. */
-  deleteTable(): void {
-    this.addTable();
+  deleteTable(isOwned = false): void {
+    this.addTable(isOwned);
     this.#message("table", "delete", this.table.name);
   }
 

@@ -39,7 +39,7 @@ function statusOf({ process = true, ipam = "ready", fenced = false, established 
 }
 
 const readyWith = (status: RouterStatus, bridge?: string, policy?: string) =>
-  readiness(status, 1_000, { bridge, protection: undefined, policy });
+  readiness(status, 1_000, { bridge, protection: undefined, policy, names: undefined });
 const failing = (status: RouterStatus, bridge?: string) =>
   readyWith(status, bridge)
     .checks.filter(({ ok }) => !ok)
@@ -65,5 +65,8 @@ test.each<[string, Shape, string | undefined, string[]]>([
 
 test("policies that are not in force", () => {
   const { ready, checks } = readyWith(statusOf({}), undefined, "br_netfilter is missing");
-  expect([ready, checks.at(-1)]).toEqual([false, { name: "policy", ok: false, detail: "br_netfilter is missing" }]);
+  expect([ready, checks.find(({ ok }) => !ok)]).toEqual([
+    false,
+    { name: "policy", ok: false, detail: "br_netfilter is missing" },
+  ]);
 });

@@ -7,7 +7,8 @@
  * - `peers`: at least one host with an established control connection has a path that works. A host without connections
  *   is ready: otherwise hosts that start together would wait for each other;
  * - `protection`: the kernel has accepted all rules and settings that protect containers (host/protections.ts);
- * - `policy`: the rules of NetworkPolicy are in force, if there are any.
+ * - `policy`: the rules of NetworkPolicy are in force, if there are any;
+ * - `names`: the DNS server answers, also in the Docker containers that ran before the router started.
  *
  * Only `bridgeTrouble` does I/O: it asks the kernel by netlink, and keeps the answer for a second.
  */
@@ -34,10 +35,12 @@ export interface Troubles {
   readonly bridge: string | undefined;
   readonly protection: string | undefined;
   readonly policy: string | undefined;
+  readonly names: string | undefined;
 }
 
 /** `now`: of the clock that drives the machines. */
-export function readiness(status: RouterStatus, now: Millis, { bridge, protection, policy }: Troubles): ReadyView {
+export function readiness(status: RouterStatus, now: Millis, troubles: Troubles): ReadyView {
+  const { bridge, protection, policy, names } = troubles;
   const checks: readonly Check[] = [
     datapathCheck(status, now),
     { name: "bridge", ok: bridge === undefined, detail: bridge ?? `${overlayBridge} and ${overlayTap} are up` },
@@ -45,6 +48,7 @@ export function readiness(status: RouterStatus, now: Millis, { bridge, protectio
     peersCheck(status),
     { name: "protection", ok: protection === undefined, detail: protection ?? "all protections are in force" },
     { name: "policy", ok: policy === undefined, detail: policy ?? "no policy waits to be enforced" },
+    { name: "names", ok: names === undefined, detail: names ?? "no container waits for the DNS server" },
   ];
   return { ready: checks.every(({ ok }) => ok), checks };
 }

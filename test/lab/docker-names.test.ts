@@ -243,7 +243,9 @@ test("without the router a container finds other names, and with it the mesh's a
   const routers = async () => processesOf(hostNamed(await readLab(lab.name), "h1"), "router");
   for (const { pid } of await routers()) process.kill(pid, "SIGKILL");
   await until(async () => (await routers()).length === 0, { what: "the router's end" });
-  expect(await finds("h1", "client-h1", "example.org", "far")).toEqual([outside, outside]);
+  await expect
+    .poll(() => finds("h1", "client-h1", "example.org", "far"), { timeout: 30_000 })
+    .toEqual([outside, outside]);
   await labStart(lab.name, "h1");
   await until(async () => (await finds("h1", "client-h1", "far"))[0]?.startsWith("10."), { what: "the mesh's name" });
 });

@@ -27,10 +27,10 @@ export function addCommands(program: Command): void {
       ["status connections", "why a host is not connected"],
       ["status multicast", "groups, their listeners and rates"],
       ["status ipam --json", ""],
-      ["status --ready --wait 30", "wait up to 30 s until packets pass"],
+      ["status --ready --wait 30", "wait up to 30 s until packets pass and names work"],
     ],
   })
-    .option("--ready", "only check whether packets pass. Exit status 0: yes; 1: no; 7: no router runs")
+    .option("--ready", "only check whether packets pass and names work. Exit status 0: yes; 1: no; 7: no router runs")
     .option("--wait <SECONDS>", "like --ready, but wait for it")
     .action(lazily(async () => (await import("../status.ts")).status));
 

@@ -1,0 +1,118 @@
+// Sockets of the DNS server, as descriptors that can be passed to another process (features/dns/held-sockets.ts).
+#include <arpa/inet.h>
+#include <linux/netlink.h>
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+
+#include "addon.h"
+
+namespace weave {
+namespace {
+
+union Address {
+  sockaddr any;
+  sockaddr_in v4;
+  sockaddr_in6 v6;
+};
+
+// The kernel doubles it. About 2,500 questions fit, which may have to wait for a router that restarts.
+constexpr int queueBytes = 1 << 20;
+
+bool setOption(int socket, int level, int name, int value) { return setsockopt(socket, level, name, &value, sizeof value) == 0; }
+
+int optionOf(int socket, int name) {
+  int value = -1;
+  socklen_t length = sizeof value;
+  getsockopt(socket, SOL_SOCKET, name, &value, &length);
+  return value;
+}
+
+// Its family is AF_UNSPEC if the text is not valid.
+Address addressOf(const std::string &text, int port) {
+  Address address = {};
+  address.v6 = {};
+  if (inet_pton(AF_INET, text.c_str(), &address.v4.sin_addr) == 1) address.any.sa_family = AF_INET;
+  if (inet_pton(AF_INET6, text.c_str(), &address.v6.sin6_addr) == 1) address.any.sa_family = AF_INET6;
+  // Both families have the port in the same place.
+  address.v4.sin_port = htons(static_cast<uint16_t>(port));
+  return address;
+}
+
+// openSocket(path of a network namespace, or "" for ours; whether it is TCP; address; port; mark; whether to share the port;
+// address to connect to, or ""; its port): a descriptor that does not block, or a negative errno. A TCP socket that does not
+// connect listens.
+napi_value openSocket(napi_env env, napi_callback_info info) {
+  const std::string netns = textArgument<0>(env, info);
+  const bool isStream = flagArgument<1>(env, info);
+  const Address own = addressOf(textArgument<2>(env, info), argument<3>(env, info));
+  const Address peer = addressOf(textArgument<6>(env, info), argument<7>(env, info));
+  const int descriptor = inNamespace(netns, [&] {
+    const int opened = socket(own.any.sa_family, (isStream ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    return opened < 0 ? -errno : opened;
+  });
+  if (descriptor < 0) return integer(env, descriptor);
+  // A container's loopback interface may still be down.
+  setOption(descriptor, IPPROTO_IP, IP_FREEBIND, !netns.empty());
+  setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, flagArgument<5>(env, info));
+  if (!isStream) setOption(descriptor, SOL_SOCKET, SO_RCVBUFFORCE, queueBytes);
+  // Accepted connections inherit it. They are reset when the router ends, and only then does glibc repeat its question.
+  const linger atOnce = {1, 0};
+  if (isStream && peer.any.sa_family == AF_UNSPEC) setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &atOnce, sizeof atOnce);
+  const auto begin = [&] {
+    if (peer.any.sa_family == AF_UNSPEC) return !isStream || listen(descriptor, SOMAXCONN) == 0;
+    return connect(descriptor, &peer.any, sizeof peer) == 0 || errno == EINPROGRESS;
+  };
+  const bool isOpen = setOption(descriptor, SOL_SOCKET, SO_MARK, argument<4>(env, info)) &&
+                      bind(descriptor, &own.any, sizeof own) == 0 && begin();
+  return integer(env, isOpen ? descriptor : closeWith(descriptor, errno));
+}
+
+// sharePort(descriptor, whether other sockets may bind its port)
+napi_value sharePort(napi_env env, napi_callback_info info) {
+  setOption(argument<0>(env, info), SOL_SOCKET, SO_REUSEADDR, flagArgument<1>(env, info));
+  return nullptr;
+}
+
+// "DEVICE:INODE", or "".
+std::string namespaceOf(int socket) {
+  const int netns = ioctl(socket, SIOCGSKNS);
+  if (netns < 0) return "";
+  struct stat file = {};
+  fstat(netns, &file);
+  close(netns);
+  return std::to_string(file.st_dev) + ":" + std::to_string(file.st_ino);
+}
+
+std::string description(int socket) {
+  const int family = optionOf(socket, SO_DOMAIN), protocol = optionOf(socket, SO_PROTOCOL);
+  if (family == AF_NETLINK && protocol == NETLINK_NETFILTER) return namespaceOf(socket) + " nftables";
+  const bool isListener = protocol == IPPROTO_TCP && optionOf(socket, SO_ACCEPTCONN) == 1;
+  if ((family != AF_INET && family != AF_INET6) || (!isListener && protocol != IPPROTO_UDP)) return "";
+  Address own = {};
+  socklen_t length = sizeof own;
+  char text[INET6_ADDRSTRLEN] = {};
+  if (getsockname(socket, &own.any, &length) < 0) return "";
+  inet_ntop(family, family == AF_INET ? static_cast<void *>(&own.v4.sin_addr) : &own.v6.sin6_addr, text, sizeof text);
+  return namespaceOf(socket) + (isListener ? " tcp " : " udp ") + text + " " + std::to_string(ntohs(own.v4.sin_port));
+}
+
+// describeSocket(descriptor): "NAMESPACE udp|tcp ADDRESS PORT", "NAMESPACE nftables", or "" for all other descriptors.
+napi_value describeSocket(napi_env env, napi_callback_info info) {
+  napi_value text = nullptr;
+  napi_create_string_utf8(env, description(argument<0>(env, info)).c_str(), NAPI_AUTO_LENGTH, &text);
+  return text;
+}
+
+}  // namespace
+
+void defineSockets(napi_env env, napi_value exports) {
+  define(env, exports, "openSocket", openSocket);
+  define(env, exports, "sharePort", sharePort);
+  define(env, exports, "describeSocket", describeSocket);
+}
+
+}  // namespace weave
