@@ -19,6 +19,10 @@ export const HostView = v.object({
   exposed: about(v.nullable(v.boolean()), "The address accepts connections. Null: the host has not answered."),
   ready: about(v.nullable(v.boolean()), "Null: the host has not answered."),
   containers: integer,
+  dependents: about(
+    v.object({ count: integer, pairs: about(v.array(v.array(v.string())), "The ids of the first 16.") }),
+    "The pairs of other hosts that lose each other if this host fails. At most 8 hosts have some.",
+  ),
 });
 
 export type HostContainersView = Json<typeof HostContainersView>;

@@ -543,7 +543,17 @@ paths:
                       description: "The address accepts connections. Null: the host has not answered."
                     ready: {anyOf: [{type: boolean}, {type: "null"}], description: "Null: the host has not answered."}
                     containers: {type: integer}
-                  required: [id, name, path, via, encrypted, rttMicros, connected, address, exposed, ready, containers]
+                    dependents:
+                      type: object
+                      properties:
+                        count: {type: integer}
+                        pairs:
+                          type: array
+                          items: {type: array, items: {type: string}}
+                          description: The ids of the first 16.
+                      required: [count, pairs]
+                      description: The pairs of other hosts that lose each other if this host fails. At most 8 hosts have some.
+                  required: [id, name, path, via, encrypted, rttMicros, connected, address, exposed, ready, containers, dependents]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}

@@ -159,6 +159,8 @@ export interface PeerView {
   readonly stale: boolean;
   /** It has no port and no datapath. */
   readonly isControlOnly?: boolean;
+  /** It relays no packets of other hosts. */
+  readonly isStub?: boolean;
   /** The endpoint of its UDP port: as we see it if we have or had a control connection, else as its neighbours report it. */
   readonly underlay: Endpoint | undefined;
   readonly connections: readonly {

@@ -75,6 +75,10 @@ class RecordView implements PeerView {
     return this.#record.port === noPort;
   }
 
+  get isStub(): boolean {
+    return this.#record.isStub;
+  }
+
   get underlay(): Endpoint | undefined {
     if (!this.#isUnderlayKnown) this.#underlay = underlayOf(this.#sources, this.#record);
     this.#isUnderlayKnown = true;

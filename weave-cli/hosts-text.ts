@@ -10,6 +10,7 @@ import { areBehindNats, failedInTunnel, failingConnections, failureText, needsTu
 import { policyStateText } from "./policy-text.ts";
 import { duration, roundTrip, table } from "./render.ts";
 import { directRoutesText } from "./routes-text.ts";
+import { dependenceTexts } from "./single-hosts.ts";
 
 /** The output of `weave status --json`. */
 export interface Summary extends StatusView, ReadyView {
@@ -23,9 +24,16 @@ export function summaryText(summary: Summary): string {
   const warnings = warningsOf(summary);
   const more = warnings.length - warningsShown;
   const shown = [...warnings.slice(0, warningsShown), ...(more > 0 ? [`and ${more} more; run weave doctor`] : [])];
-  return [headText(summary), hostsText(summary.hosts), shown.map((line) => `  ! ${line}`).join("\n")]
-    .join("\n\n")
-    .trimEnd();
+  const problems = shown.map((line) => `  ! ${line}`).join("\n");
+  return [headText(summary), hostsText(summary.hosts), dependenceText(summary), problems]
+    .filter((part) => part !== "")
+    .join("\n\n");
+}
+
+/** It is not a warning, because everything works. */
+function dependenceText({ hosts }: Summary): string {
+  const texts = dependenceTexts(hosts);
+  return texts.length === 0 ? "" : `${texts.join(".\n")}. weave doctor says how to change that.`;
 }
 
 function headText({ ready, router, ipam, datapath }: Summary): string {

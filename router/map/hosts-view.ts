@@ -1,4 +1,4 @@
-/** The rows of `weave status`: what this host measures, and what the others report about themselves. Pure, O(hosts). */
+/** The rows of `weave status`: what this host measures, and what the others report about themselves. Pure. */
 
 import { type HostPath, pathTo } from "../../api/host-path.ts";
 import type { HostView } from "../../api/hosts.ts";
@@ -9,6 +9,7 @@ import type { ContainersByHost } from "../status/directory-view.ts";
 import { isConnected, knownHosts, type Named } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn } from "../status/status-view.ts";
+import { dependentPairs } from "./dependent-pairs.ts";
 
 /** Sorted by name. A host that is down stays in the list until it is removed. */
 export function listedHosts(status: RouterStatus): readonly (readonly [PeerKey, Named])[] {
@@ -37,6 +38,7 @@ export function hostsView(
 ): readonly HostView[] {
   const peers = new Map(status.datapath.peers.map((peer) => [peer.key, peer]));
   const pathOf = pathsIn(status);
+  const dependentsOf = dependentsIn(status, descriptionOf, silent);
   return listedHosts(status).map(([key, named]) => {
     const peer = peers.get(key);
     const measured = peer && pathOf(peer);
@@ -56,8 +58,46 @@ export function hostsView(
       exposed: said?.exposed ?? null,
       ready: said?.ready ?? null,
       containers: containers.get(key)?.length ?? 0,
+      dependents: dependentsOf(key),
     };
   });
+}
+
+/**
+ * A direct path is a control connection, which can also carry packets, or a path that answers one of its ends. Only hosts that have
+ * described their paths are named as dependent.
+ */
+function dependentsIn(
+  status: RouterStatus,
+  descriptionOf: (host: PeerKey) => Description | undefined,
+  silent: readonly PeerKey[],
+): (host: PeerKey) => HostView["dependents"] {
+  const { peers, key: self } = status.mesh;
+  const hosts = listedHosts(status).filter(
+    ([key]) => isConnected(status, key) && !silent.includes(key) && !peers.get(key)?.isControlOnly,
+  );
+  const neighbours = new Map(hosts.map(([key]) => [key, new Set<PeerKey>()]));
+  const join = (one: PeerKey, other: PeerKey | undefined) => {
+    if (other === undefined || !neighbours.has(one) || !neighbours.has(other)) return;
+    neighbours.get(one)?.add(other);
+    neighbours.get(other)?.add(one);
+  };
+  const keys = new Map<string, PeerKey>(hosts.map(([key, { id }]) => [id, key]));
+  for (const [key] of hosts) {
+    for (const { peer } of peers.get(key)?.connections ?? []) join(key, peer);
+    for (const { to, path } of descriptionOf(key)?.paths ?? [])
+      if (path === "sleeve" || path === "fast") join(key, keys.get(to));
+  }
+  // A description has only the busiest paths.
+  const pathOf = pathsIn(status);
+  for (const peer of status.datapath.peers) if (pathOf(peer).path === "direct") join(self, peer.key);
+  const described = [...neighbours.keys()].filter((key) => descriptionOf(key) !== undefined);
+  const found = dependentPairs({ neighbours, relays: (key) => !peers.get(key)?.isStub }, described);
+  const named = namesIn(status);
+  return (host) => {
+    const { count = 0, pairs = [] } = found.get(host) ?? {};
+    return { count, pairs: pairs.map((pair) => pair.map((key) => named(key).id)) };
+  };
 }
 
 function withoutPath(status: RouterStatus, key: PeerKey, measured: HostPath | undefined): HostView["path"] {

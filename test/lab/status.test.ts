@@ -24,6 +24,14 @@ test("a host on the TCP fallback does not, at either end", async () => {
   expect(await status("h4", "connections")).toMatch(/h1 +established .* TCP fallback/);
 });
 
+test("status and doctor name the pairs that depend on the server", async () => {
+  const sentence = "2 pairs of hosts are connected only through h1: h2 and h4; h3 and h4";
+  for (const host of ["h1", "h2", "h4"]) await expect.poll(() => status(host), patient).toContain(sentence);
+  expect((await lab.exec("h2", "weave", "doctor")).stdout).toContain(`hint  single-host  ${sentence}`);
+  const { hosts } = await lab.json<Summary>("h3", "status");
+  expect(hosts.map(({ dependents }) => dependents.count)).toEqual([2, 0, 0, 0]);
+});
+
 test("ps --all has the containers of all hosts", async () => {
   const text = await lab.ok("h2", "weave", "ps", "--all");
   for (const { name } of lab.view().hosts)

@@ -60,6 +60,7 @@ export const diagnoses = {
   "password-file": "every user can read the mesh's password, or the router cannot",
   version: "the running router is not the installed version",
   clock: "the clocks of hosts differ by more than 5 s, or a clock is years off",
+  "single-host": "two hosts reach each other only through one other host; only a hint",
   "host-names": "programs on this host do not find containers by name; only a hint",
 } as const;
 

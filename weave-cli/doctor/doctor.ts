@@ -229,10 +229,13 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
     // The host may have left in the meantime.
     return probe !== undefined && !(probe.reachable && pathless.includes(name)) ? [probe] : [];
   };
+  const listing = client.call("GET /v1/hosts").catch(() => undefined);
   const probes = (await Promise.all(names.map(probeOf))).flat();
+  const hosts = await listing;
   const [ready, router] = await Promise.all([client.call("GET /v1/ready"), client.call("GET /v1/version")]);
   return {
     status: await client.call("GET /v1/status"),
+    hosts,
     ready,
     router,
     version,

@@ -4,6 +4,7 @@
 
 import type { TraceView } from "../../api/diagnosis.ts";
 import { hostArgument, hostLabel } from "../../api/host-label.ts";
+import type { HostView } from "../../api/hosts.ts";
 import type { ConnectionView, ReadyView, StatusView, VersionView } from "../../api/status.ts";
 import { newIdentityRemedy } from "../../base/remedies.ts";
 import {
@@ -17,6 +18,7 @@ import {
   removalOf,
 } from "../connection-troubles.ts";
 import { plural, roundTrip } from "../render.ts";
+import { dependenceTexts } from "../single-hosts.ts";
 import { clockFindings } from "./clock.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
 import { type Finding, fail, ok, warn } from "./finding.ts";
@@ -31,6 +33,8 @@ export interface MeshFacts {
   readonly probes: readonly TraceView[];
   /** The number of hosts that were not probed, because there are too many. */
   readonly unprobed: number;
+  /** Undefined: the router did not list them in time. */
+  readonly hosts?: readonly HostView[] | undefined;
 }
 
 /** One extra start may have a harmless reason, such as a launch that replaced the connection. */
@@ -64,7 +68,17 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     ...(facts.unprobed > 0
       ? [ok("path", `${plural(facts.unprobed, "more host")} not probed; weave trace HOST does`)]
       : []),
+    ...singleHosts(facts),
   ];
+}
+
+/** Only hints, because everything works, and some NATs leave no choice. */
+function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
+  if (hosts === undefined) return [];
+  const texts = dependenceTexts(hosts);
+  if (texts.length === 0) return [ok("single-host", "no two hosts depend on a single other host")];
+  const next = `forward TCP and UDP port ${status.router.port} to one host of each pair, or add a second host that both can reach`;
+  return texts.map((text) => ({ ...ok("single-host", text), next }));
 }
 
 /** The warnings that no failed readiness check reports. */
@@ -136,6 +150,11 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
   ],
   protection: ["protection", unprotected, "remove the cause; the router tries again within 20 seconds"],
   policy: ["policy", unprotected, "remove the cause; the router tries again by itself"],
+  names: [
+    "dns",
+    "containers do not find the mesh's names",
+    "see the warnings of weave status, and check that docker ps answers",
+  ],
 };
 
 function readiness({ ready, status }: MeshFacts): readonly Finding[] {
