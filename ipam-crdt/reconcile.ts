@@ -108,19 +108,21 @@ export class Reconciler {
   /**
    * A dismissed admin may have signed or confirmed transfers that its successor missed. The addresses are then ours again by older
    * records, while the receiver's containers have them. So we give them once more, except those of our own containers.
+   * Only once: the receiver may know other void tokens, by which it gives them back.
    */
   repeatVoided(): void {
     const { voided, identity } = this.#replica;
     if (voided.length === 0 || this.#repeatedIn === this.#replica.ownership) return;
-    for (const claim of voided) {
+    this.#replica.voided = voided.flatMap((claim) => {
       const { claims = [] } = this.#replica.ownership ?? {};
       const older = overlapping(claims, claim).filter(
         (one) => one.owners.join() === identity.key && compareAge(one, claim) < 0,
       );
-      if (older.length === 0 || claim.owners.includes(identity.key)) continue;
+      if (older.length === 0 || claim.owners.includes(identity.key)) return claim;
       const unused = within(older, claim).flatMap((range) => without(range, this.#assigned.usedRanges()));
       this.#replica.assign(unused, claim.owners[0] as PeerKey, 0, claims);
-    }
+      return without(claim, unused).map((rest) => ({ ...claim, ...rest }));
+    });
     this.#repeatedIn = this.#replica.ownership;
   }
 

@@ -59,7 +59,7 @@ export class Replica {
   ring: Ring | undefined;
   /** Records merged since launch. */
   merges = 0;
-  /** The owners by tokens that a seal has made void, since launch. */
+  /** The owners by tokens that a seal has made void since launch, until we have given the addresses again. */
   voided: readonly Claim[] = [];
   readonly #refused: RefusedRecord[] = [];
   #newerUsage: Usage | undefined;

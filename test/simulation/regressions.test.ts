@@ -1,24 +1,48 @@
 /** Short scenarios for faults that random seeds once found. A seed would go stale with each change of the product. */
 import { expect, it } from "vitest";
+import { type Cidr, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { portNames } from "./features/machine.ts";
-import { generate } from "./generate.ts";
+import type { LaunchOptions } from "./host-deps.ts";
 import { inOwnTask } from "./promises.ts";
 import { type Outcome, play, type Step } from "./scenario.ts";
 
-/** Two hosts that run their features. */
-function outcomeOf(steps: readonly Step[]): Promise<Outcome> {
-  const drawn = generate(1, { hosts: 2, faults: [], features: true });
-  const start = drawn.launches.map((_, launch): Step => ({ at: 100 * launch, launch }));
-  const scenario = { ...drawn, steps: [...start, ...steps], healAt: 12_000, settledAt: 42_000 };
+interface Mesh {
+  /** For each host, its differences from a public host that dials h1. */
+  readonly hosts: readonly Partial<LaunchOptions>[];
+  readonly features?: boolean;
+  readonly healAt: number;
+}
+
+const range = parseCidr("10.32.0.0/16") as Cidr;
+
+function outcomeOf({ hosts, features = false, healAt }: Mesh, steps: readonly Step[]): Promise<Outcome> {
+  const usual = { range, restartWindowMs: 6_000, discovery: true, connectionLimit: 0 };
+  const launches = hosts.map((host, index) => ({ ...usual, targets: index === 0 ? [] : ["h1"], ...host }));
+  const start = launches.flatMap(({ spare }, launch): Step[] => (spare ? [] : [{ at: 100 * launch, launch }]));
+  const scenario = { seed: 1, launches, features, steps: [...start, ...steps], healAt, settledAt: healAt + 30_000 };
   return inOwnTask(() => play(scenario, { crypto: standInCrypto }));
 }
 
 it("a restored host uses the LAN settings that the mesh returns to it", async () => {
-  const outcome = await outcomeOf([
+  const outcome = await outcomeOf({ hosts: [{}, {}], features: true, healAt: 12_000 }, [
     { at: 3_000, use: { kind: "create-network", host: 0, network: "red" } },
     { at: 5_000, fault: { kind: "snapshot", host: 1, containers: "gone", afterMs: 4_000, forMs: 1_000 } },
     { at: 6_000, use: { kind: "bridge", host: 1, port: portNames[0] as string, network: "red" } },
   ]);
   expect(outcome).toMatchObject({ violations: [], faults: { snapshot: 1 }, eventsByName: { bridge: 1 } });
+});
+
+// By the void tokens that h1 knows, the block is h4's. By those that h4 knows, it is h1's.
+it("two hosts do not give each other for ever the addresses whose tokens a seal made void", async () => {
+  const address = { address: range.address + 9, prefixLength: range.prefixLength };
+  const outcome = await outcomeOf({ hosts: [{}, {}, {}, {}], healAt: 30_000 }, [
+    { at: 2_000, work: { kind: "claim", host: 2, container: "c0", address } },
+    { at: 4_000, fault: { kind: "partition", groups: [[1], [0, 2, 3]], forMs: 8_000 } },
+    { at: 4_500, work: { kind: "eject", host: 2, releaseSeconds: 0 } },
+    { at: 9_000, fault: { kind: "one-way", from: 0, to: undefined, forMs: 21_000 } },
+    { at: 9_010, work: { kind: "attach", host: 3, container: "c0" } },
+    { at: 10_000, work: { kind: "recover", host: 1, dismisses: true } },
+  ]);
+  expect(outcome.violations).toEqual([]);
 });
