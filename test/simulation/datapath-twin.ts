@@ -279,15 +279,21 @@ export class DatapathTwin {
     if (remote) remote.#report({ kind: "probe", endpoint: from, datagram });
   }
 
-  /** Whether we hold the other half of the session that a datagram was sealed with. */
+  /** Whether a datagram that came on the direct path opens. */
   #open(sealed: SessionEntry): boolean {
+    const session = this.#otherHalfOf(sealed);
+    if (session) this.#path(session.entry.peer).heardAt = this.#time.now;
+    return session !== undefined;
+  }
+
+  /** Our half of the session that a datagram was sealed with. The datagram confirms it. */
+  #otherHalfOf(sealed: SessionEntry): Session | undefined {
     const session = this.#sessions.get(sealed.remoteIndex);
-    if (!session || session.expiresAt <= this.#time.now || session.entry.receiveKey !== sealed.sendKey) return false;
+    if (!session || session.expiresAt <= this.#time.now || session.entry.receiveKey !== sealed.sendKey)
+      return undefined;
     assert(session.entry.suite === sealed.suite, "one session has one suite at both ends");
     if (!session.confirmed) this.#confirm(session);
-    const path = this.#path(session.entry.peer);
-    path.heardAt = this.#time.now;
-    return true;
+    return session;
   }
 
   /** The remote used it for the first time: we send on it, unless a newer one sends already. */
@@ -356,6 +362,7 @@ export class DatapathTwin {
       const path = this.#path(peer);
       path.probing = entry.endpoint !== undefined && this.#sendingSession(peer) !== undefined;
       if (!path.probing) continue;
+      if (!path.alive) this.#punch(entry);
       for (let probe = 0; probe < probesInTick && path.answeredAt < this.#time.now; probe++) {
         const session = this.#sendingSession(peer);
         const remote = this.#datagram(peer, session);
@@ -366,6 +373,14 @@ export class DatapathTwin {
       path.alive = alive;
       this.#report({ kind: "path", peer, alive });
     }
+  }
+
+  /** A hole punch goes through a relay. It confirms the session, so that the peer sends too, which opens its NAT. */
+  #punch({ shortId, hops, endpoint }: PeerEntry): void {
+    const relay = hops.find((hop) => hop !== shortId && this.#path(hop).alive);
+    const next = relay === undefined ? undefined : this.#datagram(relay);
+    const [remote, sealed] = [endpoint && this.#lookup(endpoint.host), this.#sendingSession(shortId)];
+    if (next && remote && sealed && next.#forward(shortId, hopLimit)) remote.#otherHalfOf(sealed.entry);
   }
 
   /** The answer to a heartbeat, on the session that it came on. */
@@ -420,8 +435,9 @@ export class DatapathTwin {
       const hop = path.alive ? peer : 0;
       const counts = { framesOut: 0, bytesOut: 0, framesIn: 0, bytesIn: 0, relayed: 0 };
       const hasDied = !path.alive && path.answeredAt !== -never;
+      const isBehindNat = path.alive && this.#network.isBehindNat(this.host);
       const state = path.alive ? "alive" : hasDied ? "dead" : "unknown";
-      peers.push({ peer, ...counts, ...nothingElse, hop, rttMicros: -1, heardMs, path: state });
+      peers.push({ peer, ...counts, ...nothingElse, hop, rttMicros: -1, heardMs, path: state, isBehindNat });
     }
     return { kind: "counters", totals: {}, peers, macs: 0 };
   }

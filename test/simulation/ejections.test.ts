@@ -6,7 +6,7 @@ import { type Outcome, play, type Step } from "./scenario.ts";
 
 /** Five hosts, each with a container. */
 function outcomeOf(steps: readonly Step[]): Outcome {
-  const drawn = generate(1, { hosts: 5, connectionLimit: 0, faults: [], features: false });
+  const drawn = generate(1, { hosts: 5, connectionLimit: 0, faults: [], features: false, nats: false });
   const start = drawn.launches.flatMap((_, host): Step[] => [
     { at: 100 * host, launch: host },
     { at: 5_000, work: { kind: "attach", host, container: "c0" } },

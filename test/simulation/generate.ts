@@ -11,6 +11,7 @@ import { pairsOfKinds } from "./coverage.ts";
 import { between, chance, pick } from "./draw.ts";
 import { drawFault } from "./draw-fault.ts";
 import { withMembers } from "./draw-members.ts";
+import { withNats } from "./draw-nats.ts";
 import { Presence } from "./draw-presence.ts";
 import { withTightRange } from "./draw-tight.ts";
 import { drawOperators, drawWork, drawWorkAround, drawWorkOfClone } from "./draw-work.ts";
@@ -51,12 +52,13 @@ export interface Wished {
   /** As `--conn-limit`; 0: none. */
   readonly connectionLimit?: number | undefined;
   readonly features?: boolean | undefined;
+  readonly nats?: boolean | undefined;
   /** These kinds only, `wishedStrikes` times each. */
   readonly faults?: readonly FaultKind[] | undefined;
 }
 
 /** Draws a scenario; the same one for the same arguments. */
-export function generate(seed: number, { hosts, connectionLimit, faults, features }: Wished = {}): Scenario {
+export function generate(seed: number, { hosts, connectionLimit, faults, features, nats }: Wished = {}): Scenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ (hosts ?? 0));
   const size = hosts ?? drawSize(random);
   assert(size >= hostsMin, "a mesh has two hosts at least");
@@ -93,7 +95,7 @@ export function generate(seed: number, { hosts, connectionLimit, faults, feature
     settledAt: healAtMs + settleMs,
   };
   const scenario = features === true ? drawn : withTightRange(drawn);
-  return withFeatures(withMembers(scenario), features);
+  return withFeatures(withNats(withMembers(scenario), nats), features);
 }
 
 function drawSize(random: Random): number {

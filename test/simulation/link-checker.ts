@@ -84,6 +84,8 @@ export function checkLinks(world: World): void {
       const isHeld = held.has(to);
       if (isHeld && !truth.get(key)?.has(to)) world.violate(`${host.name} holds a link to ${other.name} that is cut`);
       if (isHeld && !links.get(to)?.has(key)) world.violate(`${host.name} holds a link that ${other.name} does not`);
+      // Two homes cannot dial each other. Below, some chain of links must join them.
+      if (host.launch.nat && other.launch.nat) continue;
       if (isHeld || !needs.get(key)?.has(to) || !needs.get(to)?.has(key)) continue;
       world.violate(`${host.name} has no link to ${other.name}, and both need it`);
     }

@@ -28,13 +28,14 @@ async function firstFailure(mutant: Mutant): Promise<SeedReport | undefined> {
   return failed[0];
 }
 
-function jobOf({ connectionLimit, hosts = 4, faults, features }: Mutant, seed: number): SeedJob {
+function jobOf({ connectionLimit, hosts = 4, faults, features, nats }: Mutant, seed: number): SeedJob {
   return {
     seed,
     hosts,
     connectionLimit,
     faults,
     features: features ?? false,
+    nats: nats ?? false,
     crypto: "stand-in",
   };
 }

@@ -20,6 +20,8 @@ export interface Mutant {
   readonly hosts?: number;
   /** It is in a feature. */
   readonly features?: true;
+  /** Only homes behind NATs show it. */
+  readonly nats?: true;
 }
 
 export const mutants: readonly Mutant[] = [
@@ -316,6 +318,30 @@ export const mutants: readonly Mutant[] = [
     file: "features/lan/election.ts",
     find: 'this.#role = isForwarding ? "forwarding" : "standby";',
     replace: 'this.#role = "standby";',
+  },
+  {
+    name: "a host does not probe for a missing member",
+    seed: 1,
+    nats: true,
+    file: "datapath/reunion.ts",
+    find: "} else if (absence.requestAt <= now && ",
+    replace: "} else if (absence.requestAt < 0 && ",
+  },
+  {
+    name: "a host does not store where it reached a member",
+    seed: 1,
+    nats: true,
+    file: "datapath/contacts.ts",
+    find: "this.#writes.push({ key: prefix + peer, value, mayWait: true });",
+    replace: "",
+  },
+  {
+    name: "a cautious host does not ask the remaining members",
+    seed: 4,
+    faults: ["kill", "partition"],
+    file: "ipam-crdt/store-check.ts",
+    find: 'this.#state === "confirmed" ? this.#awaited : present;',
+    replace: 'this.#state === "confirmed" ? undefined : present;',
   },
 ];
 

@@ -113,6 +113,10 @@ export class Network {
     this.#nats.set(host, new Nat(kind));
   }
 
+  isBehindNat(host: number): boolean {
+    return this.#nats.has(host);
+  }
+
   /** Call it for each datagram that is sent. It opens the sender's NAT; returns whether the receiver's NAT lets it in. */
   carries(from: number, to: number): boolean {
     this.#nats.get(from)?.send(this.#time.now, to);

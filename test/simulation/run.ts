@@ -17,7 +17,7 @@ Plays random scenarios on the real router core under virtual time: delay, jitter
 cuts, one-way cuts, partitions, clogs, kills, power cuts with torn and lost writes, clocks that skew and step, suspended
 and starved hosts, clones, restored snapshots, hosts that are gone for good. Also invitations,
 ejections, and admins that are lost or dismissed. Some scenarios also run the real features against a model of the
-kernel: networks, names, policies, routes and LAN ports.
+kernel: networks, names, policies, routes and LAN ports. Some have homes behind NATs, which lose every public host.
   --seeds FROM..TO   which seeds to play, both ends included (default 1..20)
   --seed S           play one seed; with --log every event of every router is printed as it happens
   --soak N           play N seeds however many fail, with a line of progress each minute; an interrupt ends it early
@@ -26,6 +26,7 @@ kernel: networks, names, policies, routes and LAN ports.
   --conn-limit N     connections of each host at most, 0 for no limit (default: drawn from the seed)
   --faults KIND,...  these kinds of fault only, several times each (default: drawn from the seed)
   --[no-]features    run the features in all scenarios, or in none (default: drawn from the seed)
+  --[no-]nats        put homes behind NATs in all scenarios of three hosts or more without a limit, or in none
   --keep STEPS       with --seed: these steps of its scenario only, as a shrunk one names them
   --shrink           make each seed that fails as small as it gets, and print the command that replays it
   --show             with --seed: print the scenario instead of playing it
@@ -121,6 +122,7 @@ function parseCall(args: readonly string[]): Call | string | undefined {
       allowNegative: true,
       options: {
         features: { type: "boolean" },
+        nats: { type: "boolean" },
         hosts: { type: "string" },
         "conn-limit": { type: "string" },
         faults: { type: "string" },
@@ -160,6 +162,7 @@ function parseCall(args: readonly string[]): Call | string | undefined {
       connectionLimit,
       faults,
       features: values.features,
+      nats: values.nats,
       crypto,
       keep,
     } as const;

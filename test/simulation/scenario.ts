@@ -9,9 +9,10 @@ import { tapped } from "./broadcast-tap.ts";
 import { checkAlways } from "./checkers.ts";
 import type { Fault } from "./faults.ts";
 import { Lan } from "./features/lan.ts";
-import { checkFeatures } from "./features/rules.ts";
+import { checkAbsence, checkFeatures, checkRestart } from "./features/rules.ts";
 import { Site } from "./features/site.ts";
 import type { FeatureWork } from "./features/work.ts";
+import { checkHomes } from "./homes-checker.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { MembersChecker } from "./members-checker.ts";
 import { runPromises } from "./promises.ts";
@@ -123,7 +124,13 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
   members.checkSettled();
   checkSettled(world);
   values.check();
-  if (scenario.features) checkFeatures(world, sites);
+  const withFeatures = (check: typeof checkFeatures) => {
+    if (scenario.features && world.violations.length === 0) check(world, sites);
+  };
+  withFeatures(checkFeatures);
+  withFeatures(checkRestart);
+  checkHomes(world, () => withFeatures(checkFeatures));
+  withFeatures(checkAbsence);
 }
 
 function takeStep(world: World, workload: Workload, sites: readonly Site[], step: Step): void {

@@ -137,7 +137,7 @@ function checkCopies(world: World, source: Host, broadcast: Broadcast): void {
 }
 
 /** Every host can still assign addresses, or reports that there are none. */
-function checkAllocation(world: World, container: string): void {
+export function checkAllocation(world: World, container: string): void {
   const waiting = new Set(world.runningHosts);
   for (const host of world.runningHosts) {
     const owner = { container, interface: "eth0" };

@@ -59,6 +59,11 @@ describe("what is drawn", () => {
     expect(sizes[sizes.length >> 1]).toBeLessThanOrEqual(4);
   });
 
+  it("has homes behind NATs in an eighth of the scenarios or more", () => {
+    const withHomes = scenarios.filter(({ launches }) => launches.some(({ nat }) => nat));
+    expect(withHomes.length / drawn).toBeGreaterThan(1 / 8);
+  });
+
   it("is a mesh with fewer connections than hosts in about a fifth of the scenarios", () => {
     const sparse = scenarios.filter((scenario) => {
       const limit = scenario.launches[0]?.connectionLimit ?? 0;

@@ -35,19 +35,15 @@ const restart = { downMs: 500, watchedMs: 3_000 };
 const absence = { watchedMs: 100_000, bootMs: 2_000 };
 
 export function checkFeatures(world: World, sites: readonly Site[]): void {
-  const awaitRules = (...rules: readonly Rule[]) => {
-    const end = world.time.now + patienceMs;
-    while (world.time.now < end && brokenRules(world, sites, rules).length > 0)
-      world.time.runUntil(world.time.now + checkEveryMs);
-    for (const rule of brokenRules(world, sites, rules)) world.violate(rule);
-  };
-  awaitRules(addressesAreOwn, networksAgree, bridgesMatch, namesResolve, policiesHold, routesLead, lanHasForwarder);
-  if (world.violations.length === 0) checkRestart(world, sites);
-  if (world.violations.length === 0) checkAbsence(world, sites);
+  const rules = [addressesAreOwn, networksAgree, bridgesMatch, namesResolve, policiesHold, routesLead, lanHasForwarder];
+  const end = world.time.now + patienceMs;
+  while (world.time.now < end && brokenRules(world, sites, rules).length > 0)
+    world.time.runUntil(world.time.now + checkEveryMs);
+  for (const rule of brokenRules(world, sites, rules)) world.violate(rule);
 }
 
 /** A host keeps the names and labels of the others while it reaches none of them, also over its own reboot. */
-function checkAbsence(world: World, sites: readonly Site[]): void {
+export function checkAbsence(world: World, sites: readonly Site[]): void {
   const reader = sites[pick(world.random("absence"), world.runningHosts).index] as Running;
   const component = componentsOf(world).get(reader.host) ?? [];
   const others = sites.filter((site): site is Running => site !== reader && component.includes(site.host));
@@ -76,7 +72,7 @@ function* forgotten({ router }: Running, { name, app, address, attachment }: Pla
 }
 
 /** While a router restarts in a mesh that is at rest, the state in its kernel does not change. */
-function checkRestart(world: World, sites: readonly Site[]): void {
+export function checkRestart(world: World, sites: readonly Site[]): void {
   const site = sites[pick(world.random("restart"), world.runningHosts).index] as Site;
   const before = kernelStateOf(site, sites);
   const { time } = world;
