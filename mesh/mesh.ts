@@ -216,7 +216,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       connections: [
         ...connectionStatuses(this.#now, this.#neighbours, this.#maker, this.view),
         ...this.#failures.refusals(this.#now),
-      ].filter(({ target }) => target === undefined || !this.#targets.ejected.has(target)),
+        // A dial that began before the ejection may have reached a new host.
+      ].filter(
+        ({ target, state }) => target === undefined || state === "established" || !this.#targets.ejected.has(target),
+      ),
       refusedRecords: this.#known.rejected.all(),
       otherMeshes: this.#failures.foreignMeshes(this.#now, meshId),
       peers: this.view.peers,

@@ -46,3 +46,13 @@ it("two hosts do not give each other for ever the addresses whose tokens a seal 
   ]);
   expect(outcome.violations).toEqual([]);
 });
+
+it("a connection is shown that a dial to an ejected host made to its successor", async () => {
+  const links = { from: 1, to: 2, oneWay: true };
+  const outcome = await outcomeOf({ hosts: [{}, { targets: ["h1", "h3"] }, {}], healAt: 20_000 }, [
+    { at: 3_000, fault: { kind: "remove", host: 2, by: 0, afterMs: 6_000, leaves: false } },
+    { at: 8_000, fault: { kind: "delay", links, affliction: { delayMs: 400 }, forMs: 2_000 } },
+    { at: 8_300, fault: { kind: "kill", host: 1, forMs: 500 } },
+  ]);
+  expect(outcome.violations).toEqual([]);
+});
