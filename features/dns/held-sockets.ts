@@ -42,7 +42,7 @@ export class HeldSockets {
   begin(): void {
     this.#state = "begun";
     this.deposit();
-    setTimeout(() => this.#dropInherited(), inheritedMsMax).unref();
+    if (this.#inherited.size > 0) setTimeout(() => this.#dropInherited(), inheritedMsMax).unref();
   }
 
   /** The datapath process keeps the sockets, although the server closes them next. */
@@ -83,7 +83,7 @@ export class HeldSockets {
 
   /** Sends all sockets to the datapath process, once for all changes of this turn. O(containers). */
   deposit(): void {
-    if (this.#isScheduled) return;
+    if (this.#isScheduled || this.#path === undefined) return;
     this.#isScheduled = true;
     queueMicrotask(() => {
       this.#isScheduled = false;
