@@ -8,7 +8,7 @@ import type { LaunchOptions } from "./host-deps.ts";
 import type { Scenario, Step } from "./scenario.ts";
 
 /** Of the scenarios that have the size and no limit of connections. */
-const share = 0.3;
+const share = 0.28;
 const sizes = { least: 3, most: 8 };
 
 /** Uses its own random stream, so that other scenarios do not change. `wished` overrides the draw. */

@@ -37,14 +37,15 @@ const wishedStrikes = 3;
 /** Draws of one fault until it is one that strikes. */
 const strikeDraws = 12;
 /** Connections of a host at most, in a share of the scenarios that have more hosts than that. */
-const limits = { share: 0.6, least: 3, most: 6 };
-/** Sizes: so many of a hundred scenarios, from so many hosts on up to the next line. */
+const limits = { share: 0.7, least: 3, most: 6 };
+/** Sizes: so many of a thousand scenarios. Most faults need few hosts, and a seed of thirty costs as much as fifty of three. */
 const sizes: readonly (readonly [share: number, from: number, to: number])[] = [
-  [50, hostsMin, 3],
-  [32, 4, 5],
-  [14, 6, 8],
-  [3, 9, 14],
-  [1, 15, hostsMax],
+  [570, hostsMin, 3],
+  [345, 4, 5],
+  [70, 6, 8],
+  [11, 9, 14],
+  [3, 15, 26],
+  [1, 27, hostsMax],
 ];
 
 export interface Wished {
@@ -99,7 +100,7 @@ export function generate(seed: number, { hosts, connectionLimit, faults, feature
 }
 
 function drawSize(random: Random): number {
-  let drawn = randomBelow(random, 100);
+  let drawn = randomBelow(random, 1_000);
   for (const [share, from, to] of sizes) {
     if (drawn < share) return between(random, from, to);
     drawn -= share;

@@ -103,6 +103,9 @@ export class Operator {
       host.launch = { ...host.launch, targets, membership: { join } };
       if (host.running) host.kill();
       host.start();
+      // As `weave invite --connect`: a new server cannot dial an admin behind a NAT.
+      if (admin.launch.nat && !host.launch.nat)
+        admin.request({ kind: "connect", targets: [host.name], replace: false }, () => undefined);
     });
   }
 

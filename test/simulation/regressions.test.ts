@@ -49,7 +49,8 @@ it("two hosts do not give each other for ever the addresses whose tokens a seal 
 
 it("a connection is shown that a dial to an ejected host made to its successor", async () => {
   const links = { from: 1, to: 2, oneWay: true };
-  const outcome = await outcomeOf({ hosts: [{}, { targets: ["h1", "h3"] }, {}], healAt: 20_000 }, [
+  const outcome = await outcomeOf({ hosts: [{}, { targets: ["h1", "h3"] }, { discovery: false }], healAt: 20_000 }, [
+    { at: 1_000, fault: { kind: "kill", host: 1, forMs: 500 } },
     { at: 3_000, fault: { kind: "remove", host: 2, by: 0, afterMs: 6_000, leaves: false } },
     { at: 8_000, fault: { kind: "delay", links, affliction: { delayMs: 400 }, forMs: 2_000 } },
     { at: 8_300, fault: { kind: "kill", host: 1, forMs: 500 } },

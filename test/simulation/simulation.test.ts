@@ -104,6 +104,13 @@ describe("a mesh of simulated hosts", () => {
     },
   );
 
+  it.runIf(full)("keeps every rule in large meshes, which are seldom drawn", { timeout: 20 * minutes }, async () => {
+    const jobs = Array.from({ length: 2 * (hostsMax - 8) }, (_, index): SeedJob => {
+      return { seed: index + 1, hosts: 9 + (index >> 1), crypto: "stand-in" };
+    });
+    expect((await failuresOf(jobs)).failures).toEqual([]);
+  });
+
   it("plays a seed the same way twice, and another seed another way", { timeout: 5 * minutes }, async () => {
     const play = (seed: number) => playSeed({ seed, hosts: 4, features: true, crypto: "stand-in" });
     const [first, again, other] = [await play(7), await play(7), await play(8)];
