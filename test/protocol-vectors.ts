@@ -8,8 +8,10 @@ import { bytesEqual, toHex } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "../crypto/crypto.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
+import { pairKeyOf, pairShareOf } from "../crypto/pair-keys.ts";
 import { realCrypto, stretchPassword } from "../crypto/primitives.ts";
 import { answerSession, initiateSession } from "../crypto/session-keys.ts";
+import { encodeProbe, probeKeyOf } from "../datapath/probe-wire.ts";
 import { encodeSettings } from "../datapath/session-settings.ts";
 import { encode as encodeSession } from "../datapath/wire.ts";
 import { digestHash } from "../gossip/digest-hash.ts";
@@ -51,6 +53,7 @@ export function protocolVectors(): Vectors {
     "second identity": partsOf(two),
     handshake: handshake(),
     session: session(),
+    probe: probe(),
     "peer record": peerRecord(),
     "digest hash": { of: toHex(utf8("weave")), hash: digestHash(utf8("weave")) },
     genesis: { encoded: toHex(genesis.bytes), "mesh id": toHex(genesis.meshId) },
@@ -97,6 +100,23 @@ function session() {
     reply: toHex(encodeSession({ kind: "reply", initIndex: init.index, reply: answered.reply })),
     "key of what the initiator sends": toHex(answered.keys.receive),
     "key of what the responder sends": toHex(answered.keys.send),
+  };
+}
+
+/** A request of the first host to the second, with a cookie that is all 03. */
+function probe() {
+  const pairKey = pairKeyOf(crypto, one, two.key, pairShareOf(crypto, two));
+  if (pairKey === undefined) throw new Error("the share is not valid");
+  const request = {
+    kind: "request",
+    shortId: 0x01020304,
+    cookie: bytes(8, 3),
+    echo: bytes(8, 0),
+    content: bytes(0, 0),
+  } as const;
+  return {
+    "pair key": toHex(pairKey),
+    request: toHex(encodeProbe(crypto, probeKeyOf(crypto, pairKey, two.key), request)),
   };
 }
 

@@ -61,10 +61,10 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
       );
     },
     off: (host: string) => labKill(name, host, "host"),
-    /** A power cut of these homes and their NATs. They start one after the other. */
+    /** A power cut of these homes and their NATs. */
     async reboot(...hosts: string[]) {
       for (const host of hosts) await labKill(name, host, "host");
-      for (const host of hosts) await labStart(name, host, { timeoutMs: patienceMs });
+      await Promise.all(hosts.map((host) => labStart(name, host, { timeoutMs: patienceMs })));
     },
     [Symbol.asyncDispose]: async () => void (await labDown(name)),
   };

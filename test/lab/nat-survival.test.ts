@@ -1,0 +1,87 @@
+/**
+ * Measures which two homes stay connected when their server is gone, and compares that with the tables in docs/network.md. Each
+ * pair has a lab of its own, because a third home would relay.
+ */
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, test, vi } from "vitest";
+import { natKinds } from "../../weave-cli/lab/nat.ts";
+import { type HomesLab, homesLab, natTimeoutMs } from "./homes-lab.ts";
+
+vi.setConfig({ maxConcurrency: 6, testTimeout: 900_000 });
+
+const page = readFileSync(new URL("../../docs/network.md", import.meta.url), "utf8");
+const section = page.split("### Without the server")[1]?.split("\n#")[0] ?? "";
+const rows = section.split("\n").map((line) =>
+  line
+    .split("|")
+    .slice(1, -1)
+    .map((cell) => cell.trim()),
+);
+const rowOf = (title: string) => rows.find(([first]) => first === title) ?? [];
+
+/** In the order of the steps. `chance`: it depends on whose packet is first. */
+const outcomes = ["no", "until reboot", "yes"] as const;
+/** A step that should fail gets the promised time, and one that should work as long as a busy machine needs. */
+const promisedMs = 30_000;
+
+/** `reboots`: each must end with the homes connected. */
+async function survives(
+  lab: HomesLab,
+  documented: string | undefined,
+  reboots: readonly (() => Promise<unknown>)[],
+  home = "h2",
+) {
+  const patience = (step: number) => (outcomes.indexOf(documented as "no") > step ? undefined : promisedMs);
+  // Without traffic, so a path exists only if it is kept.
+  await lab.becomesDirect(home, "h3", documented === "no" || documented === "chance" ? promisedMs : undefined);
+  await lab.off("h1");
+  await sleep(natTimeoutMs + 5_000);
+  if (!(await lab.talk(home, "h3", patience(0)))) return "no";
+  for (const reboot of reboots) {
+    await reboot();
+    if (!(await lab.talk(home, "h3", patience(1)))) return "until reboot";
+  }
+  return "yes";
+}
+
+const pairs = natKinds.flatMap((a, at) => natKinds.slice(at).map((b) => [a, b] as const));
+
+test.concurrent.each(pairs)("%s with %s", async (a, b) => {
+  const documented = rowOf(a)[rowOf("").indexOf(b)];
+  await using lab = await homesLab([a, b]);
+  const reboots = [["h2", "h3"], ["h2"], ["h3"]].map((hosts) => () => lab.reboot(...hosts));
+  const outcome = await survives(lab, documented, reboots);
+  if (documented === "chance") console.log(`${a} with ${b}: ${outcome}`);
+  else expect(outcome).toBe(documented);
+});
+
+test.concurrent.each(["port-restricted", "restricted"] as const)("a new LAN address, with a %s peer", async (kind) => {
+  const documented = rowOf("a new LAN address at the reboot")[rowOf("behind a port-restricted NAT").indexOf(kind)];
+  await using lab = await homesLab(["port-restricted", kind]);
+  const move =
+    "ip address flush dev eth0; ip address add 192.168.1.9/24 dev eth0; ip route add default via 192.168.1.1";
+  // The NAT stays on, and remembers the old address.
+  expect(await survives(lab, documented, [() => lab.sh("h2", `weave stop; ${move}; weave launch`)])).toBe(documented);
+});
+
+test.concurrent.each(["port-restricted", "restricted"] as const)(
+  "two hosts in one home, with a %s peer",
+  async (kind) => {
+    const documented = rowOf("the second of two hosts in one home")[
+      rowOf("behind a port-restricted NAT").indexOf(kind)
+    ];
+    await using lab = await homesLab(["port-restricted", kind, "port-restricted"]);
+    await lab.becomesDirect("h2", "h3");
+    await lab.sh("h4", "weave stop; ip link delete eth0");
+    await lab.sh("h2", `ip link add link eth0 name eth0 netns ${lab.host("h4").netns} type macvlan mode bridge`);
+    const plugIn = "ip link set eth0 up; ip address add 192.168.1.3/24 dev eth0; ip route add default via 192.168.1.1";
+    await lab.sh("h4", `${plugIn}; weave launch`);
+    const reboot = async () => {
+      await Promise.all(["h2", "h3", "h4"].map((host) => lab.sh(host, "weave stop")));
+      await sleep(natTimeoutMs + 5_000);
+      for (const host of ["h4", "h2", "h3"]) await lab.sh(host, "weave launch");
+    };
+    expect(await survives(lab, documented, [reboot], "h4")).toBe(documented);
+  },
+);
