@@ -24,7 +24,7 @@ const labsAlone = labFiles("faults join map-large names-restart reach restart st
 const labsNightly = labFiles(`
   addresses bgp compose-files datapath-nat dialled docker-options failover fast-path-meshes faults finding-again
   flood-filter https idle-paths interrupt kill-under-load lan-failover last-address line members-away members-ejection
-  members-kernel-path members-replacement multicast nat-survival odd-links podman port-mapping public-host refused
+  members-kernel-path members-replacement multicast nat-survival odd-links podman port-mapping probes public-host refused
   range-overlap reference-dockerd reference-runtimes routed-tunnels
   runtime-table-rest slow-control small-hosts sparse two-releases vm-pod
 `);

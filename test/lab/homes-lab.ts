@@ -1,4 +1,6 @@
 /** A server, h1, and homes whose NATs forget after 30 s. Each home has one container. */
+import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { netnsOfName } from "../../host/netns.ts";
 import { labDown } from "../../weave-cli/lab/down.ts";
 import { labRun, withMeshDns } from "../../weave-cli/lab/exec.ts";
@@ -30,8 +32,26 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
       if (error.message.includes(`in vain for ${what}`)) return false;
       throw error;
     });
+  const contacts = (host: string) => {
+    using store = new DatabaseSync(join(hostNamed(lab, host).folder, "state/weave.db"), {
+      readOnly: true,
+      timeout: 10_000,
+    });
+    const rows = store
+      .prepare("SELECT CAST(value AS TEXT) AS text FROM state WHERE key LIKE 'datapath/contact/%'")
+      .all();
+    return rows.map(({ text }) => JSON.parse(String(text)) as { host: string; pairKey: string });
+  };
   return {
     name,
+    contacts,
+    /** Waits until the host has stored that it reached a member at this address. Only a direct path causes that. */
+    stores: (host: string, address: string) =>
+      until(async () => contacts(host).find((contact) => contact.host === address), {
+        what: `${host} to store ${address}`,
+        timeoutMs: patienceMs,
+        everyMs: 250,
+      }),
     host: (host: string) => hostNamed(lab, host),
     /** @throws if the script fails */
     async sh(member: string, script: string) {

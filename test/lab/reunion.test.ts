@@ -3,11 +3,8 @@ import { expect, test } from "vitest";
 import { labRoam } from "../../weave-cli/lab/roam.ts";
 import { type HomesLab, homesLab } from "./homes-lab.ts";
 
-/** Waits until the host has stored where it reached a member. Only a direct path causes that. */
-const stores = (lab: HomesLab, host: string, address: string) =>
-  lab.sh(host, `until grep -aqsF '{"host":"${address}"' /var/lib/weave/weave.db*; do sleep 0.2; done`);
 const storeEachOther = (lab: HomesLab) =>
-  Promise.all([stores(lab, "h2", lab.host("h3").address), stores(lab, "h3", lab.host("h2").address)]);
+  Promise.all([lab.stores("h2", lab.host("h3").address), lab.stores("h3", lab.host("h2").address)]);
 
 /** Lets in only answers, as ufw and firewalld do. */
 const firewall = `nft 'table inet wall { chain c { type filter hook input priority 0; iifname eth0 ct state new drop; }; }'`;
@@ -20,7 +17,7 @@ test.concurrent("idle homes have a direct path, and meet after a reboot, also at
   const { to } = await labRoam(lab.name, "h3");
   await lab.reboot("h2", "h3");
   expect(await lab.talk("h2", "h3")).toBe(true);
-  await stores(lab, "h2", to);
+  await lab.stores("h2", to);
   // Only h3's new address, stored by h2, opens this firewall.
   await lab.sh("h2", `weave stop; ${firewall}`);
   await lab.off("h3");
