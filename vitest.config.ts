@@ -26,7 +26,7 @@ const labsNightly = labFiles(`
   flood-filter https idle-paths interrupt kill-under-load lan-failover last-address line members-away members-ejection
   members-kernel-path members-replacement multicast nat-survival odd-links podman port-mapping probes public-host refused
   range-overlap reference-dockerd reference-runtimes routed-tunnels
-  runtime-table-rest slow-control small-hosts sparse two-releases vm-pod
+  runtime-table-rest single-host slow-control small-hosts sparse two-releases vm-pod
 `);
 const skipped = process.env["WEAVE_TEST_FULL"] === "1" ? [] : labsNightly;
 /** Only `./test/run --slow`. Each takes 7 to 45 seconds. */

@@ -59,7 +59,9 @@ function lookUpsBetween(from: number, to: number) {
       return { client, number: Number(number), at: Number(start), ms: Number(waited), name, answer: answer.join(" ") };
     });
     const inOrder = all.toSorted((a, b) => a.number - b.number);
-    const isComplete = inOrder.some(({ number, at }, index) => number === index && at > to);
+    const first = Math.max(0, inOrder.findLastIndex(({ at }) => at < from));
+    const last = inOrder.findIndex(({ at }) => at > to);
+    const isComplete = last >= 0 && inOrder[last]!.number - inOrder[first]!.number === last - first;
     return isComplete ? inOrder.filter(({ at }) => at >= from && at <= to) : undefined;
   };
   const readAll = async () => {
