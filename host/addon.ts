@@ -29,6 +29,8 @@ interface Addon {
   ): number;
   /** Sets SO_REUSEADDR. */
   sharePort(socket: number, isShared: boolean): void;
+  /** Sends a datagram without content, if that is possible at once. */
+  sendEmpty(socket: number, address: string, port: number): void;
   /** `NAMESPACE udp ADDRESS PORT`, the same with `tcp` for a listener, or `NAMESPACE nftables`. Empty for other descriptors. */
   describeSocket(descriptor: number): string;
   /** The kernel's messages in answer, or an errno. One at a time for each descriptor. */

@@ -60,6 +60,13 @@ export class HeldSockets {
     return descriptor;
   }
 
+  /** The previous router's UDP sockets at this address, in all namespaces. They are not taken. */
+  inheritedAt(address: string): readonly number[] {
+    return [...this.#inherited].flatMap(([descriptor, [, kind, at]]) =>
+      kind === "udp" && at === address ? descriptor : [],
+    );
+  }
+
   /** Takes or opens a socket of the host, and adds it. `isShared`: see socket(7), SO_REUSEADDR. @throws the system's error */
   listen(kind: "udp" | "tcp", address: string, port: number, isShared = kind === "tcp"): number {
     const descriptor =

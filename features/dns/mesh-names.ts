@@ -32,6 +32,7 @@ import {
 import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
 import { HeldSockets } from "./held-sockets.ts";
 import type { Holding } from "./name-index.ts";
+import { dockersResolver, sendHeartbeat } from "./sandbox.ts";
 import { DnsServer } from "./server.ts";
 
 export interface NamesOptions {
@@ -98,6 +99,8 @@ export class MeshNames {
   begin(): void {
     this.#isServing = true;
     this.#held.begin();
+    // Docker needs a while to report many containers, and its resolver must not deny the mesh's names meanwhile.
+    for (const socket of this.#held.inheritedAt(dockersResolver)) sendHeartbeat(socket);
     this.#listen();
   }
 

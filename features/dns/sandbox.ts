@@ -37,7 +37,11 @@ const alive: NamedSet = {
   size: 64,
   timeoutMs: silenceMsMax + heartbeatEveryMs,
 };
-const heartbeat = Buffer.alloc(0);
+
+/** `socket`: the UDP socket in a container. The rules drop the datagram. */
+export function sendHeartbeat(socket: number): void {
+  loadAddon().sendEmpty(socket, dockersResolver, dnsPort);
+}
 
 export interface SandboxHandlers {
   datagram(query: Buffer, send: (answer: Uint8Array) => void): void;
@@ -80,9 +84,9 @@ export class Sandbox {
     this.beat();
   }
 
-  /** Call it every `heartbeatEveryMs`. The rules drop the datagram. */
+  /** Call it every `heartbeatEveryMs`. */
   beat(): void {
-    if (this.#udp.getSendQueueCount() === 0) this.#udp.send(heartbeat, dnsPort, dockersResolver);
+    sendHeartbeat(this.#descriptors.udp);
   }
 
   /** Gives the questions back to Docker's resolver, and closes. */

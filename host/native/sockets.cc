@@ -77,6 +77,13 @@ napi_value sharePort(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
+// sendEmpty(descriptor, address, port): sends a datagram without content, if that is possible at once.
+napi_value sendEmpty(napi_env env, napi_callback_info info) {
+  const Address to = addressOf(textArgument<1>(env, info), argument<2>(env, info));
+  sendto(argument<0>(env, info), "", 0, MSG_DONTWAIT, &to.any, sizeof to);
+  return nullptr;
+}
+
 // "DEVICE:INODE", or "".
 std::string namespaceOf(int socket) {
   const int netns = ioctl(socket, SIOCGSKNS);
@@ -112,6 +119,7 @@ napi_value describeSocket(napi_env env, napi_callback_info info) {
 void defineSockets(napi_env env, napi_value exports) {
   define(env, exports, "openSocket", openSocket);
   define(env, exports, "sharePort", sharePort);
+  define(env, exports, "sendEmpty", sendEmpty);
   define(env, exports, "describeSocket", describeSocket);
 }
 

@@ -226,6 +226,17 @@ test.each(["glibc", "musl"])("%s finds names by a plain resolv.conf, short and w
   expect(found.trim().split("\n").toSorted()).toEqual([lab.address("h2c1"), lab.ipv6("h2c1"), gateway].toSorted());
 });
 
+/** The host's own questions wait during a restart too. */
+async function expectDomainUntilStop(resolvectl: string): Promise<void> {
+  const routers = async () => processesOf(hostNamed(await readLab(lab.name), "h2"), "router");
+  for (const { pid } of await routers()) process.kill(pid, "SIGTERM");
+  await until(async () => (await routers()).length === 0, { what: "the router's end" });
+  expect(await lab.ok("h2", resolvectl, "domain")).toContain("weave.internal");
+  await lab.ok("h2", "weave", "stop");
+  expect(await lab.ok("h2", resolvectl, "domain")).not.toContain("weave.internal");
+  await lab.lab("start", "h2");
+}
+
 test("a host finds containers through systemd-resolved without a command, also after that restarts", async () => {
   const resolved = mkdtempSync(join(folder, "resolved-"));
   const script = fileURLToPath(new URL("resolved.sh", import.meta.url));
@@ -249,6 +260,7 @@ test("a host finds containers through systemd-resolved without a command, also a
     });
     await lab.exec("h2", "dig", "+tries=1", "+time=1", "@127.0.0.53", "example.org");
     expect(await lab.ok("h2", "dig", "+short", "@127.0.0.53", "h1c1.weave.internal")).toBe(`${lab.address("h1c1")}\n`);
+    if (start === "second") await expectDomainUntilStop(join(resolved, "resolvectl"));
     await service.stop();
     rmSync(join(resolved, "bus"), { force: true });
   }

@@ -59,7 +59,10 @@ function lookUpsBetween(from: number, to: number) {
       return { client, number: Number(number), at: Number(start), ms: Number(waited), name, answer: answer.join(" ") };
     });
     const inOrder = all.toSorted((a, b) => a.number - b.number);
-    const first = Math.max(0, inOrder.findLastIndex(({ at }) => at < from));
+    const first = Math.max(
+      0,
+      inOrder.findLastIndex(({ at }) => at < from),
+    );
     const last = inOrder.findIndex(({ at }) => at > to);
     const isComplete = last >= 0 && inOrder[last]!.number - inOrder[first]!.number === last - first;
     return isComplete ? inOrder.filter(({ at }) => at >= from && at <= to) : undefined;

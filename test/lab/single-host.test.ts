@@ -6,7 +6,9 @@ import { type HomesLab, homesLab } from "./homes-lab.ts";
 async function dependentPairs(lab: HomesLab, asked: string): Promise<readonly string[]> {
   const hosts = await clientOf(lab.host(asked)).call("GET /v1/hosts");
   const nameOf = (id: string) => hosts.find((host) => host.id === id)?.name;
-  return hosts.flatMap(({ name, dependents }) => dependents.pairs.map((pair) => `${pair.map(nameOf).join()} on ${name}`));
+  return hosts.flatMap(({ name, dependents }) =>
+    dependents.pairs.map((pair) => `${pair.map(nameOf).join()} on ${name}`),
+  );
 }
 
 test.for([
