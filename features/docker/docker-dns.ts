@@ -13,8 +13,17 @@ import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { chainsFrom } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
-import { fromCgroup, goto, match, type Rule, translateTo, transportHas } from "../../host/nftables/rules.ts";
-import type { Table } from "../../host/nftables/transaction.ts";
+import {
+  assign,
+  fromCgroup,
+  goto,
+  match,
+  type Rule,
+  type Statement,
+  translateTo,
+  transportHas,
+} from "../../host/nftables/rules.ts";
+import type { Hook, Table } from "../../host/nftables/transaction.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { resolvedConf } from "../../host/resolved.ts";
 
@@ -28,6 +37,11 @@ export interface DockerDns {
 }
 
 const table: Table = { family: "ip", name: "weave_docker_dns" };
+/**
+ * NAT judges only a connection's first packet, and a question may get the source port of a recent one for another name. A zone of
+ * connection tracking keeps the redirected ones apart.
+ */
+const zone = 6783;
 /** Bytes before a question's name: UDP's header and that of DNS (RFC 1035, 4.1). */
 const nameAt = 8 + 12;
 const labelLengths = Array.from({ length: 63 }, (_, at) => at + 1);
@@ -55,35 +69,39 @@ function ownCgroupOf(pid: number): number | undefined {
   return statSync(root + path, { throwIfNoEntry: false })?.ino;
 }
 
-/** @throws HOST_NFTABLES_REFUSED */
-export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDns): Promise<void> {
+/** `hasZones`: false for a kernel without CONFIG_NF_CONNTRACK_ZONES. @throws HOST_NFTABLES_REFUSED */
+export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDns, hasZones = true): Promise<void> {
   const isDns = match("udp dport", "==", 53);
   // A container with `--dns` keeps its server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
   // A container with the route `default` asks through the mesh's bridge, which also carries questions between containers.
   const entrances = servers.length === 0 ? bridges : [...bridges, overlayBridge];
-  const ofDockerd = (id: number) => cgroupLevels.map((level) => [isDns, fromCgroup(id, level), goto("names")]);
-  const chains = chainsFrom(
-    {
-      names: nameRules(domain),
-      containers: [[isDns, match("iifname", "==", entrances), ...toHostsServers, goto("names")]],
-      ...(cgroup !== undefined && { dockerd: ofDockerd(cgroup) }),
-    },
-    {
-      containers: { type: "nat", hook: "prerouting", priority: -101 },
-      dockerd: { type: "nat", hook: "output", priority: -101 },
-    },
-  );
+  const ofDockerd = (id: number, next: string) =>
+    cgroupLevels.map((level) => [isDns, fromCgroup(id, level), goto(next)]);
+  const chainsOf = (prefix: string, action: Statement, hook: Pick<Hook, "type" | "priority">) => {
+    const [names, containers, dockerd] = [`${prefix}names`, `${prefix}containers`, `${prefix}dockerd`];
+    return chainsFrom(
+      {
+        [names]: nameRules(domain, action),
+        [containers]: [[isDns, match("iifname", "==", entrances), ...toHostsServers, goto(names)]],
+        ...(cgroup !== undefined && { [dockerd]: ofDockerd(cgroup, names) }),
+      },
+      { [containers]: { ...hook, hook: "prerouting" }, [dockerd]: { ...hook, hook: "output" } },
+    );
+  };
+  const chains = [
+    ...(hasZones ? chainsOf("zone_", assign("ct original zone", zone), { type: "filter", priority: -300 }) : []),
+    ...chainsOf("", translateTo(linkLocalAddress), { type: "nat", priority: -101 }),
+  ];
   return kernelOf().set("Docker's DNS", { tables: [{ ...table, chains }] });
 }
 
 /** nftables reads bytes at fixed offsets only, so there are rules for each length of the first label. */
-function nameRules(domain: string): readonly Rule[] {
+function nameRules(domain: string, action: Statement): readonly Rule[] {
   const suffix = [...domain.split(".").flatMap((label) => [label.length, ...Buffer.from(label)]), 0];
-  const redirect = translateTo(linkLocalAddress);
   return labelLengths.flatMap((length) => [
-    [transportHas(nameAt, [length]), transportHas(nameAt + 1 + length, [0]), redirect],
-    [transportHas(nameAt + 1 + length, suffix), redirect],
+    [transportHas(nameAt, [length]), transportHas(nameAt + 1 + length, [0]), action],
+    [transportHas(nameAt + 1 + length, suffix), action],
   ]);
 }
 

@@ -407,7 +407,10 @@ export class HostDocker {
       await redirectDockerDns(wanted).catch((error: Error) => {
         report(error);
         // Linux matches control groups since 5.13.
-        return redirectDockerDns({ ...wanted, cgroup: undefined });
+        const plain = { ...wanted, cgroup: undefined };
+        return redirectDockerDns(plain)
+          .catch(() => redirectDockerDns(wanted, false))
+          .catch(() => redirectDockerDns(plain, false));
       });
       this.#redirected = JSON.stringify(wanted);
     }).catch(report);

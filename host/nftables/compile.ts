@@ -50,6 +50,7 @@ const assignments = {
   "meta mark": { type: "mark", store: { name: "meta", key: metaKeys.mark, sreg: first } },
   "meta priority": { type: "classid", store: { name: "meta", key: metaKeys.priority, sreg: first } },
   "meta nftrace": { type: "boolean", store: { name: "meta", key: metaKeys.nftrace, sreg: first } },
+  "ct original zone": { type: "zone", store: { name: "ct", key: trackedKeys.zone, direction: 0, sreg: first } },
   "ct zone": { type: "zone", store: { name: "ct", key: trackedKeys.zone, sreg: first } },
 } as const;
 

@@ -215,6 +215,7 @@ const nat: TableCase = {
     },
   ],
   rules: [
+    ["ct original zone set 3", [assign("ct original zone", 3)]],
     ["ct zone set 3", [assign("ct zone", 3)]],
     ["update @contacted { udp sport . ip daddr }", [update("contacted", ["udp sport", "ip daddr"])]],
     [

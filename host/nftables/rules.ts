@@ -49,7 +49,14 @@ export interface Limit {
   readonly isOver?: boolean;
 }
 
-export type Assignable = "meta mark" | "meta priority" | "meta nftrace" | "ct zone" | "th sport" | "th dport";
+export type Assignable =
+  | "meta mark"
+  | "meta priority"
+  | "meta nftrace"
+  | "ct zone"
+  | "ct original zone"
+  | "th sport"
+  | "th dport";
 
 export type Statement =
   | VerdictStatement

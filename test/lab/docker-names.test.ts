@@ -84,6 +84,15 @@ test("every name that Docker gives a container is found from another host, and o
   expect(await lab.ok("h1", "nft", "list", "tables")).not.toContain("weave_docker_dns");
 });
 
+test("the redirection takes a question from the source port of an earlier one for an outside name", async () => {
+  const pid = await docker("h2", "inspect --format {{.State.Pid}} client-h2");
+  const ask = async (name: string) =>
+    (await lab.ok("h2", "nsenter", "-n", "-t", pid, "dig", "+short", "-b", "0.0.0.0#5300", "@10.99.0.2", name)).trim();
+  await isKnown("h2", "client-h1.weave.internal");
+  expect(await ask("example.org")).toBe(outside);
+  expect(await ask("client-h1")).toMatch(/^10\./);
+});
+
 test("a container on several networks finds the names of all, and first those of Docker's own", async () => {
   await docker("h1", "network create private");
   const [local, far] = await Promise.all([
