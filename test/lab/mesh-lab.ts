@@ -18,6 +18,7 @@ import { afterAll, beforeAll } from "vitest";
 import type { WeaveClient } from "../../api/client.ts";
 import { installation } from "../../host/program.ts";
 import { type RunResult, run } from "../../host/run.ts";
+import { buildLab, type LabRequest } from "../../weave-cli/lab/build.ts";
 import { entryInto, type LabExecRequest, labRun } from "../../weave-cli/lab/exec.ts";
 import { clientOf } from "../../weave-cli/lab/host-process.ts";
 import type { LabContainerView, LabView } from "../../weave-cli/lab/list.ts";
@@ -40,6 +41,8 @@ export interface MeshLabOptions {
   /** For options that the command lacks: by host, the `weave` that it runs; and flags of `weave launch`. */
   readonly launchers?: () => Readonly<Record<string, string>>;
   readonly launchFlags?: readonly string[];
+  /** Hosts run nothing and have no containers: the test types the user's commands. Only `hosts` counts beside this option. */
+  readonly bare?: Pick<LabRequest, "nats" | "natTimeoutSeconds">;
 }
 
 /** A program in the background inside a host or container. */
@@ -124,6 +127,17 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
   };
 
   hooks.beforeAll(async () => {
+    if (options.bare !== undefined) {
+      await buildLab({
+        name,
+        hosts: options.hosts ?? 3,
+        containers: 0,
+        topology: "full",
+        encrypt: true,
+        ...options.bare,
+      });
+      return;
+    }
     const ipv6 = options.ipv6 === true ? ["--ipv6"] : [];
     if (options.launchers !== undefined || options.password === true) {
       const { hosts = 3, containers = 1, topology = "full", password = false } = options;
