@@ -1,6 +1,6 @@
 /**
- * `weave lab` without a subcommand: containers behind two NATs reach each other by name, and still do when their link is cut.
- * Removes the lab at the end, unless the user wants to keep it.
+ * `weave lab` without a subcommand: containers behind two NATs reach each other by name, also when their link is cut, and when
+ * the server is off. Removes the lab at the end, unless the user wants to keep it.
  */
 
 import { existsSync } from "node:fs";
@@ -15,8 +15,10 @@ import { labRun, withMeshDns } from "./lab/exec.ts";
 import { clientOf } from "./lab/host-process.ts";
 import { labCut, labHeal } from "./lab/link.ts";
 import { labMapLink } from "./lab/map-door.ts";
+import { labKill, labStart } from "./lab/power.ts";
 import { hostNamed, nameFlag, readLab } from "./lab/state.ts";
-import { labUp } from "./lab/up.ts";
+import { attachContainers, labUp } from "./lab/up.ts";
+import { makeContainer } from "./lab/virtual-host.ts";
 import { labText } from "./lab-text.ts";
 import { buildMap, linkText } from "./map.ts";
 import { print, printLines } from "./output.ts";
@@ -86,17 +88,41 @@ async function play(stage: Stage) {
       `\nTraffic continued after ${(after.silentMs / 1_000).toFixed(1)} s. h1 forwards the packets, and cannot read them.`,
     );
     await labHeal(link);
+    const withoutServer = await showServerOff(stage);
+    if (stage.keep) await labStart(name, "h1");
     signal.throwIfAborted();
     isKept = stage.keep;
-    return { lab, before, after };
+    return { lab, before, after, withoutServer };
   } finally {
     if (!isKept) await labDown(name);
   }
 }
 
-/** Pings until there is an answer and h2 reports the expected path, then shows both. @throws LAB_NOT_READY */
-async function showRound({ name, signal, say }: Stage, expected: HostView["path"]): Promise<Round> {
-  const args = ["-4", "-n", "-c2", `-i${pingEveryMs / 1_000}`, "-w10", "h3c1"];
+/** Waits for the direct path, switches h1 off, and shows that h2 finds a new container. @throws LAB_NOT_READY */
+async function showServerOff(stage: Stage): Promise<Round> {
+  const { name, say } = stage;
+  await playRound(stage, "h3c1", "direct");
+  await labKill(name, "h1", "host");
+  say("\nThe link is restored. Now the server h1 loses its power, and then h3 starts the container web.");
+  const host = hostNamed(await readLab(name), "h3");
+  // `labDown` finds the namespace by this form of its name.
+  const netns = `${host.netns}c2`;
+  await makeContainer(netns);
+  await attachContainers({ ...host, containers: [{ name: "web", netns }] });
+  const { answers, ...round } = await playRound(stage, "web", "direct");
+  say(["\nh2c1# ping web", ...answers, "\nh2 found the new name without the server."].join("\n"));
+  return round;
+}
+
+async function showRound(stage: Stage, expected: HostView["path"]): Promise<Round> {
+  const { answers, ...round } = await playRound(stage, "h3c1", expected);
+  stage.say(["\nh2c1# ping h3c1", ...answers, "\nh2# weave status", hostsText(round.hosts)].join("\n"));
+  return round;
+}
+
+/** Pings until there is an answer and h2 reports the expected path to h3. @throws LAB_NOT_READY */
+async function playRound({ name, signal }: Stage, to: string, expected: HostView["path"]) {
+  const args = ["-4", "-n", "-c2", `-i${pingEveryMs / 1_000}`, "-w10", to];
   const ping = await withMeshDns({ lab: name, member: "h2c1", command: "ping", args });
   const router = clientOf(hostNamed(await readLab(name), "h2"));
   const deadline = performance.now() + patienceMs;
@@ -106,11 +132,10 @@ async function showRound({ name, signal, say }: Stage, expected: HostView["path"
     const { stdout } = await labRun(ping);
     if (answers.length === 0) answers = [...stdout.matchAll(/^.* icmp_seq=(\d+) ttl=.*/gm)].slice(0, 2);
     const hosts = await router.call("GET /v1/hosts");
-    if (answers[0] === undefined || hosts.at(-1)?.path !== expected) continue;
-    say(["\nh2c1# ping h3c1", ...answers.map(([line]) => line), "\nh2# weave status", hostsText(hosts)].join("\n"));
-    return { silentMs: (Number(answers[0][1]) - 1) * pingEveryMs, hosts };
+    if (answers[0] === undefined || hosts.find((host) => host.name === "h3")?.path !== expected) continue;
+    return { answers: answers.map(([line]) => line), silentMs: (Number(answers[0][1]) - 1) * pingEveryMs, hosts };
   }
-  const what = answers.length === 0 ? "h2c1 does not reach h3c1 by name" : `h2 has no ${expected} path to h3`;
+  const what = answers.length === 0 ? `h2c1 does not reach ${to} by name` : `h2 has no ${expected} path to h3`;
   throw labError("LAB_NOT_READY", `${what}. To check this machine, run weave doctor`, { lab: name, what: "h2" });
 }
 
@@ -129,7 +154,7 @@ export function closing({ keep, name: labName }: DemoOptions): string {
   ] as const;
   const width = Math.max(...tries.map(([line]) => line.length));
   const shown = tries.map(([line, what]) => `  ${line.padEnd(width)}   ${what}`);
-  return ["\nThe link is restored, and the lab stays up. Try:", ...shown].join("\n");
+  return ["\nh1 runs again, and the lab stays up. Try:", ...shown].join("\n");
 }
 
 /** `weave` where a shell finds it, else the path of the one in this clone. */

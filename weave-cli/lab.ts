@@ -53,7 +53,7 @@ export function addLab(program: Command): void {
     usage: "lab",
     summary: "Run a mesh of virtual hosts on this machine",
     details:
-      "Without a subcommand: starts an encrypted mesh of a server and two hosts behind NATs, connects their containers by name, and cuts a link.",
+      "Without a subcommand: starts an encrypted mesh of a server and two hosts behind NATs, connects their containers by name, cuts a link, and switches the server off.",
     examples: [
       ["lab", "a demonstration"],
       ["lab --map", "with a map in the browser"],

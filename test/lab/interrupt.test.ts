@@ -32,9 +32,11 @@ function interrupted(words: readonly string[], after: string, signal: NodeJS.Sig
   });
 }
 
-test("the demonstration shows a direct path, then a relayed one, and leaves nothing", async () => {
+test("the demonstration shows a direct path, a relayed one, a new name without the server, and leaves nothing", async () => {
   const { stdout } = await run(launcher, ["lab", "--name", name], { timeoutMs: 120_000 });
   expect(stdout).toMatch(/bytes from.*\nh3 +\S+ +direct +yes .*is cut.*bytes from.*\nh3 +\S+ +relayed via h1 +yes /s);
+  expect(stdout).toMatch(/h1 loses its power.*ping web\n\d+ bytes from/s);
+  expect(readdirSync("/run/netns").filter((netns) => isNetnsOf(name, netns))).toEqual([]);
   expect(await labNames()).not.toContain(name);
 });
 

@@ -110,7 +110,7 @@ export async function isUp(host: LabHost): Promise<boolean> {
   return holder !== undefined && (await isAlive(holder));
 }
 
-async function makeContainer(netns: string): Promise<void> {
+export async function makeContainer(netns: string): Promise<void> {
   await run("ip", ["netns", "add", netns]);
   await run("ip", ["link", "set", "dev", "lo", "up"], { netns: netnsOfName(netns) });
 }
