@@ -22,6 +22,8 @@ import { mediansText, rowReports, tableText } from "./report.ts";
 import { playRounds } from "./rounds.ts";
 import { nameBefore, type Row } from "./row.ts";
 import { rows } from "./rows.ts";
+import { measureServerOff, serverOffText } from "./server-off.ts";
+import { networks } from "./server-off-networks.ts";
 
 interface Options {
   readonly only?: readonly string[];
@@ -36,6 +38,7 @@ interface Options {
   readonly cni?: CniWay;
   readonly policy?: true;
   readonly names?: true;
+  readonly serverOff?: true | readonly string[];
   readonly kubernetes?: true;
   readonly pods: number;
   readonly services: number;
@@ -103,6 +106,11 @@ const program = new Command("test/bench/run")
   )
   .option("--policy", "instead: what NetworkPolicy costs with 1,000 policies")
   .option("--names", "instead: questions for 10,000 names, from a container")
+  .option(
+    "--server-off [names]",
+    "instead: what two homes behind NATs can do without the public host, with weave, tailscale and nebula",
+    someOf("network", namesOf(networks)),
+  )
   .option("--kubernetes", "instead: many pods and Services on three nodes, with Flannel and then with weave")
   // A bridge has at most 1,023 ports.
   .option("--pods <n>", "with --kubernetes: pods in all", upTo(3_000), 1_000)
@@ -140,6 +148,7 @@ async function main(): Promise<number> {
   if (options.cni !== undefined) return measurePlugins(options.cni, options);
   if (options.policy === true) return measurePolicies(options);
   if (options.names === true) return measureQuestions(options);
+  if (options.serverOff !== undefined) return measureWithoutServer(options);
   const chosen = await chooseRows(options);
   if (lacks(await missingInstruments())) return 69;
   const signal = interruption();
@@ -194,6 +203,16 @@ async function measureQuestions(options: Options): Promise<number> {
   const report = await measureNames(options.seconds, interruption());
   publish(options, namesText(report), report);
   return 0;
+}
+
+async function measureWithoutServer(options: Options): Promise<number> {
+  const { serverOff: wanted = true } = options;
+  const signal = interruption();
+  const chosen = networks.filter(({ name }) => wanted === true || wanted.includes(name));
+  const outcomes = await measureServerOff(chosen, signal);
+  if (signal.aborted) return 130;
+  publish(options, serverOffText(outcomes), { outcomes });
+  return Number(outcomes.some((outcome) => "trouble" in outcome));
 }
 
 async function measureCluster(options: Options): Promise<number> {

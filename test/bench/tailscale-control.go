@@ -24,13 +24,18 @@ func (outsideTests) Logf(format string, args ...any)   { log.Printf(format, args
 func (outsideTests) Fatal(args ...any)                 { log.Fatal(args...) }
 func (outsideTests) Fatalf(format string, args ...any) { log.Fatalf(format, args...) }
 
-func approveRoutes(server *testcontrol.Server) {
-	approved := map[key.NodePublic]bool{}
+func configureNodes(server *testcontrol.Server) {
+	approved, caching := map[key.NodePublic]bool{}, map[key.NodePublic]bool{}
 	for range time.Tick(200 * time.Millisecond) {
 		for _, node := range server.AllNodes() {
 			if !approved[node.Key] && node.Hostinfo.Valid() && node.Hostinfo.RoutableIPs().Len() > 0 {
 				server.SetSubnetRoutes(node.Key, node.Hostinfo.RoutableIPs().AsSlice())
 				approved[node.Key] = true
+			}
+			// With its stored map of the network, a node can start while this server is off.
+			if !caching[node.Key] {
+				server.SetNodeCapMap(node.Key, tailcfg.NodeCapMap{tailcfg.NodeAttrCacheNetworkMaps: nil})
+				caching[node.Key] = true
 			}
 		}
 	}
@@ -42,8 +47,9 @@ func main() {
 		DERPMap:         integration.RunDERPAndSTUN(outsideTests{}, log.Printf, os.Args[1]),
 		DNSConfig:       &tailcfg.DNSConfig{Proxied: true},
 		ExplicitBaseURL: "http://" + endpoint,
+		MagicDNSDomain:  "bench.ts.net",
 		AllOnline:       true,
 	}
-	go approveRoutes(server)
+	go configureNodes(server)
 	log.Fatal(http.ListenAndServe(endpoint, server))
 }

@@ -5,7 +5,7 @@ set -eu
 cd "$(dirname "$0")/../.."
 version=v1.102.5
 target=$PWD/build/tailscale-$version
-if [ ! -x "$target/tailscale-control" ]; then
+if [ ! -x "$target/tailscale-control" ] || [ -n "$(find test/bench/tailscale-control.go -newer "$target/tailscale-control")" ]; then
   command -v go >/dev/null || { echo "tailscale.sh: install Go, which builds Tailscale"; exit 69; }
   echo "building Tailscale $version"
   export GOFLAGS='' GOGC=400 CGO_ENABLED=0

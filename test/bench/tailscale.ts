@@ -7,7 +7,13 @@ import type { Row } from "./row.ts";
 
 const link = "tailscale0";
 /** Keeps tailscaled from the machine's resolv.conf and D-Bus. */
-const confined = ["--mount", "sh", "-ec", 'mount -t tmpfs none /run; mount --bind -o ro /etc /etc; exec "$@"', "sh"];
+export const confined = [
+  "--mount",
+  "sh",
+  "-ec",
+  'mount -t tmpfs none /run; mount --bind -o ro /etc /etc; exec "$@"',
+  "sh",
+];
 
 export const tailscale: Row = {
   name: "tailscale",
