@@ -141,32 +141,37 @@ describe("an old copy of the store", () => {
 });
 
 describe("an old copy of the store, while the only host that knows better is off", () => {
-  /** h1 forgets that it gave h2 half of the range, where h2 has 20 containers. h3 knows nothing of it. */
-  function forgetful(seed: number, subnet?: Cidr): World {
+  /** h1 forgets that it gave half of the range to the node `off`, which has 20 containers. The third host knows nothing of it. */
+  function forgetful(seed: number, subnet?: Cidr, off = 1): World {
     const world = started(3, range, { seed });
+    const isolate = (alone: number) => world.partition([0, 1, 2].map((index) => Number(index === alone)));
     world.runFor(4_000);
-    world.partition([0, 0, 1]);
+    isolate(3 - off);
     restore(world, 0, () => {
-      addressIn(allocated(world, 1, "first", undefined, 1_000));
-      for (let i = 0; i < 20; i++) world.allocate(world.node(1), `known${i}`, subnet);
+      addressIn(allocated(world, off, "first", undefined, 1_000));
+      for (let i = 0; i < 20; i++) world.allocate(world.node(off), `known${i}`, subnet);
       world.runFor(1_000);
-      world.partition([0, 1, 0]);
+      isolate(off);
     });
     world.runFor(1_000);
     return world;
   }
 
-  it.each([1, 2, 3, 4, 5, 6])("gives another host a small block at once, which stays in use (seed %i)", (seed) => {
-    const world = forgetful(seed);
-    for (let i = 0; i < 20; i++) addressIn(allocated(world, 2, `new${i}`, undefined, 200));
-    expect(owned(world, 0, 2)).toBe(256);
-    world.partition([0, 0, 0]);
-    world.runFor(20_000);
-    expect(world.violations).toEqual([]);
-    for (const index of [0, 1, 2]) expect(statusOf(world, index)).toMatchObject({ disputed: [], isCautious: false });
-    for (const [address, holder] of world.held)
-      expect(statusOf(world, 0).ownerOf(address)).toBe(world.keyOf(holder.startsWith("h2") ? 1 : 2));
-  });
+  // The block lies in the forgotten half in some seeds. The order of the keys decides how that dispute ends.
+  it.each([1, 2, 3, 4].flatMap((seed) => [1, 2].map((off) => ({ seed, off }))))(
+    "gives another host a small block at once, which stays in use: %o",
+    ({ seed, off }) => {
+      const world = forgetful(seed, undefined, off);
+      for (let i = 0; i < 20; i++) addressIn(allocated(world, 3 - off, `new${i}`, undefined, 200));
+      expect(owned(world, 0, 3 - off)).toBe(256);
+      world.partition([0, 0, 0]);
+      world.runFor(20_000);
+      expect(world.violations).toEqual([]);
+      for (const index of [0, 1, 2]) expect(statusOf(world, index)).toMatchObject({ disputed: [], isCautious: false });
+      for (const [address, holder] of world.held)
+        expect(statusOf(world, 0).ownerOf(address)).toBe(world.keyOf(holder.startsWith("h2") ? 1 : 2));
+    },
+  );
 
   it("gives its own containers other addresses than the first ones of a subnet", () => {
     const subnet = parseCidr("10.44.0.0/16") as Cidr;
