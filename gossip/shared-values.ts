@@ -106,6 +106,9 @@ const depthMax = 32;
 const authorLimit = { records: 4_096, bytes: 4_194_304 };
 const totalLimit = { records: 65_536, bytes: 268_435_456 };
 
+/** Two clones that are not fenced would displace each other's values for ever. */
+const repeatsMax = 3;
+
 export const valuesDomain: SignatureDomain = { kind: "value", context: new Uint8Array(0) };
 
 interface Named {
@@ -123,6 +126,8 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #verdicts = new WeakMap<Named, { readonly confinement: Confinement; readonly passes: boolean }>();
   /** By name, the version of our record that left when we lost a right. Hosts that do not know that yet still have the record. */
   readonly #lostVersions = new Map<string, number>();
+  /** The values that this launch shared, and how often each may still be shared again. */
+  readonly #repeatsLeft = new WeakMap<Named, number>();
   #isFenced = false;
 
   constructor({ crypto, durable, validate, authors }: SharedValuesDeps, identity: Identity) {
@@ -158,7 +163,9 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
         return [];
       case "merge": {
         const changes = this.#set.merge(this.#isFenced ? this.#withoutOwn(input.payload) : input.payload);
-        return this.#changed({ ...changes, writes: changes.writes.map((write) => ({ ...write, mayWait: true })) });
+        const displaced = changes.removed.filter((record) => this.#isDisplacedByForgotten(record, changes.added));
+        const writes = changes.writes.map((write) => ({ ...write, mayWait: true }) as const);
+        return [...this.#changed({ ...changes, writes }), ...displaced.flatMap(({ value }) => this.#shareAgain(value))];
       }
       case "fenced":
       case "fence-lifted":
@@ -171,7 +178,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
         return this.#changed(changes);
       }
       case "share":
-        return this.#share(input, 1);
+        return this.#shareAndKeep(input, repeatsMax);
       case "sign-again":
         return this.#signAgain();
       case "unix-time":
@@ -203,6 +210,23 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     );
   }
 
+  #shareAndKeep(named: Named, repeats: number): readonly SharedValuesOutput[] {
+    const outputs = this.#share(named, 1);
+    const written = outputs.some(({ kind }) => kind === "publish") && this.#newest(named.name);
+    if (written && repeats > 0) this.#repeatsLeft.set(written.value, repeats);
+    return outputs;
+  }
+
+  /** A restored store has forgotten records of ours. They may have a higher version than a value that this launch shared later. */
+  #isDisplacedByForgotten(record: SignedRecord<Named>, added: readonly SignedRecord<Named>[]): boolean {
+    if (!this.#repeatsLeft.has(record.value) || this.#newest(record.value.name) !== record) return false;
+    return added.some(({ key }) => key === record.key);
+  }
+
+  #shareAgain(named: Named): readonly SharedValuesOutput[] {
+    return keptOrReported(named, this.#shareAndKeep(named, (this.#repeatsLeft.get(named) ?? 0) - 1));
+  }
+
   /** The values may be an attacker's. So they displace none of ours, and the small ones come first. */
   #signAgain(): readonly SharedValuesOutput[] {
     const values = [...this.#byName]
@@ -211,11 +235,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       .map(([name]) => ({ name, value: this.get(name) }))
       .toSorted((a, b) => (a.value?.length ?? 0) - (b.value?.length ?? 0));
     // With the same version: the author may have chosen the highest valid one, and its next change must still win.
-    return values.flatMap((named) =>
-      this.#share(named, 0).map((output) =>
-        output.kind === "refused" ? event("error", "value-not-kept", { name: named.name }) : output,
-      ),
-    );
+    return values.flatMap((named) => keptOrReported(named, this.#share(named, 0)));
   }
 
   #share(named: Named, versionsAhead: number): readonly SharedValuesOutput[] {
@@ -288,6 +308,11 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       { kind: "values-changed", names },
     ];
   }
+}
+
+/** For writes that no request waits for. */
+function keptOrReported({ name }: Named, outputs: readonly SharedValuesOutput[]): readonly SharedValuesOutput[] {
+  return outputs.map((output) => (output.kind === "refused" ? event("error", "value-not-kept", { name }) : output));
 }
 
 const notAdmin: Refusal = {

@@ -3,9 +3,11 @@ import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { portNames } from "./features/machine.ts";
+import type { Host } from "./host.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { inOwnTask } from "./promises.ts";
 import { type Outcome, play, type Step } from "./scenario.ts";
+import { World } from "./world.ts";
 
 interface Mesh {
   /** For each host, its differences from a public host that dials h1. */
@@ -16,9 +18,13 @@ interface Mesh {
 
 const range = parseCidr("10.32.0.0/16") as Cidr;
 
-function outcomeOf({ hosts, features = false, healAt }: Mesh, steps: readonly Step[]): Promise<Outcome> {
+function launchesOf(hosts: Mesh["hosts"]): readonly LaunchOptions[] {
   const usual = { range, restartWindowMs: 6_000, discovery: true, connectionLimit: 0 };
-  const launches = hosts.map((host, index) => ({ ...usual, targets: index === 0 ? [] : ["h1"], ...host }));
+  return hosts.map((host, index) => ({ ...usual, targets: index === 0 ? [] : ["h1"], ...host }));
+}
+
+function outcomeOf({ hosts, features = false, healAt }: Mesh, steps: readonly Step[]): Promise<Outcome> {
+  const launches = launchesOf(hosts);
   const start = launches.flatMap(({ spare }, launch): Step[] => (spare ? [] : [{ at: 100 * launch, launch }]));
   const scenario = { seed: 1, launches, features, steps: [...start, ...steps], healAt, settledAt: healAt + 30_000 };
   return inOwnTask(() => play(scenario, { crypto: standInCrypto }));
@@ -56,4 +62,25 @@ it("a connection is shown that a dial to an ejected host made to its successor",
     { at: 8_300, fault: { kind: "kill", host: 1, forMs: 500 } },
   ]);
   expect(outcome.violations).toEqual([]);
+});
+
+it("a value that a restored host shares is not displaced by one that it forgot", () => {
+  const world = new World({ seed: 1, crypto: standInCrypto, launches: launchesOf([{}, {}]) });
+  const [admin, other] = world.hosts as readonly [Host, Host];
+  const run = (forMs: number) => world.time.runUntil(world.time.now + forMs);
+  const share = (value: number) => {
+    admin.request({ kind: "share", name: "common/0", value: Uint8Array.of(value) }, () => undefined);
+    run(1_000);
+  };
+  for (const host of world.hosts) world.launch(host);
+  run(5_000);
+  const backup = admin.disk.copy();
+  for (const value of [1, 2]) share(value);
+  for (const host of world.hosts) host.kill();
+  admin.disk.restore(backup);
+  admin.start();
+  share(3);
+  other.start();
+  run(20_000);
+  for (const { router } of world.hosts) expect(router?.values.get("common/0")).toEqual(Uint8Array.of(3));
 });
