@@ -42,6 +42,8 @@ interface Session {
 
 interface Path {
   alive: boolean;
+  /** When `alive` last changed. */
+  changedAt: Millis;
   heardAt: Millis;
   /** When a heartbeat of ours was last answered. */
   answeredAt: Millis;
@@ -199,6 +201,12 @@ export class DatapathTwin {
   /** Whether a session here would open a datagram that `sender` can seal. */
   accepts(sender: DatapathTwin): boolean {
     return this.running && [...this.#sessions.values()].some(({ entry }) => sender.#sendKeys.has(entry.receiveKey));
+  }
+
+  /** Whether the direct path to the peer has been alive since this time. */
+  isAnsweredSince(peer: number, at: Millis): boolean {
+    const path = this.#paths.get(peer);
+    return this.#peers.has(peer) && path?.alive === true && path.changedAt <= at;
   }
 
   /** Sizes, for the checkers. */
@@ -371,6 +379,7 @@ export class DatapathTwin {
       const alive = this.#time.now - path.answeredAt < (path.alive ? pathDeadMs : 1);
       if (alive === path.alive) continue;
       path.alive = alive;
+      path.changedAt = this.#time.now;
       this.#report({ kind: "path", peer, alive });
     }
   }
@@ -391,7 +400,7 @@ export class DatapathTwin {
   #path(peer: number): Path {
     let path = this.#paths.get(peer);
     if (!path) {
-      path = { alive: false, heardAt: -never, answeredAt: -never, wantedAt: -never, probing: false };
+      path = { alive: false, changedAt: 0, heardAt: -never, answeredAt: -never, wantedAt: -never, probing: false };
       this.#paths.set(peer, path);
     }
     return path;

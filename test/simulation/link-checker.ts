@@ -15,6 +15,8 @@ import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 
 const restMs: Millis = 3_000;
+/** A connection by datagrams outlasts its need by 20 s. */
+const needlessForMs: Millis = 25_000;
 const restWithinMs: Millis = 20_000;
 
 /** By peer: those that it is linked to, or hears, or reaches. */
@@ -35,10 +37,10 @@ export function heard(world: World): Graph {
 }
 
 /** The connections that each host itself holds. */
-export function linked(world: World): Graph {
+export function linked(world: World, kind: "all" | "tcp" = "all"): Graph {
   return new Map(
     world.runningHosts.map(({ identity, router }) => {
-      const connections = router?.status().mesh.connections ?? [];
+      const connections = router?.status().mesh.connections.filter((one) => kind === "all" || !one.byDatagrams) ?? [];
       const peers = connections.flatMap(({ state, peer }) => (state === "established" && peer ? [peer] : []));
       return [identity.key, new Set(peers)];
     }),
@@ -74,7 +76,7 @@ function areLinksAtRest(world: World): boolean {
 
 /** Each host has the connections that it needs, and no more than its limit allows. */
 export function checkLinks(world: World): void {
-  const [truth, links] = [heard(world), linked(world)];
+  const [truth, links, tcp] = [heard(world), linked(world), linked(world, "tcp")];
   const needs: Graph = new Map(world.runningHosts.map((host) => [host.identity.key, neededBy(host, truth)]));
   for (const host of world.runningHosts) {
     const { key } = host.identity;
@@ -86,14 +88,44 @@ export function checkLinks(world: World): void {
       if (isHeld && !links.get(to)?.has(key)) world.violate(`${host.name} holds a link that ${other.name} does not`);
       // Two homes cannot dial each other. Below, some chain of links must join them.
       if (host.launch.nat && other.launch.nat) continue;
-      if (isHeld || !needs.get(key)?.has(to) || !needs.get(to)?.has(key)) continue;
-      world.violate(`${host.name} has no link to ${other.name}, and both need it`);
+      if (tcp.get(key)?.has(to) || !needs.get(key)?.has(to) || !needs.get(to)?.has(key)) continue;
+      world.violate(`${host.name} has no TCP link to ${other.name}, and both need it`);
     }
     checkNumber(world, host, links, needs.get(key) ?? new Set());
     const reached = reachedFrom(links, key);
     const apart = [...reachedFrom(truth, key)].filter((to) => !reached.has(to));
     if (apart.length > 0) world.violate(`over links ${host.name} does not reach ${apart.length} that it could`);
   }
+}
+
+/**
+ * Two hosts are connected by datagrams if and only if their datapaths answer each other and no chain of TCP connections joins them.
+ * Beyond a limit of connections they need not be. Lets time pass until needless ones have ended.
+ */
+export function checkDatagramLinks(world: World): void {
+  const end = world.time.now + needlessForMs;
+  if (needlessLinks(world).length > 0) {
+    while (world.time.now < end && needlessLinks(world).length > 0) world.time.runUntil(world.time.now + 500);
+    world.time.runUntil(world.time.now + restMs);
+  }
+  for (const pair of needlessLinks(world)) world.violate(`${pair} are connected by datagrams, though TCP joins them`);
+  if (world.isLimited) return;
+  const [links, tcp] = [linked(world), linked(world, "tcp")];
+  for (const { name, twin, identity } of world.runningHosts) {
+    const joined = new Set([...reachedFrom(tcp, identity.key), ...(links.get(identity.key) ?? [])]);
+    for (const other of world.runningHosts)
+      if (!joined.has(other.identity.key) && twin.isAnsweredSince(other.twin.shortId, world.time.now - restMs))
+        world.violate(`${name} has a direct path to ${other.name}, but neither a connection nor a chain of TCP`);
+  }
+}
+
+function needlessLinks(world: World): readonly string[] {
+  const [links, tcp] = [linked(world), linked(world, "tcp")];
+  return world.runningHosts.flatMap(({ name, identity: { key } }) => {
+    const chained = reachedFrom(tcp, key);
+    const isNeedless = (to: PeerKey) => links.get(key)?.has(to) && !tcp.get(key)?.has(to) && chained.has(to);
+    return world.runningHosts.flatMap((other) => (isNeedless(other.identity.key) ? `${name} and ${other.name}` : []));
+  });
 }
 
 /**

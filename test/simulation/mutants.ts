@@ -33,6 +33,14 @@ export const mutants: readonly Mutant[] = [
     replace: "if (known && compareRecords(record, known) >= 0)",
   },
   {
+    name: "a connection by datagrams stays when the server is back",
+    seed: 1,
+    nats: true,
+    file: "mesh/connections/datagram-dialer.ts",
+    find: "if (isNeeded || !this.#neededAt.has(connection))",
+    replace: "if (isNeeded || connection)",
+  },
+  {
     name: "of two tokens the older one holds",
     seed: 7,
     file: "ipam-crdt/ownership.ts",

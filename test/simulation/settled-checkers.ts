@@ -10,7 +10,7 @@ import { broadcastCounts, checkDeliveries } from "./broadcast-checker.ts";
 import type { Broadcast, DatapathTwin } from "./datapath-twin.ts";
 import type { Host } from "./host.ts";
 import { checkLeftovers } from "./leak-checker.ts";
-import { awaitRest, checkLinks } from "./link-checker.ts";
+import { awaitRest, checkDatagramLinks, checkLinks } from "./link-checker.ts";
 import { checkMerges } from "./merge-checker.ts";
 import { checkRings } from "./ring-checker.ts";
 import { checkRoutes, checkTopologies, componentsOf } from "./topology-checker.ts";
@@ -72,6 +72,7 @@ export function checkReach(world: World): void {
   checkTopologies(world);
   checkRoutes(world);
   checkAllReachEachOther(world);
+  checkDatagramLinks(world);
   checkBroadcasts(world);
 }
 

@@ -1,0 +1,79 @@
+/** Three homes behind NATs whose server loses power, for longer and with more data than in random scenarios (decision 0122). */
+import { expect, test } from "vitest";
+import { type Cidr, parseCidr } from "../../base/address.ts";
+import { utf8Encode } from "../../base/bytes.ts";
+import type { Millis } from "../../base/time.ts";
+import { standInCrypto } from "../../crypto/stand-in.ts";
+import { sessionLifetimeMs } from "../../datapath/session.ts";
+import type { Host } from "./host.ts";
+import type { LaunchOptions } from "./host-deps.ts";
+import { checkReach } from "./settled-checkers.ts";
+import { World } from "./world.ts";
+
+function withoutServer() {
+  const launches = [0, 1, 2, 3].map(
+    (index): LaunchOptions => ({
+      range: parseCidr("10.32.0.0/16") as Cidr,
+      restartWindowMs: 120_000,
+      discovery: true,
+      connectionLimit: 0,
+      targets: index === 0 ? [] : ["h1"],
+      nat: index === 0 ? undefined : "restricted",
+    }),
+  );
+  const world = new World({ seed: 1, crypto: standInCrypto, launches });
+  const [server, a, b, c] = world.hosts as [Host, Host, Host, Host];
+  for (const host of world.hosts) world.launch(host);
+  world.time.runUntil(60_000);
+  server.powerCut(false);
+  /** Returns the times at which a frame between two homes did not arrive. */
+  const run = (forMs: Millis, everyMs = 50) => {
+    const lostAt: Millis[] = [];
+    for (const end = world.time.now + forMs; world.time.now < end; world.time.runUntil(world.time.now + everyMs))
+      if (!a.twin.send(b.twin.shortId) || !b.twin.send(a.twin.shortId)) lostAt.push(world.time.now);
+    return lostAt;
+  };
+  const share = (name: string, text: string) => {
+    const key = `${a.identity.key}/${name}`;
+    a.request({ kind: "share", name: key, value: utf8Encode(JSON.stringify(text)) }, () => undefined);
+    return () => [b, c].every(({ router }) => router?.values.get(key) !== undefined);
+  };
+  const count = (event: string) => world.eventCounts.get(event) ?? 0;
+  return { world, server, homes: [a, b, c], run, share, count };
+}
+
+test("news arrive within 4 s, no frame is lost, and the server's return ends each connection by datagrams once", () => {
+  const { world, server, run, share, count } = withoutServer();
+  const hasArrived = share("news", "new");
+  expect(run(4_000)).toEqual([]);
+  expect(hasArrived()).toBe(true);
+  expect(run(30_000)).toEqual([]);
+  const downs = count("connection-down");
+  server.start();
+  expect(run(120_000)).toEqual([]);
+  // Both ends report each of the three connections.
+  expect(count("connection-down") - downs).toBe(6);
+  checkReach(world);
+  expect(world.violations).toEqual([]);
+});
+
+test("the homes outlast their session keys on the same connections", () => {
+  const { run, share, count } = withoutServer();
+  run(30_000);
+  const downs = count("connection-down");
+  expect(run(sessionLifetimeMs + 60_000, 1_000)).toEqual([]);
+  const hasArrived = share("news", "new");
+  run(1_000);
+  expect([hasArrived(), count("connection-down")]).toEqual([true, downs]);
+});
+
+test("3 MB of records pass a path that loses, repeats and reorders datagrams", () => {
+  const { world, homes, run, share } = withoutServer();
+  run(30_000);
+  for (const from of homes)
+    for (const to of homes)
+      if (from !== to) world.network.link(from.index, to.index).afflict({ loss: 0.03, reorder: 0.05, duplicate: 0.05 });
+  const arrivals = Array.from({ length: 30 }, (_, at) => share(`large-${at}`, "x".repeat(100_000)));
+  run(60_000, 1_000);
+  expect(arrivals.filter((hasArrived) => !hasArrived())).toHaveLength(0);
+});
