@@ -54,7 +54,7 @@ export class KnownMesh {
   readonly own: OwnRecord;
   readonly rejected = new RejectedRecords();
   readonly topology: Topology;
-  /** The members whose datapath answers ours directly, and where. Without those whose router is known to be away. */
+  /** The members whose datapath answers ours directly, and where. */
   readonly answering = new Map<PeerKey, Endpoint>();
   readonly #deps: KnownMeshDeps;
   readonly #self: PeerKey;
@@ -63,6 +63,9 @@ export class KnownMesh {
   readonly #graph = new LinkGraph();
   /** New neighbours whose record we publish with ours, because no other host can have it yet. */
   readonly #introduce = new Set<PeerKey>();
+  /** See `routerAway`. */
+  readonly #awayAt = new Map<PeerKey, Millis>();
+  readonly #restartWindowMs: Millis;
   readonly #toPublish = new Set<PeerKey>();
   readonly #remembered = new Map<PeerKey, PeerRecord>();
   readonly #eventBudget = new EventRateLimit();
@@ -86,6 +89,7 @@ export class KnownMesh {
     this.#self = options.identity.key;
     this.#defaultPort = options.port;
     this.#active = active;
+    this.#restartWindowMs = options.restartWindowMs;
     this.own = new OwnRecord(deps, options);
     const collectAfterMs = 2 * options.restartWindowMs;
     this.topology = new Topology(deps.crypto, { self: this.#self, collectAfterMs }, deps.records);
@@ -166,7 +170,13 @@ export class KnownMesh {
   datapath(now: Millis, peer: PeerKey, endpoint: Endpoint | undefined): void {
     if (endpoint && this.#isMember(peer)) this.answering.set(peer, endpoint);
     else this.answering.delete(peer);
+    if (!endpoint) this.#awayAt.delete(peer);
     this.own.datapath(now, peer, endpoint !== undefined);
+  }
+
+  /** The peer's router stopped, or its restart window is over. It must not become stale again when other hosts drop it too. */
+  routerAway(now: Millis, peer: PeerKey): void {
+    if (this.answering.has(peer)) this.#awayAt.set(peer, now);
   }
 
   /** Where `peer` may listen: where we saw it ourselves, then where others see it. */
@@ -286,7 +296,7 @@ export class KnownMesh {
   runTimers(now: Millis): boolean {
     for (const peer of this.own.expire(now)) {
       this.#deps.emit(event("info", "restart-window-over", { peer }));
-      this.answering.delete(peer);
+      this.routerAway(now, peer);
       this.#changed = true;
     }
     if (this.own.mayPublish(now)) this.publishOwn(now);
@@ -344,7 +354,8 @@ export class KnownMesh {
   #keepAnswering(now: Millis, routes: Routes): void {
     for (const [peer, { host }] of this.answering) {
       if (routes.reaches(peer) || !this.reaches(peer) || this.wasLinked(peer)) continue;
-      if (this.topology.records.get(peer)?.withdrawn !== false) continue;
+      const wasJustAway = now - (this.#awayAt.get(peer) ?? -never) < this.#restartWindowMs;
+      if (wasJustAway || this.topology.records.get(peer)?.withdrawn !== false) continue;
       this.own.linkUp(peer, datagramLink(host), this.#self < peer);
       this.own.linkStale(now, peer);
       this.#deps.emit({ kind: "neighbour-overdue", peer });

@@ -486,7 +486,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#limit.neighboursChanged(this.#now);
     this.#known.neighbourDown(this.#now, peer, stale);
     if (stale && unconfirmed) this.#known.own.datapath(this.#now, peer, false);
-    if (end.code === "stopping") this.#known.answering.delete(peer);
+    if (end.code === "stopping") this.#known.routerAway(this.#now, peer);
     this.#datagramDialer.changed(this.#now);
     if (end.record) this.#known.mergeRecord(this.#now, peer, end.record);
     this.#maker.disconnected(this.#now, peer, end);

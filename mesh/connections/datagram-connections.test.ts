@@ -56,6 +56,20 @@ describe("without the server", () => {
     expect(views.every(({ peers }) => isPresent(peers.get(a.key)) && isPresent(peers.get(b.key)))).toBe(true);
   });
 
+  it("homes connect that had a TCP connection long ago", () => {
+    const { world, server, a, b } = homesOfServer();
+    b.isBehindNat = false;
+    world.run(10_000);
+    expect(a.connected.has(b.key)).toBe(true);
+    b.isBehindNat = true;
+    world.cut(a, b);
+    world.run(200_000);
+    world.heal(a, b);
+    world.kill(server);
+    world.run(2_000);
+    expect([byDatagrams(a), byDatagrams(b)]).toEqual([1, 1]);
+  });
+
   it("a home relays between two others, and a chain of datagrams does not keep those apart", () => {
     const { world, server, homes } = homesOfServer(3);
     const [a, b, c] = homes as [ToyHost, ToyHost, ToyHost];

@@ -1,6 +1,6 @@
 /**
- * What tcp.ts is to ordinary control connections, for those by datagrams: it opens, accepts and closes streams, and reports them as
- * sockets. The datapath carries the segments in its sessions, on direct UDP paths only. A session is encrypted and belongs to one
+ * The sockets of connections by datagrams: opens, accepts and closes streams, and reports them as tcp.ts reports its sockets.
+ * The datapath carries the segments in its sessions, on direct UDP paths only. A session is encrypted and belongs to one
  * member's key, so it takes the place of TLS.
  */
 import { concatBytes, utf8Encode } from "../../base/bytes.ts";

@@ -16,6 +16,9 @@ import { machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
 const [server, hub, left, right] = ["h1", "h2", "h3", "h4"] as const;
 const nats = `--nat=${hub}=restricted,${left}=port-restricted,${right}=symmetric`;
 
+const policyText = (name: string, spec: object) =>
+  JSON.stringify({ apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name }, spec });
+
 function homesOf(lab: MeshLab) {
   const { newPod } = cniGround(lab);
   const weave = (host: string, ...words: string[]) => lab.ok(host, "weave", ...words);
@@ -114,13 +117,23 @@ describe("three homes without their server", () => {
     const { address } = await attach(right, "db", "--label=app=db");
     await reaches(`${hub}c1`, address);
     const spec = { podSelector: { matchLabels: { app: "db" } }, policyTypes: ["Ingress"] };
-    const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "db" }, spec };
     const file = join(labFolder(lab.name), "policy.json");
-    await writeFile(file, JSON.stringify(policy));
+    await writeFile(file, policyText("db", spec));
     await weave(left, "policy", "apply", file);
     await reaches(`${hub}c1`, address, false);
     await weave(left, "policy", "rm", "default/db");
     await reaches(`${hub}c1`, address);
+  });
+
+  test("more than a megabyte of records passes", async () => {
+    const values = Array.from({ length: 1_500 }, (_, at) => String(at).padStart(63, "x"));
+    const spec = { podSelector: { matchExpressions: [{ key: "app", operator: "In", values }] } };
+    const names = Array.from({ length: 12 }, (_, at) => `large-${at}`);
+    const file = join(labFolder(lab.name), "policies.yaml");
+    await writeFile(file, names.map((name) => policyText(name, spec)).join("\n---\n"));
+    await weave(left, "policy", "apply", file);
+    const arrived = async () => (await weave(right, "policy", "ls")).match(/large-\d+/g)?.length;
+    await until(async () => (await arrived()) === names.length, { what: "all policies" });
   });
 
   test("a home gets address space from another one", async () => {
