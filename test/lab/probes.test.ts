@@ -38,7 +38,7 @@ test("a host forgets a member that has left, and an ephemeral one while no admin
   const { address } = lab.host("h3");
   const known = () => lab.contacts("h2").map(({ host }) => host);
   await lab.stores("h2", address);
-  await lab.sh("h3", "weave reset");
+  await lab.sh("h3", "weave reset --force");
   await poll(known).not.toContain(address);
   const { token } = JSON.parse(await lab.sh("h1", "weave invite --ephemeral 1m --json"));
   await lab.sh("h3", `weave join ${token} --name guest`);
