@@ -97,6 +97,7 @@ class Router {
           break;
         case "neighbour-backlog":
         case "neighbour-overdue":
+        case "segment":
         case "tcp-fallback":
         case "credentials":
         case "fenced":

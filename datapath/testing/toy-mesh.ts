@@ -190,6 +190,7 @@ export class ToyMesh {
         host.events.push(output.name);
         break;
       case "fast-path":
+      case "segment":
       case "tcp-fallback":
         break;
     }

@@ -28,7 +28,7 @@ function homesOf(lab: MeshLab) {
   const neighbours = async (host: string) =>
     (await status(host)).connections
       .filter(({ state }) => state === "established")
-      .map(({ name, remote }) => (remote.endsWith("(datagrams)") ? `${name} by datagrams` : name))
+      .map(({ name, remote }) => (remote.endsWith("(datagrams)") ? `${name} by datagrams` : String(name)))
       .toSorted()
       .join(", ");
   const hasNeighbours = (host: string, expected: string) =>
