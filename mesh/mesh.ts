@@ -337,6 +337,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         return;
       case "resolved":
         this.#maker.resolved(now, input.target, input.endpoints);
+        this.#outputs.push(...this.#targets.resolved(input.target, input.endpoints));
         return;
       case "connect":
         this.#outputs.push(...this.#targets.connect(now, input.targets, input.replace));

@@ -5,9 +5,14 @@ import type { MeshMembers } from "../mesh-types.ts";
 import { allMembers } from "../testing/all-members.ts";
 import { ToyWorld } from "../testing/toy-world.ts";
 
-/** The server has two addresses, of which `home` reaches the first. It dies, `home` restarts, and the server is ejected. */
-function afterEjection() {
+/**
+ * The server has two addresses, of which `home` reaches the first. It dies, `home` restarts, and the server is ejected.
+ * If `home` knows only the second address, the server dials it.
+ */
+function afterEjection(targets = ["10.0.0.1", "10.0.9.1:6783"]) {
   const world = new ToyWorld(1);
+  world.names.set("server", "10.0.0.1");
+  world.names.set("pool", ["10.0.0.1", "10.0.0.3"]);
   const ejected = new Set<PeerKey>();
   const members: MeshMembers = {
     ...allMembers,
@@ -16,7 +21,6 @@ function afterEjection() {
   };
   const dialled = new Set<string>();
   const durable = new Map<string, Uint8Array>();
-  const targets = ["10.0.0.1", "10.0.9.1:6783"];
   const launchHome = () =>
     world.launch({
       host: "10.0.0.2",
@@ -25,7 +29,7 @@ function afterEjection() {
       durable,
       onOutput: (output) => void (output.kind === "dial" && dialled.add(output.endpoint.host)),
     });
-  const server = world.launch({ host: "10.0.0.1" });
+  const server = world.launch({ host: "10.0.0.1", targets: targets[0] === "10.0.9.1" ? ["10.0.0.2"] : [] });
   server.step({ kind: "own-addresses", addresses: ["10.0.0.1", "10.0.9.1"] });
   let home = launchHome();
   const restart = () => {
@@ -68,4 +72,13 @@ it("dials the one that the user gives again, also after a restart", () => {
   expect(dialledNow()).toEqual(["10.0.0.1"]);
   restart();
   expect(dialledNow()).toEqual(["10.0.0.1"]);
+});
+
+it("still dials an address that the ejected host only claimed", () => {
+  expect(afterEjection(["10.0.9.1"]).dialledNow()).toEqual(["10.0.9.1"]);
+});
+
+it("still dials a name of several hosts, but not the name of the ejected one", () => {
+  expect(afterEjection(["pool"]).dialledNow()).toContain("10.0.0.3");
+  expect(afterEjection(["server"]).dialledNow()).toEqual([]);
 });

@@ -1,11 +1,12 @@
 /**
  * The targets that a router keeps over a restart, and the host that it last met at each. The target of an ejected host is not dialled,
- * until the ejection is taken back or the user gives the target again.
+ * until the ejection is taken back or the user gives the target again. A name with several addresses belongs to no single host.
  */
 
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { formatTarget, parseTarget } from "../../base/dial-target.ts";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
+import { familyOf, isIp } from "../../base/ip.ts";
 import type { DurableWrite, PersistOutput } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { MeshDeps } from "../mesh-types.ts";
@@ -24,6 +25,8 @@ export class StoredTargets {
   readonly #defaultPort: number;
   readonly #hosts = new Map<string, PeerKey>();
   readonly #ejected = new Set<string>();
+  /** The names that had several addresses of one family when they were last resolved. */
+  readonly #pools = new Set<string>();
 
   constructor(deps: Pick<MeshDeps, "durable" | "members">, maker: ConnectionMaker, defaultPort: number) {
     this.#deps = deps;
@@ -65,16 +68,34 @@ export class StoredTargets {
     return this.#withList(this.#remove(targets));
   }
 
+  resolved(target: string, endpoints: readonly Endpoint[]): readonly PersistOutput[] {
+    if (!this.#maker.targets.includes(target)) return [];
+    const addresses = [...new Set(endpoints.map(({ host }) => host))].filter(isIp);
+    if (new Set(addresses.map(familyOf)).size < addresses.length) this.#pools.add(target);
+    else this.#pools.delete(target);
+    if (!this.#pools.has(target) || !this.#hosts.delete(target)) return [];
+    return [{ kind: "persist", writes: [{ key: hostPrefix + target, value: undefined }] }];
+  }
+
   /** `peer` proved its key at `target`. */
   answered(now: Millis, target: string, peer: PeerKey): readonly PersistOutput[] {
-    if (this.#hosts.get(target) === peer || !this.#maker.targets.includes(target)) return [];
+    if (this.#hosts.get(target) === peer || this.#pools.has(target) || !this.#maker.targets.includes(target)) return [];
     const outputs = this.#setHost([target], peer);
     this.reconcile(now);
     return outputs;
   }
 
-  /** A neighbour has these addresses. A token has several addresses of one host, and this host may reach only one of them. */
+  /**
+   * A neighbour has these addresses; we see it at the first. A token has several addresses of one host, and this host may reach only
+   * one of them. But the others are only the neighbour's word, so they count only if it is at a target. Otherwise any member could
+   * claim the target of a host that is off, and its ejection would end the dials.
+   */
   announced(peer: PeerKey, endpoints: readonly Endpoint[]): readonly PersistOutput[] {
+    const seen = this.#claim(peer, endpoints.slice(0, 1));
+    return [...this.#hosts.values()].includes(peer) ? [...seen, ...this.#claim(peer, endpoints)] : seen;
+  }
+
+  #claim(peer: PeerKey, endpoints: readonly Endpoint[]): readonly PersistOutput[] {
     const addresses = new Set(endpoints.map(formatEndpoint));
     const isAnnounced = (target: string) => {
       const parsed = parseTarget(target, this.#defaultPort);
@@ -106,6 +127,7 @@ export class StoredTargets {
     return targets.flatMap((target) => {
       this.#maker.forget(target);
       this.#ejected.delete(target);
+      this.#pools.delete(target);
       return this.#hosts.delete(target) ? [{ key: hostPrefix + target, value: undefined }] : [];
     });
   }

@@ -228,7 +228,7 @@ export class ToyWorld {
   readonly crypto: Crypto;
   readonly hosts = new Map<string, ToyHost>();
   readonly hostNames = new Map<PeerKey, string>();
-  readonly names = new Map<string, string>();
+  readonly names = new Map<string, string | readonly string[]>();
   nextPublication = 0;
   #connections = 0;
   readonly #random: Random;
@@ -285,8 +285,7 @@ export class ToyWorld {
   }
 
   resolve(target: string): readonly Endpoint[] {
-    const host = this.names.get(target);
-    return host === undefined ? [] : [{ host, port: 6783 }];
+    return [this.names.get(target) ?? []].flat().map((host) => ({ host, port: 6783 }));
   }
 
   run(forMs: Millis): void {
