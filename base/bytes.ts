@@ -7,6 +7,11 @@ export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
+/** For MACs and proofs: the time does not depend on where the two differ. */
+export function secretsEqual(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && a.reduce((bits, byte, at) => bits | (byte ^ (b[at] as number)), 0) === 0;
+}
+
 /** Lexicographic; negative, zero or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);

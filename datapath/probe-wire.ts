@@ -5,7 +5,7 @@
  *
  * Index and MAC differ between the two directions, so a datagram that is sent back to its sender is not valid.
  */
-import { concatBytes, utf8Encode } from "../base/bytes.ts";
+import { concatBytes, secretsEqual, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 
@@ -51,10 +51,7 @@ export function encodeProbe(crypto: Crypto, key: ProbeKey, probe: Probe): Uint8A
 export function decodeProbe(crypto: Crypto, key: ProbeKey, datagram: Uint8Array): Probe | undefined {
   if (datagram.length < headerBytes + macBytes || viewOf(datagram).getUint32(4) !== key.index) return undefined;
   const body = datagram.subarray(0, -macBytes);
-  const mac = datagram.subarray(-macBytes);
-  // In constant time.
-  if (macOf(crypto, key, body).reduce((bits, byte, at) => bits | (byte ^ (mac[at] as number)), 0) !== 0)
-    return undefined;
+  if (!secretsEqual(macOf(crypto, key, body), datagram.subarray(-macBytes))) return undefined;
   const kind = probeKinds[viewOf(body).getUint8(2) - 1];
   const shortId = viewOf(body).getUint32(8);
   if (kind === undefined || shortId === 0) return undefined;

@@ -12,7 +12,7 @@
  * deadlines by as much, so that a host without processor time does not blame its neighbours.
  */
 import type { Endpoint } from "../../base/address.ts";
-import { bytesEqual } from "../../base/bytes.ts";
+import { secretsEqual } from "../../base/bytes.ts";
 import { type DialTarget, formatTarget, isTunnel } from "../../base/dial-target.ts";
 import { type HostId, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isLoopback, parseIp, unmapped } from "../../base/ip.ts";
@@ -469,10 +469,10 @@ export class Connection {
   #proofReceived(now: Millis, proof: Proof): readonly ConnectionEvent[] {
     if (protocolVersion < proof.versionMin || protocolVersion > proof.versionMax)
       return this.close("no-common-version");
-    // The comparison may take any time: the peer has one attempt with this exporter.
+    // By datagrams the peer can choose the same exporter again, so it may have many attempts.
     this.#secret = this.#deps.secrets().find((secret) => {
       const expected = this.#proofOf(secret, "theirs");
-      return proof.secrets.some((shown) => bytesEqual(shown, expected));
+      return proof.secrets.some((shown) => secretsEqual(shown, expected));
     });
     if (!this.#secret) return this.close("wrong-password");
     const { publicKey } = this.#channel as SecureChannel;
