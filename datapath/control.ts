@@ -31,7 +31,7 @@ import { KeptPaths } from "./kept-paths.ts";
 import { NatKeepalive } from "./nat-keepalive.ts";
 import { ownershipMessage } from "./ownership-table.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
-import type { FromProcess, ToProcess } from "./process-messages.ts";
+import type { FromProcess, PeerCounters, ToProcess } from "./process-messages.ts";
 import { ProcessTables } from "./process-tables.ts";
 import { isMissing, Reunion } from "./reunion.ts";
 import { type FastPathOffers, SessionControl } from "./session-control.ts";
@@ -362,7 +362,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #countersReceived(counters: Message<"counters">): void {
     this.#counters = counters;
     this.#countersAt = this.#now;
-    for (const entry of counters.peers) this.#peersByShortId.get(entry.peer)?.countersReceived(this.#now, entry);
+    for (const entry of counters.peers) this.#counted(this.#peersByShortId.get(entry.peer), entry);
     this.#fast({ kind: "counters", peers: counters.peers });
     if (this.#tables.isUp) {
       const isIdle = (shortId: number) => this.#peersByShortId.get(shortId)?.isResting(this.#now) ?? false;
@@ -371,6 +371,16 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       this.#keepPaths(counters.peers.some(({ isBehindNat }) => isBehindNat));
     }
     this.#advanceAll();
+  }
+
+  #counted(peer: ControlPeer | undefined, counters: PeerCounters): void {
+    if (!peer) return;
+    const before = peer.endpoint;
+    peer.countersReceived(this.#now, counters);
+    const { endpoint } = peer;
+    const hasMoved = endpoint?.host !== before?.host || endpoint?.port !== before?.port;
+    if (hasMoved && peer.isReachedByUdp && peer.liveness.alive)
+      this.#outputs.push({ kind: "alive", peer: peer.peer.key, alive: true, endpoint });
   }
 
   #keepPaths(isBehindNat: boolean): void {

@@ -73,7 +73,7 @@ export type DatapathOutput =
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly datagrams: DatagramBatch }
   /** The wanted state of the fast path in the kernel. */
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
-  /** The peer's datapath answers ours directly, or no longer does. */
+  /** The peer's datapath answers ours directly, does so at a new endpoint, or no longer does. */
   | {
       readonly kind: "alive";
       readonly peer: PeerKey;

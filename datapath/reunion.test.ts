@@ -1,6 +1,7 @@
 /** Two hosts that gossip does not connect find each other by probes, and no other host gains anything from these. */
 import fc from "fast-check";
-import { expect, it } from "vitest";
+import { assert, expect, it } from "vitest";
+import { fromHex, toHex } from "../base/bytes.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
 import { decodeProbe, encodeProbe, probeKeyOf, probeKinds } from "./probe-wire.ts";
 import { type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
@@ -113,6 +114,38 @@ it("replayed probes cause no meeting, no check of a signature, and no more bytes
   replayFrom(elsewhere);
   mesh.run(61_000);
   replayFrom({ host: b.address, port: 6783 });
+});
+
+it("a member that answers from ever new ports moves its meeting once a second", () => {
+  const { mesh, a, b, boot } = parted();
+  mesh.hosts.forEach(boot);
+  mesh.run(4_000);
+  const pairKey = fromHex(JSON.parse(String.fromCharCode(...[...a.disk.values()][0]!)).pairKey)!;
+  const [toA, toB] = [a, b].map(({ identity }) => probeKeyOf(standInCrypto, pairKey, identity.key));
+  const send = (port: number, kind: "request" | "answer", echo: Uint8Array) => {
+    const probe = { kind, shortId: b.shortId, cookie: new Uint8Array(8), echo, content: new Uint8Array() };
+    const datagram = toHex(encodeProbe(standInCrypto, toA!, probe));
+    mesh.step(a, { kind: "process", message: { kind: "probe", endpoint: { ...elsewhere, port }, datagram } });
+  };
+  a.events.length = 0;
+  for (let port = 1; port <= 30; port++) {
+    send(port, "request", new Uint8Array(8));
+    send(port, "answer", decodeProbe(standInCrypto, toB!, fromHex(mesh.probes.at(-1)!.probe.datagram)!)!.cookie);
+    mesh.run(100);
+  }
+  expect(a.events.filter((name) => name === "peer-found")).toHaveLength(3);
+});
+
+it("the mesh hears where a member is that has moved without a pause", () => {
+  const { mesh, a, b, boot } = parted();
+  mesh.hosts.forEach(boot);
+  mesh.run(4_000);
+  const counters = a.process!.counters(mesh.now);
+  assert(counters.kind === "counters");
+  const message = { ...counters, peers: counters.peers.map((peer) => ({ ...peer, endpoint: elsewhere })) };
+  const reports = () => a.router!.step(mesh.now, { kind: "process", message }).filter(({ kind }) => kind === "alive");
+  expect(reports()).toEqual([{ kind: "alive", peer: b.identity.key, alive: true, endpoint: elsewhere }]);
+  expect(reports()).toEqual([]);
 });
 
 it("a probe is read as it was written, and not at all after any change or in the other direction", () => {

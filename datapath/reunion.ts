@@ -27,6 +27,8 @@ const intervalMsMin: Millis = 1_000;
 const intervalMsMax: Millis = 20_000;
 /** After the member's last probe. The mesh needs this time to connect through the new session. */
 const meetingMs: Millis = 20_000;
+/** A meeting moves to another endpoint at most this often, because each move changes the overlay. */
+const moveEveryMs: Millis = 1_000;
 /** A cookie is valid in its own period and in the next one. */
 const cookiePeriodMs: Millis = 30_000;
 const signatureLabel = utf8Encode("weave probe 1, message\0");
@@ -38,6 +40,7 @@ type Way = Pick<ProbeMessage, "endpoint" | "local">;
 
 interface Meeting {
   readonly way: Way;
+  readonly movedAt: Millis;
   readonly shortId: number;
   /** The member's latest. */
   readonly cookie: Uint8Array;
@@ -168,10 +171,12 @@ export class Reunion {
     const isRecent = [now, now - cookiePeriodMs].some((at) => bytesEqual(echo, this.#cookie(at, peer, way.endpoint)));
     if (!isRecent) return undefined;
     const before = this.#meetings.get(peer);
-    const isNew = !before || formatEndpoint(before.way.endpoint) !== formatEndpoint(way.endpoint);
+    const isElsewhere = !before || formatEndpoint(before.way.endpoint) !== formatEndpoint(way.endpoint);
+    const isNew = !before || (isElsewhere && now - before.movedAt >= moveEveryMs);
+    const place = isElsewhere && !isNew ? before : { way, shortId, cookie, movedAt: isNew ? now : before.movedAt };
     const halves = { ...before?.halves, [kind]: content };
     const payload = kind === "answer" ? undefined : this.#messageIn(halves, peer);
-    this.#meetings.set(peer, { way, shortId, cookie, endsAt: now + meetingMs, halves: payload ? {} : halves });
+    this.#meetings.set(peer, { ...place, endsAt: now + meetingMs, halves: payload ? {} : halves });
     return { peer, isNew, payload };
   }
 
