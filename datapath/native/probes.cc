@@ -10,6 +10,8 @@ namespace {
 
 // A request, an answer and two handshakes that cross.
 constexpr uint8_t probesPerSecondMax = 10;
+// Indexes are not secret on the path, and the router checks the MAC. So the indexes of many pairs must not add up to a flood.
+constexpr unsigned allProbesPerSecondMax = 1000;
 
 }  // namespace
 
@@ -33,13 +35,15 @@ void Probes::receive(const uint8_t *datagram, size_t length, const Address &from
   size_t hash = 0;
   for (uint8_t byte : from.ip) hash = 31 * hash + byte;
   uint8_t &count = found->second[hash % found->second.size()];
-  if (count >= probesPerSecondMax) return counters_.add(Counter::dropProbeLimited);
+  if (count >= probesPerSecondMax || passed_ >= allProbesPerSecondMax) return counters_.add(Counter::dropProbeLimited);
   count++;
+  passed_++;
   counters_.add(Counter::probesIn);
   events_.probe(from, datagram, length);
 }
 
 void Probes::beginSecond() {
+  passed_ = 0;
   for (auto &entry : countsByIndex_) entry.second = {};
 }
 

@@ -31,6 +31,8 @@ class Probes {
   Events &events_;
   Udp &udp_;
   std::unordered_map<uint32_t, Counts> countsByIndex_;
+  // In this second.
+  unsigned passed_ = 0;
 };
 
 }  // namespace weave

@@ -77,6 +77,17 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
     expect(h1.messages).toContainEqual({ kind: "session-confirmed", localIndex: pair.indexes[0] });
   });
 
+  it.runIf(suite === "nacl")("limits the probes of all pairs together", async () => {
+    const indexes = 4_000;
+    h1.send({ kind: "probe-indexes", indexes: Array.from({ length: indexes }, (_, at) => at + 1) });
+    await h1.counters();
+    // Each index stays within its own limit.
+    sh(`ip netns exec ${h2.namespace} python3 -c 'import socket, struct
+s = socket.socket(type=socket.SOCK_DGRAM)
+for n in range(${9 * indexes}): s.sendto(struct.pack("!4BI36x", 1, 3, 1, 0, 1 + n % ${indexes}), ("${h1.underlay}", 6783))'`);
+    expect((await h1.countersAbove("dropProbeLimited"))["probesIn"]).toBeGreaterThanOrEqual(1_000);
+  });
+
   it("puts pieces together in any order, and delivers a frame once", async () => {
     const payload = randomBytes(1200);
     const pieces = directPieces(frame(payload), 5000, 300).map((piece) => peer.datagram(typeData, piece));
