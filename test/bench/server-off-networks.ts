@@ -25,7 +25,7 @@ function inside(lab: Lab) {
   return {
     exec,
     /** It ends with its host. */
-    async start(member: string, ...words: string[]) {
+    start: async (member: string, ...words: string[]) => {
       const { args, environment } = await entryInto(request(member, words));
       await runInBackground("nsenter", args, { environment, logFile: join(labFolder(lab.name), `${member}.log`) });
     },
@@ -145,6 +145,9 @@ const nebula: Network = {
         ...role,
         listen: { host: "0.0.0.0", port: node === host ? 4242 : 0 },
         punchy: { punch: true, respond: true },
+        // Nebula leaves its relay only after many packets, and the pings are few.
+        counters: { try_promote: 5, requery_every_packets: 10 },
+        timers: { requery_wait_duration: "5s" },
         tun: { disabled: node !== host },
         firewall: { outbound: [anyHost], inbound: [anyHost] },
       };

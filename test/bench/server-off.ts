@@ -86,8 +86,10 @@ async function play(network: Network, lab: Lab, signal: AbortSignal): Promise<Re
   await shareAnswered(talks, settleSeconds, signal);
   await powerOff(lab, hostNamed(lab, server));
   say(`${network.name}: the server is off`);
+  const traffic = `${Math.round(100 * (await shareAnswered(talks, trafficSeconds, signal)))} %`;
+  say(`${network.name}: pings answered: ${traffic}`);
   return {
-    traffic: `${Math.round(100 * (await shareAnswered(talks, trafficSeconds, signal)))} %`,
+    traffic,
     name: await finds("second"),
     reboot: await reboots(home),
     rebootOfBoth: await reboots(home, office),
