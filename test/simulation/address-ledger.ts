@@ -4,7 +4,7 @@
  * same address again. A host that was replaced or given away holds nothing.
  */
 import { type Cidr, cidrSize, formatIpv4, type Ipv4 } from "../../base/address.ts";
-import type { Millis } from "../../base/time.ts";
+import { type Millis, never } from "../../base/time.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 
 /** A container's interface on one host. */
@@ -31,6 +31,8 @@ export class AddressLedger {
   readonly #forgotten = new Set<Ipv4>();
   readonly #doubted: Range[] = [];
   readonly #changes: { readonly host: number; readonly address: Ipv4; readonly at: Millis }[] = [];
+  /** Until when each address would be reserved, had the ledger not let it go (`orphan`, `endRests`). */
+  readonly #waivedUntil = new Map<Ipv4, Millis>();
   #orphans = 0;
   readonly #freedAt = new Map<Ipv4, Holder & { readonly at: Millis }>();
 
@@ -71,6 +73,11 @@ export class AddressLedger {
 
   resting(now: Millis): readonly Ipv4[] {
     return [...this.#freedAt].flatMap(([address, { at }]) => (now - at < restMs ? address : []));
+  }
+
+  /** Whether the address is free only because a fault made the routers forget its holder or its rest. */
+  isWaived(now: Millis, address: Ipv4): boolean {
+    return this.#forgotten.has(address) && now < (this.#waivedUntil.get(address) ?? 0);
   }
 
   /** The hosts whose containers have the address, or released it last. */
@@ -174,6 +181,7 @@ export class AddressLedger {
       this.#remove(address, holder);
       if (now - (this.#givenAt.get(address) ?? 0) < toldWithinMs) {
         this.#forgotten.add(address);
+        this.#waivedUntil.set(address, never);
         continue;
       }
       const orphan = { host, container: `orphan ${++this.#orphans}`, orphan: name };
@@ -187,6 +195,7 @@ export class AddressLedger {
       if (freed.host !== host) continue;
       this.#freedAt.delete(address);
       this.#forgotten.add(address);
+      this.#waivedUntil.set(address, freed.at + restMs);
     }
   }
 

@@ -182,6 +182,7 @@ export class World {
     const host = this.host(holder.host);
     const before = this.ledger.heldBy(holder) ?? address;
     const concerned = [host, ...this.ledger.hostsOf(address).map((index) => this.host(index))];
+    if (!chosen && this.ledger.isWaived(this.time.now, address)) this.excuses.count("forgotten: holder or rest");
     const broken = this.ledger.give(this.time.now, holder, address, host.launch.range, chosen);
     if (host.launch.spare) this.count("clone-started-container");
     if (broken === undefined) return;
