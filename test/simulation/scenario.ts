@@ -12,6 +12,7 @@ import { Lan } from "./features/lan.ts";
 import { checkAbsence, checkFeatures, checkRestart } from "./features/rules.ts";
 import { Site } from "./features/site.ts";
 import type { FeatureWork } from "./features/work.ts";
+import { keepEndingExcuses } from "./healing.ts";
 import { checkHomes } from "./homes-checker.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { MembersChecker } from "./members-checker.ts";
@@ -112,7 +113,10 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
   workload.keepSending(scenario.settledAt);
   const values = new SharedValuesChecker(world);
   values.keepTelling(scenario.healAt + lastValuesMs);
-  time.schedule(scenario.healAt, () => world.heal());
+  time.schedule(scenario.healAt, () => {
+    world.heal();
+    keepEndingExcuses(world);
+  });
   time.afterEach = () => {
     if (scenario.features) runPromises();
     world.ownership.check();

@@ -17,7 +17,6 @@ import { AddressLedger, type Holder } from "./address-ledger.ts";
 import { DatapathTwin } from "./datapath-twin.ts";
 import { Excuses, singles } from "./excuses.ts";
 import type { Containers, FaultKind } from "./faults.ts";
-import { keepEndingExcuses } from "./healing.ts";
 import { Host } from "./host.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { Network } from "./network.ts";
@@ -313,7 +312,6 @@ export class World {
   /** Faults stop: every link is sound, every host that was not given up runs. */
   heal(): void {
     this.healed = true;
-    keepEndingExcuses(this);
     for (const host of this.hosts) if (host.launch.spare) this.endClone(host.index);
     this.#cuts.clear();
     for (const { index: from } of this.hosts) {
