@@ -33,9 +33,11 @@ export class HeldSockets {
    */
   constructor(path: string | undefined) {
     this.#path = path;
-    this.#holder = path === undefined ? undefined : connectToHolder(path);
-    for (const descriptor of this.#holder?.fetch() ?? [])
+    const holder = path === undefined ? undefined : connectToHolder(path);
+    for (const descriptor of holder?.fetch() ?? [])
       this.#inherited.set(descriptor, loadAddon().describeSocket(descriptor).split(" "));
+    // A late answer would stay unread in this connection, and its sockets would occupy their ports for ever.
+    holder?.close();
   }
 
   /** Call it when the server begins to answer. */

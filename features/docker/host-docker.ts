@@ -78,8 +78,8 @@ export class HostDocker {
   readonly #network = new DockerNetworkKeeper();
   readonly #inTurn = oneAtATime();
   readonly #byContainer = queuesByName();
-  /** Ids of containers whose ports are still closed. The next check tries again. */
-  readonly #undescribed = new Set<string>();
+  /** Ids of containers whose ports are still closed, or that lack the DNS server. The next check tries again. */
+  readonly #unfinished = new Set<string>();
   /** Each stopped container's id and networks, at the last sweep. */
   #stopped: ReadonlySet<string> = new Set();
   /** Ends the subscription to Docker's events; undefined: there is none. */
@@ -185,7 +185,7 @@ export class HostDocker {
   async #reconcile(): Promise<void> {
     if (this.#isClosed) return;
     if (this.#unsubscribe === undefined && !(await this.#subscribe())) return;
-    for (const id of this.#undescribed) if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
+    for (const id of this.#unfinished) if (this.#unfinished.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#subnet();
     const before = this.#network.trouble;
     if (subnet !== undefined && !this.#isClosed && (await this.#network.keep(subnet, this.#socket)))
@@ -336,9 +336,10 @@ export class HostDocker {
         const isUnhealthy = !container.isHealthy || undefined;
         const facts = { isUnhealthy, waits: undefined, priority, published, ...resolvers };
         this.overlay.containers.note(attachment.hostInterface, facts, names);
-        if (!(await this.#describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
+        if (!(await this.#describe(attachment, id)) && attachment.isPending) this.#unfinished.add(id);
       });
-      await Promise.all([...applied, this.#resolvers?.update(container)]);
+      const [isServed] = await Promise.all([this.#resolvers?.update(container), ...applied]);
+      if (isServed === false) this.#unfinished.add(id);
       // Docker has finished with these endpoints, so a way out exists now or will not come.
       const awaiting = rows.filter(({ attachment }) => attachment.awaitsWayOut);
       if (awaiting.length > 0) await this.#wayOuts.reconcile();

@@ -20,7 +20,11 @@ interface Sandbox {
   /** Why the server is not there. */
   failure?: string | undefined;
   warning?: string | undefined;
+  attempts: number;
 }
+
+/** One each second. The rules of a previous router are in the way until its sockets are closed, and a hung datapath process has them for 40 seconds. */
+const attemptsMax = 60;
 
 export class DockerResolvers {
   readonly #server: DnsServer;
@@ -67,14 +71,15 @@ export class DockerResolvers {
     return [...this.#onOwnNetworks.keys()];
   }
 
-  /** For a container on the mesh that has started or changed. The mesh's answers wait for this. */
-  async update(container: DockerContainer): Promise<void> {
+  /** For a container on the mesh that has started or changed. The mesh's answers wait for this. False: call it again. */
+  async update(container: DockerContainer): Promise<boolean> {
     const [sandbox, tag] = [await this.#serve(container.netns), recordTag(container.netns)];
-    if (!this.#sandboxes.has(tag)) return;
+    if (!this.#sandboxes.has(tag)) return true;
     const isSeparate = this.#table.all().some((row) => row.sandbox === tag && row.network !== defaultNetwork);
     sandbox.warning = warningOf(sandbox, container, isSeparate);
     const [{ id }, links] = [container, container.links.map((link) => link.toLowerCase())];
     this.#server.localNames.set(tag, (name) => (links.includes(name) ? "link" : this.#lookUp(id, name)));
+    return sandbox.failure === undefined || ++sandbox.attempts >= attemptsMax;
   }
 
   /** As `LocalLookUp`. O(containers) for a container that has a network of Docker's own. */
@@ -99,7 +104,7 @@ export class DockerResolvers {
   #serve(netns: string): Promise<Sandbox> {
     return this.#inTurn(async () => {
       const id = recordTag(netns);
-      const sandbox = this.#sandboxes.get(id) ?? { isLate: false };
+      const sandbox = this.#sandboxes.get(id) ?? { isLate: false, attempts: 0 };
       this.#sandboxes.set(id, sandbox);
       try {
         const identity = (await netnsIdentityIfAny(netns)) ?? ownNetnsIdentity;

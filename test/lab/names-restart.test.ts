@@ -182,6 +182,31 @@ async function watchedContainer(name: string) {
 
 const isLeft = (listing: string) => !/"(node|MainThread|weave[^"]*)"|weave_dns/.test(listing);
 
+test("names return if the datapath process was too slow to hand the sockets over", async () => {
+  const inside = await watchedContainer("late");
+  const [datapath] = (await pidsOf("datapath")) as [number];
+  process.kill(datapath, "SIGSTOP");
+  try {
+    await labKill(lab.name, "h1", "router");
+    const state = await readLab(lab.name);
+    await startRouter(state, hostNamed(state, "h1"));
+    const hasFailedToBind = () =>
+      lab
+        .client("h1")
+        .call("GET /v1/ready")
+        .then(
+          ({ checks }) => checks.some(({ detail }) => detail.includes("cannot bind")),
+          () => false,
+        );
+    await until(hasFailedToBind, { what: "the router to go on without the sockets", everyMs: 200 });
+  } finally {
+    process.kill(datapath, "SIGCONT");
+  }
+  await ready();
+  await until(async () => /"(node|MainThread)".*weave_dns/s.test(await inside()), { what: "the container's server" });
+  await allWork();
+});
+
 const waitingByTcp = `
 import socket, sys
 connection = socket.create_connection((sys.argv[1], 53))
