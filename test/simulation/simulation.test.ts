@@ -104,10 +104,9 @@ describe("a mesh of simulated hosts", () => {
     },
   );
 
-  it.runIf(full)("keeps every rule in large meshes, which are seldom drawn", { timeout: 20 * minutes }, async () => {
-    const jobs = Array.from({ length: 2 * (hostsMax - 8) }, (_, index): SeedJob => {
-      return { seed: index + 1, hosts: 9 + (index >> 1), crypto: "stand-in" };
-    });
+  it("keeps every rule in large meshes, which are seldom drawn", { timeout: 20 * minutes }, async () => {
+    const sizes = full ? Array.from({ length: 2 * (hostsMax - 8) }, (_, at) => 9 + (at >> 1)) : [9, 10, 12, 14, 16, 20];
+    const jobs = sizes.map((hosts, index): SeedJob => ({ seed: index + 1, hosts, crypto: "stand-in" }));
     expect((await failuresOf(jobs)).failures).toEqual([]);
   });
 
