@@ -33,7 +33,7 @@ import { ownershipMessage } from "./ownership-table.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 import type { FromProcess, PeerCounters, ToProcess } from "./process-messages.ts";
 import { ProcessTables } from "./process-tables.ts";
-import { isMissing, Reunion } from "./reunion.ts";
+import { hasOrdinaryLink, isMissing, Reunion } from "./reunion.ts";
 import { type FastPathOffers, SessionControl } from "./session-control.ts";
 import type { HandshakeDeps } from "./session-handshake.ts";
 import { type Overlay, tablesOf, withOwnShortIds } from "./tables.ts";
@@ -305,7 +305,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (!heard || !this.#shown) return;
     if (heard.isNew) this.#overlayReceived(this.#shown);
     const peer = this.#peers.get(heard.peer);
-    if (!peer) return;
+    // A neighbour's handshakes come by its connection, so these may be from a copy of it.
+    if (!peer || hasOrdinaryLink(peer.peer)) return;
     if (heard.isNew) this.#event("info", "peer-found", { peer: peer.peer.id, address: formatEndpoint(probe.endpoint) });
     if (heard.payload) this.#sessions.received(this.#now, peer, heard.payload);
     // The peer may have lost the sessions that we still have.

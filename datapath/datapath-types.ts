@@ -98,6 +98,8 @@ export interface DatapathDeps {
   readonly isMember: (peer: PeerKey) => boolean;
   /** False for a member that has left the mesh, and for an ephemeral one whose time is over. */
   readonly mayReturn: (peer: PeerKey, absentMs: Millis) => boolean;
+  /** Another running host has our key. */
+  readonly isFenced: () => boolean;
   /** The numbers of the networks that an admin confined the member to; undefined: all. */
   readonly networksOf: (peer: PeerKey) => readonly number[] | undefined;
 }

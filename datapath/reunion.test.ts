@@ -91,6 +91,25 @@ it("an ejected host gets no answer and no request", () => {
   expect(a.process!.log.findLast(({ kind }) => kind === "probe-indexes")).toMatchObject({ indexes: [] });
 });
 
+it("a fenced host sends no requests", () => {
+  const { mesh, a, boot } = parted();
+  mesh.fenced.add(a);
+  boot(a);
+  mesh.run(60_000);
+  expect(mesh.probes).toEqual([]);
+});
+
+it("a copy of a neighbour gets no session by probes", () => {
+  const { mesh, a, b, boot, talk } = parted();
+  boot(a);
+  mesh.showOverlay(a);
+  b.address = "10.9.9.9";
+  boot(b);
+  mesh.run(10_000);
+  expect(mesh.probes.some(({ from }) => from === a)).toBe(true);
+  expect(talk()).not.toContain("sent");
+});
+
 it("replayed probes cause no meeting, no check of a signature, and no more bytes than they have", () => {
   let checks = 0;
   const verify: typeof standInCrypto.verify = (...words) => ++checks > 0 && standInCrypto.verify(...words);

@@ -160,11 +160,16 @@ export class Reunion {
     if (!this.#deps.isMember(contact.peer) || !this.#deps.mayReturn(contact.peer, absentMs)) {
       this.#contacts.forget(contact.peer);
       this.#absences.delete(contact.peer);
-    } else if (absence.requestAt <= now && this.#deps.isMember(this.#identity.key)) {
+    } else if (absence.requestAt <= now && this.#maySeek) {
       absence.requestAt = now + Math.min(intervalMsMax, Math.max(intervalMsMin, absentMs / 5));
       const request = { kind: "request", echo: new Uint8Array(cookieBytes), content: none } as const;
       this.#send(now, contact, { endpoint: contact.endpoint }, request);
     }
+  }
+
+  /** A copy of a host has the keys of its pairs, and would take its sessions. */
+  get #maySeek(): boolean {
+    return this.#deps.isMember(this.#identity.key) && !this.#deps.isFenced();
   }
 
   #meet(now: Millis, peer: PeerKey, way: Way, { kind, shortId, cookie, echo, content }: Probe): Heard | undefined {

@@ -156,6 +156,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     return this.#known.topology.records.get(peer)?.withdrawn === true;
   }
 
+  get isFenced(): boolean {
+    return this.#fence.cause !== undefined;
+  }
+
   isNeighbour(peer: PeerKey): boolean {
     return this.#neighbours.active.has(peer);
   }

@@ -98,6 +98,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
       isMember: (peer) => members.isMember(peer),
       mayReturn: (peer, absentMs) =>
         !mesh.hasLeft(peer) && absentMs < 1_000 * (members.termsOf(peer).ephemeralSeconds ?? Infinity),
+      isFenced: () => mesh.isFenced,
       networksOf: (peer) => members.termsOf(peer).networks?.map(({ number }) => number),
     },
     {

@@ -44,14 +44,15 @@ export class ToyMesh {
   readonly random: Random;
   weather: Weather = calm;
   readonly ejected = new Set<PeerKey>();
+  readonly fenced = new Set<ToyHost>();
   absenceMsMax = Number.POSITIVE_INFINITY;
   /** Every probe that was ever sent. */
   readonly probes: { readonly at: number; readonly from: ToyHost; readonly probe: ProbeMessage }[] = [];
   /** Every payload that was ever sent, for replays. */
   readonly carried: { readonly from: PeerKey; readonly to: PeerKey; readonly payload: Uint8Array }[] = [];
-  /** Peers whose control connections do not exist: their first hop is another. */
   /** Applies to routers that start from now on. */
   fastPath: FastPathOptions | undefined;
+  /** False for peers whose control connections do not exist: their first hop is another. */
   isNeighbour: (a: number, b: number) => boolean = () => true;
   /** The host that all others dialled. */
   server: ToyHost | undefined;
@@ -99,6 +100,7 @@ export class ToyMesh {
         isMember: (peer) => !this.ejected.has(peer),
         durable: { get: (key) => host.disk.get(key), keys: () => [...host.disk.keys()] },
         mayReturn: (_, absentMs) => absentMs < this.absenceMsMax,
+        isFenced: () => this.fenced.has(host),
         networksOf: () => undefined,
       },
       {
