@@ -13,7 +13,7 @@ interface Owned {
   readonly mesh: string | undefined;
   /** By its own ring. */
   readonly ranges: readonly Range[];
-  /** False while it checks its store, and after its ejection. */
+  /** False while it checks its store or is fenced, and after its ejection. */
   readonly assigns: boolean;
 }
 
@@ -89,7 +89,9 @@ function ownedBy(host: Host): Owned {
   const ipam = host.ipam;
   if (!ipam?.meshId) return nothing;
   const mesh = toHex(ipam.meshId);
-  const assigns = (ipam.state === "ready" || ipam.state === "unconfirmed") && !(host.ejected && host.leaving);
+  // `workload.ts` checks that a fenced host assigns nothing. It checks its store when the fence lifts, and is compared again then.
+  const mayAssign = !host.fenced && !(host.ejected && host.leaving);
+  const assigns = mayAssign && (ipam.state === "ready" || ipam.state === "unconfirmed");
   return { mesh, ranges: ipam.owned, assigns };
 }
 

@@ -84,3 +84,26 @@ it("a value that a restored host shares is not displaced by one that it forgot",
   run(20_000);
   for (const { router } of world.hosts) expect(router?.values.get("common/0")).toEqual(Uint8Array.of(3));
 });
+
+it("a dismissed admin that is fenced gives the addresses of its void token again when the fence lifts", async () => {
+  const spare = { spare: true } as const;
+  const outcome = await outcomeOf({ hosts: [{}, {}, {}, spare, spare], healAt: 23_000 }, [
+    { at: 3_000, fault: { kind: "clone", host: 1, onto: 3, forMs: 13_000 } },
+    { at: 9_000, work: { kind: "recover", host: 1, dismisses: true } },
+    { at: 10_000, work: { kind: "attach", host: 2, container: "c0" } },
+    { at: 12_000, fault: { kind: "clone", host: 0, onto: 4, forMs: 10_000 } },
+  ]);
+  expect(outcome.violations).toEqual([]);
+});
+
+it("a container keeps its address although a clone starts while its host checks its store", async () => {
+  const outcome = await outcomeOf({ hosts: [{}, {}, { spare: true, targets: ["h2"] }], healAt: 20_000 }, [
+    { at: 3_000, work: { kind: "attach", host: 0, container: "c0" } },
+    { at: 4_000, fault: { kind: "partition", groups: [[0], [1, 2]], forMs: 5_000 } },
+    { at: 5_000, fault: { kind: "lost-sync", host: 0, slowMs: 20, forMs: 500 } },
+    { at: 8_000, work: { kind: "attach", host: 0, container: "c0" } },
+    { at: 8_000, fault: { kind: "clone", host: 0, onto: 2, forMs: 8_000 } },
+    { at: 8_100, work: { kind: "attach", host: 2, container: "n0" } },
+  ]);
+  expect(outcome.violations).toEqual([]);
+});

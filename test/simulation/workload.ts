@@ -96,7 +96,9 @@ export class Workload {
     const host = this.#world.host(piece.host);
     const address = this.#world.ledger.heldBy(piece);
     const isKnown = host.ipam?.allocations.some(({ addresses }) => addresses.some((one) => one.address === address));
-    if (piece.kind !== "attach" || address === undefined || isKnown !== false) {
+    // A store that is still checked may turn out to be older than that of a clone.
+    const isCertain = isKnown !== false && host.ipam?.state !== "confirming";
+    if (piece.kind !== "attach" || address === undefined || isCertain) {
       ask();
       return;
     }
