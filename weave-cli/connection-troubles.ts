@@ -67,6 +67,11 @@ export function removalOf(connection: ConnectionView, status: StatusView): strin
   return host ? `weave host rm ${host} (on an admin)` : `weave connect --remove ${connection.remote}`;
 }
 
+/** Beside this attempt by TCP, the host has a control connection by datagrams. */
+export function hasDatagramLink({ id }: ConnectionView, { connections }: StatusView): boolean {
+  return connections.some((one) => one.id === id && one.state === "established" && isDatagramLink(one.remote));
+}
+
 /** The host is reachable through others, so it is running. */
 export function isReachable({ id }: ConnectionView, { peers }: StatusView): boolean {
   return peers.some((peer) => peer.id === id && peer.reachable);

@@ -10,7 +10,7 @@ import type {
   StatusView,
   TrafficView,
 } from "../api/status.ts";
-import { agoText, areBehindNats, isBeyondTunnel, isReachable } from "./connection-troubles.ts";
+import { agoText, areBehindNats, hasDatagramLink, isBeyondTunnel, isReachable } from "./connection-troubles.ts";
 import { relayingText } from "./relay-text.ts";
 import { bytes, duration, labelled, roundTrip, table } from "./render.ts";
 import { carrierNames } from "./routes-text.ts";
@@ -78,7 +78,11 @@ export function connectionsText(status: StatusView): string {
     const data = datapath.peers.find((one) => one.id === id);
     if (state === "established" || state === "stale")
       return [...start, state, ...connectionDetail(connection, data && pathTo(data))];
-    if ((state === "retrying" || state === "connecting") && isReachable(connection, status)) {
+    if (
+      (state === "retrying" || state === "connecting") &&
+      isReachable(connection, status) &&
+      !hasDatagramLink(connection, status)
+    ) {
       if (isBeyondTunnel(connection, status))
         return [...start, "indirect", "other hosts connect the routers: one of the two uses a proxy or tls://"];
       const isNormal = areBehindNats({ ...connection, state: "retrying" }, status);

@@ -1,7 +1,8 @@
 /** Probes weave's port in this host's firewall: TCP and UDP, from and to each other host. No probe leaves the host. */
-import type { StatusView } from "../../api/status.ts";
+import type { ConnectionView, StatusView } from "../../api/status.ts";
 import { formatIpv4, parseHostPort, parseIpv4 } from "../../base/address.ts";
 import { isIp, type Prefix, prefixContains } from "../../base/ip.ts";
+import { isDatagramLink } from "../../base/link-address.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
 import { possibleUnderlayAddresses } from "../../host/underlay-devices.ts";
@@ -42,8 +43,13 @@ export async function hostProbeFindings(
 /** A firewall may exclude a host that only others lead to, if its address is private to another site. */
 function isNeeded({ isConnected, isCutOff, address }: Way, { peers }: StatusView): boolean {
   const peer = peers.find(({ underlay }) => parseHostPort(underlay ?? "", 0)?.host === address);
-  const isDialled = peer?.connections.some(({ outbound }) => !outbound) === true;
+  const isDialled = peer?.connections.some(wasAccepted) === true;
   return isConnected || (isCutOff && (isDialled || !isPrivate(address)));
+}
+
+/** The other end dialled. A connection by datagrams passes a closed port, whichever end began it. */
+function wasAccepted({ outbound, remote }: Pick<ConnectionView, "outbound" | "remote">): boolean {
+  return !outbound && !isDatagramLink(remote);
 }
 
 function isPrivate(address: string): boolean {
@@ -51,10 +57,9 @@ function isPrivate(address: string): boolean {
 }
 
 /** Such a host needs no open port, because it begins all its connections. Without any connection, its address decides. */
-async function isBehindNat(status: StatusView | undefined): Promise<boolean> {
+export async function isBehindNat(status: StatusView | undefined): Promise<boolean> {
   const established = (status?.connections ?? []).filter(({ state }) => state === "established");
-  if (established.length > 0)
-    return established.every(({ outbound }) => outbound) && established.some(({ translated }) => translated);
+  if (established.length > 0) return !established.some(wasAccepted) && established.some(({ translated }) => translated);
   const isFirstHost = status?.targets.length === 0;
   return !isFirstHost && isPrivate((await routeTo(outsideAddress))?.source ?? "");
 }

@@ -7,7 +7,7 @@ import type { TraceView } from "../../api/diagnosis.ts";
 import { hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView, PeerView, StatusView } from "../../api/status.ts";
 import { parseHostPort } from "../../base/address.ts";
-import { isTunnelLink } from "../../base/link-address.ts";
+import { isDatagramLink, isTunnelLink, linkAddress } from "../../base/link-address.ts";
 import { needsTunnel } from "../connection-troubles.ts";
 import type { Way } from "./probe-ways.ts";
 
@@ -49,15 +49,17 @@ function wayTo(peer: PeerView, { connections, datapath, router }: StatusView, pr
   };
 }
 
-/** Undefined for a host behind a NAT, which no host can dial. */
+/** Undefined for a host behind a NAT, which no host can dial, and for a connection by datagrams, which nobody dialled. */
 function portOf(connection: ConnectionView | undefined, port: number | undefined): number | undefined {
-  return connection === undefined || (!connection.outbound && connection.translated === true) ? undefined : port;
+  if (connection === undefined || isDatagramLink(connection.remote)) return undefined;
+  return !connection.outbound && connection.translated === true ? undefined : port;
 }
 
 /** This host's addresses, as other hosts see them. */
 export function seenAt({ peers, router }: StatusView): readonly string[] {
   const links = peers.flatMap(({ connections }) => connections.filter(({ id }) => id === router.id));
-  return [...new Set(links.flatMap(({ remote }) => parseHostPort(remote, defaultPort)?.host ?? []))];
+  const seen = links.filter(({ remote }) => !isTunnelLink(remote)).map(({ remote }) => linkAddress(remote));
+  return [...new Set(seen.flatMap((address) => parseHostPort(address, defaultPort)?.host ?? []))];
 }
 
 /** `targets` are written as in weave.conf. */

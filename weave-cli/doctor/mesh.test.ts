@@ -150,6 +150,14 @@ test("two hosts behind NATs need no connection with each other, others do", () =
   expect(troubles(facts({}, { peers, connections: [retrying, { ...hidden, translated: false }] }))).toHaveLength(1);
 });
 
+test("a host that refuses TCP and has a connection by datagrams is not said to depend on others", () => {
+  const peers = [{ id: "02:h4", reachable: true, connections: [] }];
+  const standing = connection({ state: "established", remote: "10.0.0.4 (datagrams)" });
+  const connections = [connection({ state: "retrying" }), standing];
+  const found = meshFindings(facts({}, { peers, connections })).find(({ code }) => code === "connection");
+  expect(found?.why).toContain("connected by datagrams");
+});
+
 test("a host is behind a NAT when only hosts of its own site dial it", () => {
   const retrying = connection({ state: "retrying" });
   const connections = [retrying, { id: "02:server", state: "established", outbound: true, translated: true }];

@@ -13,6 +13,7 @@ import {
   failedInTunnel,
   failingConnections,
   failureText,
+  hasDatagramLink,
   isReachable,
   needsTunnel,
   removalOf,
@@ -208,7 +209,9 @@ function connectionFinding(connection: ConnectionView, status: StatusView): Find
     return warn(
       "connection",
       what,
-      "the host runs, but only other hosts lead to it",
+      hasDatagramLink(connection, status)
+        ? "the routers are connected by datagrams, so they depend on UDP"
+        : "the host runs, but only other hosts lead to it",
       `allow TCP ${status.router.port} between the two hosts`,
     );
   return warn(
