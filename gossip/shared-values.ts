@@ -318,7 +318,8 @@ function keptOrReported({ name }: Named, outputs: readonly SharedValuesOutput[])
 const notAdmin: Refusal = {
   kind: "refused",
   code: "NOT_AN_ADMIN",
-  message: "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin",
+  message:
+    "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin. If none is left, run weave recover first",
 };
 const confined: Refusal = {
   kind: "refused",

@@ -111,7 +111,7 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
     await send().catch(async (error: WeaveError) => {
       if (error.code !== "HOST_IS_ADMIN") throw error;
       if (hasPhrase) {
-        note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase`);
+        note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase, and leaves this host an admin`);
         phrase ??= await readPhrase(options);
       }
       await client.call("POST /v1/members/recover", { ...(phrase !== undefined && { phrase }), dismiss: [peer] });

@@ -61,16 +61,7 @@ export class Admin {
     if (request.kind === "recover")
       return this.#recover(request.recoveryKey ?? this.#context.password, request.dismiss);
     if (this.#mayAppointItself && !this.#hasPlace) return noPlace;
-    if (!this.#membership.isAdmin(this.#self) && !this.#mayAppointItself) {
-      if (request.kind === "eject" && this.#context.joinsByKey) {
-        return refused(
-          "NOT_AN_ADMIN",
-          "this host is not an admin. In Kubernetes, run `kubectl delete node NAME` to eject a host",
-        );
-      }
-      const names = this.#membership.admins().map(({ value }) => this.#membership.nameOf(value.peer));
-      return refused("NOT_AN_ADMIN", `this host is not an admin: run the command on ${names.join(" or ") || "one"}`);
-    }
+    if (!this.#membership.isAdmin(this.#self) && !this.#mayAppointItself) return this.#refusalOfOrdinaryHost(request);
     switch (request.kind) {
       case "invite":
         return this.#invite(request);
@@ -85,6 +76,26 @@ export class Admin {
       case "confine":
         return this.#confine(request);
     }
+  }
+
+  #refusalOfOrdinaryHost(request: AdminRequest): MembersReply {
+    if (request.kind === "eject" && this.#context.joinsByKey) {
+      return refused(
+        "NOT_AN_ADMIN",
+        "this host is not an admin. In Kubernetes, run `kubectl delete node NAME` to eject a host",
+      );
+    }
+    const names = this.#membership.admins().map(({ value }) => this.#membership.nameOf(value.peer));
+    const text = `this host is not an admin: run the command on ${names.join(" or ") || "one"}`;
+    const hasAdmin = this.#membership.presentAdmins(this.#context.present).length > 0;
+    // An ejected host reaches no admin either.
+    if (hasAdmin || !this.#membership.isMember(this.#self)) return refused("NOT_AN_ADMIN", text);
+    // The dismissal makes this host an admin, so it is all that the ejection of a lost admin needs.
+    if (request.kind === "eject" && this.#membership.isAdmin(request.peer)) return mustBeDismissed(request);
+    return refused(
+      "NOT_AN_ADMIN",
+      `${text}. No admin is reachable now. To make this host one, run weave recover, which needs the recovery phrase`,
+    );
   }
 
   /** A mesh has few places for admins, so a host with the password takes one only when it has something to sign. */
@@ -223,8 +234,7 @@ export class Admin {
     const { keepsToken = false } = host;
     if (host.peer === this.#self)
       return refused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
-    if (this.#membership.isAdmin(host.peer))
-      return refused("HOST_IS_ADMIN", `${host.name} is an admin: dismiss it first with weave recover --dismiss HOST`);
+    if (this.#membership.isAdmin(host.peer)) return mustBeDismissed(host);
     let cancelled = done;
     // First the invitation: after a crash in between, the host must not return with it under a new key.
     for (const { statement } of keepsToken ? [] : this.#membership.statementsAbout(host.peer)) {
@@ -328,4 +338,8 @@ function renamed(statement: HostStatement, name: string): HostStatement {
 
 function without(key: PeerKey): InvitationsChange {
   return (open) => open.filter((one) => one.key !== key);
+}
+
+function mustBeDismissed({ name }: NamedPeer): MembersReply {
+  return refused("HOST_IS_ADMIN", `${name} is an admin: dismiss it first with weave recover --dismiss HOST`);
 }

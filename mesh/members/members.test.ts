@@ -194,6 +194,30 @@ test("an ejected host is refused by all that know of it, with the records that s
   expect(second.request({ kind: "eject", peer: admin.key, name: "h1", releaseSeconds: 0 })).toBe("NOT_AN_ADMIN");
 });
 
+test("while no admin is reachable, refusals name the recovery", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const home = new Host(2, { join: invite(admin) });
+  home.meet(admin);
+  admin.wait();
+  home.exchange(admin);
+  const refusal = (body: MembersRequest) => {
+    const code = home.request(body);
+    return [code, JSON.stringify(home.sent.findLast(({ kind }) => kind === "reply")).includes("weave recover")];
+  };
+  const invitation = { kind: "invite", secret: new Uint8Array(16), uses: 1, seconds: 60 } as const;
+  const removal = { kind: "eject", peer: admin.key, name: "h1", releaseSeconds: 0 } as const;
+  home.members.step(0, { kind: "peers", present: new Set([admin.key]) });
+  expect(refusal(invitation)).toEqual(["NOT_AN_ADMIN", false]);
+  expect(refusal(removal)).toEqual(["NOT_AN_ADMIN", false]);
+  home.members.step(0, { kind: "peers", present: new Set() });
+  expect(refusal(invitation)).toEqual(["NOT_AN_ADMIN", true]);
+  // At this code `weave host rm` asks for the phrase, and continues with the next two requests.
+  expect(refusal(removal)).toEqual(["HOST_IS_ADMIN", true]);
+  expect(home.request({ kind: "recover", recoveryKey, dismiss: [admin.key] })).toBe("done");
+  expect(home.request(removal)).toBe("done");
+  expect(home.request(invitation)).toBe("done");
+});
+
 test("the recovery key makes another admin; the hosts of the dismissed one stay", () => {
   const admin = new Host(1, { found: recoveryKey });
   const join = invite(admin, 10);
