@@ -46,19 +46,25 @@ async function show(view: string | undefined, options: StatusOptions): Promise<v
   if (view === undefined) return print(output, await summaryOf(client), summaryText);
   // Weave Net's name for `weave dns ls`.
   if (view === "dns") return (await import("./dns.ts")).list(options);
-  if (view === "multicast") return print(output, await client.call("GET /v1/multicast"), multicastText);
+  if (view === "multicast") return print(output, await awaitRouter(client.call("GET /v1/multicast")), multicastText);
   if (!isPart(view)) {
     throw invalidField("view", `unknown view ${view}. Use multicast, ${Object.keys(renderers).join(", ")}`);
   }
-  const whole = await client.call("GET /v1/status");
+  const whole = await awaitRouter(client.call("GET /v1/status"));
   if (output.json) print(output, whole[view], () => "");
   else print(output, whole, renderers[view]);
 }
 
 async function summaryOf(client: WeaveClient): Promise<Summary> {
-  // First, because its probes bring the rest up to date.
+  // A quick question tells a router that hangs from probes that take long.
+  await awaitRouter(client.call("GET /v1/ready"));
+  // Before the others, because its probes bring the rest up to date.
   const hosts = await withProgress("probing the paths to other hosts", client.call("GET /v1/hosts"));
   return { ...(await client.call("GET /v1/ready")), hosts, ...(await client.call("GET /v1/status")) };
+}
+
+function awaitRouter<T>(answer: Promise<T>): Promise<T> {
+  return withProgress("waiting for the router to answer", answer);
 }
 
 function isPart(view: string): view is Part {
