@@ -44,7 +44,9 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
       if (isSmall) [silent] = await Promise.all([awaitAnswersOrLoss(parts, hosts), probePaths(parts)]);
       else await askHosts(parts, hosts);
       const descriptionOf = await descriptionsSince(parts, since);
-      return hostsView(drive.status(), descriptionOf, parts.containers(), silent);
+      const status = drive.status();
+      const unproven = isSmall ? unprovenPaths(status, since).map(({ key }) => key) : [];
+      return hostsView(status, descriptionOf, parts.containers(), { silent, unproven });
     },
     "GET /v1/hosts/containers": () => {
       const [status, containers] = [drive.status(), parts.containers()];

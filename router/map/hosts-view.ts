@@ -29,12 +29,15 @@ export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["
   return (peer) => pathTo(datapathPeerView(peer, datapath, { now: datapath.asOf, mtu: 0, fastPath: null }, named));
 }
 
-/** `silent`: hosts that did not answer. Only its neighbours know that a router has ended: they keep its links while packets pass. */
+/**
+ * `silent`: hosts that did not answer. Only its neighbours know that a router has ended: they keep its links while packets pass.
+ * `unproven`: hosts whose path did not answer its probes.
+ */
 export function hostsView(
   status: RouterStatus,
   descriptionOf: (host: PeerKey) => Description | undefined,
   containers: ContainersByHost,
-  silent: readonly PeerKey[],
+  { silent, unproven }: Readonly<Record<"silent" | "unproven", readonly PeerKey[]>>,
 ): readonly HostView[] {
   const peers = new Map(status.datapath.peers.map((peer) => [peer.key, peer]));
   const pathOf = pathsIn(status);
@@ -44,8 +47,12 @@ export function hostsView(
     const measured = peer && pathOf(peer);
     const connected = isConnected(status, key) && !silent.includes(key);
     const hasPath = measured !== undefined && measured.path !== "idle" && measured.path !== "unreachable";
-    // A relay that was not measured does not prove that the host runs.
-    const works = hasPath && (connected || measured.rttMicros !== null);
+    // A relay that was not measured does not prove that the host runs, nor does a round trip from before it was lost.
+    const isProven =
+      measured?.path === "relayed"
+        ? measured.rttMicros !== null
+        : measured?.rttMicros !== null && !unproven.includes(key);
+    const works = hasPath && (connected || isProven);
     const said = connected ? descriptionOf(key) : undefined;
     return {
       ...named,
