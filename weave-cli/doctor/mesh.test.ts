@@ -161,7 +161,9 @@ test("a host that refuses TCP and has a connection by datagrams is not said to d
 test("a host is behind a NAT when only hosts of its own site dial it", () => {
   const retrying = connection({ state: "retrying" });
   const connections = [retrying, { id: "02:server", state: "established", outbound: true, translated: true }];
-  const dialledBy = (id: string) => [{ id: "02:h4", reachable: true, connections: [{ id, outbound: false }] }];
+  const dialledBy = (id: string) => [
+    { id: "02:h4", reachable: true, connections: [{ id, outbound: false, remote: "10.0.0.5" }] },
+  ];
   expect(troubles(facts({}, { peers: dialledBy("02:h5"), connections }))).toEqual([]);
   expect(troubles(facts({}, { peers: dialledBy("02:server"), connections }))).toHaveLength(1);
 });
