@@ -77,7 +77,9 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
 function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
   if (hosts === undefined) return [];
   const texts = dependenceTexts(hosts);
-  if (texts.length === 0) return [ok("single-host", "no two hosts depend on a single other host")];
+  const silent = hosts.filter(({ connected, ready, path }) => connected && ready === null && path !== "controller");
+  const proviso = silent.length === 0 ? "" : `; the paths of ${plural(silent.length, "host")} are unknown`;
+  if (texts.length === 0) return [ok("single-host", `no two hosts depend on a single other host${proviso}`)];
   const next = `forward TCP and UDP port ${status.router.port} to one host of each pair, or add a second host that both can reach`;
   return texts.map((text) => ({ ...ok("single-host", text), next }));
 }
