@@ -37,6 +37,12 @@ const blocksComparedMax = 16;
 /** Longer than a search for other space takes. */
 const preferenceRestMs: Millis = 60_000;
 
+/** A host that owns so many addresses of a subnet has its reserve. */
+const reserveMin = 16;
+/** Hosts take reserves only in subnets with so many addresses for each member. */
+const reserveRoomPerMember = 256;
+
+type ReserveRequest = Extract<IpamRequest, { readonly kind: "reserve" }>;
 type AllocateRequest = Extract<IpamRequest, { readonly kind: "allocate" }>;
 type ClaimRequest = Extract<IpamRequest, { readonly kind: "claim" }>;
 type Denial = Extract<SearchOutcome, { readonly kind: "denied" }>;
@@ -149,6 +155,8 @@ export class Allocator {
         return this.#replica.ring ? { ok: true, done: true } : undefined;
       case "allocate":
         return moment.left ? hasLeft : this.#allocate(moment, body);
+      case "reserve":
+        return moment.left ? hasLeft : this.#reserve(moment, body);
       case "claim":
         return moment.left ? hasLeft : this.#claim(moment, body);
     }
@@ -195,6 +203,21 @@ export class Allocator {
     const given = { address, prefixLength: subnet.prefixLength };
     this.#assigned.allocate(owner, given, lessee);
     return { ok: true, addresses: [given] };
+  }
+
+  #reserve(moment: Moment, { subnet, avoid }: ReserveRequest): IpamReply | undefined {
+    const range = this.#replica.ring?.genesis.cidr;
+    if (!range || !moment.mayGive) return undefined;
+    const wrong = wrongSubnet(subnet, range) ?? outsideNetworks(this.#terms, subnet);
+    if (wrong) return wrong;
+    const windows = preferredIn(subnet, avoid) ?? [rangeOf(subnet)];
+    const isRoomy = sizeOf(windows) >= reserveRoomPerMember * this.#replica.authority.members().length;
+    const hasEnough = sizeOf(windows.flatMap((window) => this.#ownedWithin(window))) >= reserveMin;
+    if (hasEnough) for (const searched of largestBlocks(windows)) this.#spaceRequests.end(searched);
+    if (hasEnough || !isRoomy || this.#terms.ephemeralSeconds !== undefined) return { ok: true, done: true };
+    const block = this.#emptiestBlock(windows, moment.present);
+    if (block === undefined) return refusal("IPAM_NO_SPACE", `no reachable host has space in ${formatCidr(subnet)}`);
+    return this.#failure(this.#search(moment, block), subnet);
   }
 
   #leasedIn(subnet: Cidr, { now }: Moment): Ipv4 | undefined {

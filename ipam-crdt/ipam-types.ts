@@ -98,6 +98,11 @@ export type IpamRequest =
       /** If another host holds the address for the same owner, the claim succeeds, and the reply has no address. */
       readonly isShared?: boolean;
     }
+  /**
+   * Gets space in `subnet`, outside `avoid`, before a container needs it. Assigns nothing. It does nothing on an ephemeral host, and in a
+   * small subnet, where the share of a host that is off would be missed.
+   */
+  | { readonly kind: "reserve"; readonly subnet: Cidr; readonly avoid: readonly Cidr[] }
   /** The floating addresses that this host's containers may use. Replaces the earlier list. */
   | { readonly kind: "borrow"; readonly addresses: readonly Ipv4[] }
   /** Replaces the lessee's leases. After their release the addresses go to others only by `claim`, or if there are no others. */

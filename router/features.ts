@@ -24,6 +24,7 @@ import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
 import { lanFeature } from "../features/lan/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
+import { addressReserveFeature } from "../features/networks/address-reserve.ts";
 import { Networks } from "../features/networks/host-networks.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { policyFeature } from "../features/policy/feature.ts";
@@ -97,6 +98,8 @@ export function featuresOf(
     dnsAddressFeature(context, config.dns, { networks }),
     entrances,
     hostAddress,
+    // A node gets no new pods without its cluster's server.
+    ...(config.isNode ? [] : [addressReserveFeature(context, networks)]),
     hostResolverFeature(context, () => (hostAddress.isInUse ? names.servedDomain() : undefined)),
     exposure,
     record,

@@ -69,7 +69,6 @@ beforeAll(async () => {
     homes.map(async (host) => {
       await sh(host, `weave join ${tokenIn(await sh(server, "weave invite"))}`);
       await sh(host, `docker load --quiet --input ${folder}/busybox.tar`);
-      await start(host, `web-${host}`);
     }),
   );
   const phrase = (await sh(server, "cat /var/lib/weave/recovery-phrase")).trim();
@@ -87,6 +86,8 @@ test("idle homes find a container that starts after the server's end", async () 
     await until(isDirect, { what: `the direct paths of ${host}`, everyMs: 500 });
   }
   await cutPower(server);
+  // The mesh's first containers: no home has needed an address from the server.
+  await Promise.all(homes.map((host) => start(host, `web-${host}`)));
   await start(office, "db");
   await finds(home, "db");
   await talk();
