@@ -93,7 +93,7 @@ describe.each<DataSuite>(["none", "nacl", "aes-256-gcm"])("the datapath between 
     });
     expect(summary).toContain(" 0% packet loss");
     const state = await until("the state", () => h1.messages.find((message) => message.kind === "state"));
-    expect(state).toMatchObject({ protocol: 4, shortId: 1, tap: "weave-tap", port: 6783 });
+    expect(state).toMatchObject({ protocol: 5, shortId: 1, tap: "weave-tap", port: 6783 });
     if (state.kind !== "state") throw new Error("unreachable");
     expect(state.sessions).toMatchObject([{ peer: 2, sending: true }]);
     expect(state.peers).toEqual([

@@ -166,16 +166,24 @@ describe("the ledger", () => {
   ];
 
   it("finds an address given twice, another address for the same owner, and a freed one given too soon", () => {
-    const ledger = new AddressLedger();
     const address = range.address + 7;
-    expect(ledger.give(0, a, address, range, false)).toBeUndefined();
-    expect(ledger.give(1, a, address, range, false)).toBeUndefined();
-    expect(ledger.give(2, b, address, range, false)).toMatch(/while h1\/c holds it/);
-    expect(ledger.give(3, a, address + 1, range, false)).toMatch(/is lost/);
-    expect(ledger.give(4, b, range.address, range, false)).toMatch(/no host's address/);
-    ledger.release(5, a);
-    expect(ledger.give(6, { host: 0, container: "d" }, address, range, false)).toMatch(/was freed by/);
-    expect(ledger.give(7, b, address, range, false)).toMatch(/was freed by/);
-    expect(ledger.give(60_005, b, address, range, false)).toBeUndefined();
+    // The ledger records a wrong answer too, so each case has its own.
+    const holding = () => {
+      const ledger = new AddressLedger();
+      expect(ledger.give(0, a, address, range, false)).toBeUndefined();
+      return ledger;
+    };
+    const released = () => {
+      const ledger = holding();
+      ledger.release(5, a);
+      return ledger;
+    };
+    expect(holding().give(1, a, address, range, false)).toBeUndefined();
+    expect(holding().give(2, b, address, range, false)).toMatch(/while h1\/c holds it/);
+    expect(holding().give(3, a, address + 1, range, false)).toMatch(/is lost/);
+    expect(holding().give(4, b, range.address, range, false)).toMatch(/no host's address/);
+    expect(released().give(6, { host: 0, container: "d" }, address, range, false)).toMatch(/was freed by/);
+    expect(released().give(7, b, address, range, false)).toMatch(/was freed by/);
+    expect(released().give(60_005, b, address, range, false)).toBeUndefined();
   });
 });
