@@ -114,7 +114,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/found:
     post:
-      summary: Found a mesh with a password now, without the hosts that are missing
+      summary: Found a mesh with a password without its missing hosts, or a mesh that lost its address records
       responses:
         "200":
           description: Success

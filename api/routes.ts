@@ -149,7 +149,7 @@ export const routes = {
     answer: done,
   },
   "POST /v1/found": {
-    summary: "Found a mesh with a password now, without the hosts that are missing",
+    summary: "Found a mesh with a password without its missing hosts, or a mesh that lost its address records",
     answer: v.object({ founded: about(v.boolean(), "False: the mesh was founded already.") }),
     errors: ["NOT_A_MEMBER"],
   },

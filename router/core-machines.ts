@@ -147,6 +147,11 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
           target,
           peer ? members.wasMember(peer) : mesh.isNeighbourAt(target),
         ]),
+      isAdmin: (host) => members.isAdmin(host),
+      isLive: (host) => {
+        const peer = mesh.view.peers.get(host);
+        return peer?.reachable === true && !peer.stale;
+      },
       hasRing: () => ipam.hasRing(),
       needsRing: () => ipam.needsRing(),
     },

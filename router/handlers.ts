@@ -35,6 +35,7 @@ import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 import type { Ends } from "./shutdown.ts";
 import { containersByHost, flowEnds } from "./status/directory-view.ts";
 import { explainView } from "./status/explain-view.ts";
+import { lostRingText } from "./status/ipam-text.ts";
 import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
 import { bridgeTrouble } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
@@ -132,7 +133,12 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
     "POST /v1/found": async () => {
       const { founding, ipam } = drive.status();
       if (!founding && !ipam.range)
-        throw apiError("NOT_A_MEMBER", "this host waits to join the mesh of its token. weave status shows why");
+        throw apiError(
+          "NOT_A_MEMBER",
+          "this host waits to join the mesh of its token. weave status shows why. If all other hosts are lost, run weave recover first",
+        );
+      if (founding?.isLost && founding.missing.length > 0)
+        throw apiError("NOT_A_MEMBER", lostRingText(founding.missing));
       await drive.request({ kind: "found" });
       await drive.request({ kind: "prime" });
       return { founded: founding !== undefined };

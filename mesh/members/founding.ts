@@ -8,6 +8,10 @@
  *
  * Two hosts with a common member never both found. That member stores admissions before it reports them, so one of its two reports
  * lists both hosts. The other host has then reported the same list, and only the lowest id of a list founds.
+ *
+ * A mesh with invitations has a ring from its first launch, but can lose every copy. Then only the user founds again, on an admin
+ * that reaches all ordinary members: one that is away may still have the ring. A lost admin is not awaited, because only a host with
+ * a ring can dismiss it.
  */
 import { type Cidr, networkOf } from "../../base/address.ts";
 import { bytesEqual, decodeSafely, plain } from "../../base/bytes.ts";
@@ -24,6 +28,9 @@ export interface FoundingDeps {
   members(): readonly { readonly key: PeerKey; readonly id: string; readonly name: string }[];
   /** Each target of this host, and whether a host of this mesh has answered there. */
   targets(): readonly (readonly [target: string, hasAnswered: boolean])[];
+  isAdmin(host: PeerKey): boolean;
+  /** Reachable now, and not only remembered from before a restart. */
+  isLive(host: PeerKey): boolean;
   hasRing(): boolean;
   /** A request waits for the first ring. */
   needsRing(): boolean;
@@ -58,6 +65,8 @@ export type FoundingStatus =
       readonly isAlone: boolean;
       /** Names of members that are not reachable, and silent targets of any host; at most `missingMax`. */
       readonly missing: readonly string[];
+      /** The mesh has invitations, so it had a ring before. */
+      readonly isLost?: true;
     }
   | undefined;
 
@@ -93,6 +102,7 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
   }
 
   step(now: Millis, input: FoundingInput): readonly FoundingOutput[] {
+    if (input.kind === "found" && this.#isLost && this.#awaitedMembers().length === 0) return [this.#found()];
     if (!this.#isActive) return [];
     switch (input.kind) {
       case "wake":
@@ -118,6 +128,7 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
   }
 
   status(): FoundingStatus {
+    if (this.#isLost) return { isAlone: false, missing: this.#awaitedMembers().slice(0, missingMax), isLost: true };
     if (!this.#isActive) return undefined;
     const members = this.#deps.members();
     const reachable = this.#reachable(members);
@@ -129,6 +140,16 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
 
   get #isActive(): boolean {
     return this.#options.hasPassword && !this.#deps.hasRing();
+  }
+
+  get #isLost(): boolean {
+    return !this.#options.hasPassword && !this.#deps.hasRing() && this.#deps.isAdmin(this.#options.self);
+  }
+
+  /** Names of the members that may still have the lost ring. */
+  #awaitedMembers(): readonly string[] {
+    const { members, isAdmin, isLive } = this.#deps;
+    return members().flatMap(({ key, name }) => (isAdmin(key) || isLive(key) ? [] : [name]));
   }
 
   #reconcile(now: Millis): readonly FoundingOutput[] {

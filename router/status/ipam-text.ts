@@ -5,6 +5,7 @@ import type { RouterStatus } from "./router-status.ts";
 /** Describes the state in a sentence, with a remedy if it needs one. */
 export function describeIpam({ ipam, founding, mesh }: Pick<RouterStatus, "ipam" | "founding" | "mesh">): string {
   if (mesh.fenced) return "this host gives no addresses while another host has its identity";
+  if (founding?.isLost) return lostRingText(founding.missing);
   const refusal = joinRefusalOf({ ipam, mesh });
   if (refusal !== undefined) return refusal;
   switch (ipam.state) {
@@ -25,6 +26,15 @@ export function describeIpam({ ipam, founding, mesh }: Pick<RouterStatus, "ipam"
       return `waiting for free addresses${unreachable ? "; some belong to hosts that are not reachable: remove dead hosts with weave host rm" : ""}`;
     }
   }
+}
+
+/** For an admin without a ring. `missing`: the members that it waits for. */
+export function lostRingText(missing: readonly string[]): string {
+  const remedy =
+    missing.length > 0
+      ? `Start ${missing.join(", ")}, which may have them. Remove hosts that are lost for good with weave host rm`
+      : "Start every host that still exists. Only if none of them shows a range in weave status, run `weave found` on one admin";
+  return `this host has no records of the mesh's addresses. ${remedy}`;
 }
 
 function foundingText(founding: RouterStatus["founding"]): string {

@@ -14,7 +14,8 @@ import { type Range, without } from "../../ipam-crdt/range.ts";
 import { Replica } from "../../ipam-crdt/replica.ts";
 import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
 import { tokenSecretBytes } from "../../mesh/members/invitation.ts";
-import type { HostStatus, MembersRequest } from "../../mesh/members/members-types.ts";
+import type { HostStatus } from "../../mesh/members/members-types.ts";
+import type { RouterRequest } from "../../router/core-types.ts";
 import type { AddressLedger } from "./address-ledger.ts";
 import { pick } from "./draw.ts";
 import type { Excuses } from "./excuses.ts";
@@ -159,6 +160,15 @@ export class Operator {
     for (const admin of this.#runningAdmins()) this.#reviewAdmin(admin);
     for (const [peer, ejection] of this.ejections) this.#reviewEjection(peer, ejection);
     for (const host of this.#world.hosts) if (this.#uninvited.has(host) || this.#needsToken(host)) this.invite(host);
+    this.#reviewRing();
+  }
+
+  /** Follows the advice of `weave status` on an admin when no host has a ring. */
+  #reviewRing(): void {
+    const { healed, runningHosts } = this.#world;
+    if (!healed || runningHosts.some((host) => !host.ejected && host.ipam?.range)) return;
+    const [admin] = this.#runningAdmins();
+    if (admin?.router?.status().founding?.isLost) this.#command(admin, { kind: "found" });
   }
 
   #reviewAdmin(admin: Host): void {
@@ -225,7 +235,7 @@ export class Operator {
     return admins.length > 0 ? pick(this.#random, admins) : undefined;
   }
 
-  #command(admin: Host, request: MembersRequest, done?: () => void): void {
+  #command(admin: Host, request: RouterRequest, done?: () => void): void {
     const world = this.#world;
     this.busyAt = world.time.now;
     admin.request(request, (reply) => {

@@ -5,6 +5,7 @@ import { standInCrypto } from "../../crypto/stand-in.ts";
 import { portNames } from "./features/machine.ts";
 import type { Host } from "./host.ts";
 import type { LaunchOptions } from "./host-deps.ts";
+import { shownOn } from "./operator.ts";
 import { inOwnTask } from "./promises.ts";
 import { type Outcome, play, type Step } from "./scenario.ts";
 import { World } from "./world.ts";
@@ -106,4 +107,37 @@ it("a container keeps its address although a clone starts while its host checks 
     { at: 8_100, work: { kind: "attach", host: 2, container: "n0" } },
   ]);
   expect(outcome.violations).toEqual([]);
+});
+
+it("a mesh that has lost every copy of its ring can found another", async () => {
+  const outcome = await outcomeOf({ hosts: [{}, {}], healAt: 12_000 }, [
+    { at: 110, fault: { kind: "snapshot", host: 1, containers: "gone", afterMs: 4_000, forMs: 2_000 } },
+    { at: 4_000, fault: { kind: "remove", host: 0, by: 1, afterMs: 4_000, leaves: false } },
+  ]);
+  expect(outcome).toMatchObject({ violations: [], eventsByName: { "ring-known": 4 } });
+});
+
+it("an admin without a ring does not found another while a member is away, and does not wait for a lost admin", () => {
+  const world = new World({ seed: 1, crypto: standInCrypto, launches: launchesOf([{}, {}, {}]) });
+  const [founder, heir, member] = world.hosts as readonly [Host, Host, Host];
+  const run = (forMs: number) => world.time.runUntil(world.time.now + forMs);
+  const foundOn = (host: Host) => {
+    host.request({ kind: "found" }, () => undefined);
+    run(1_000);
+    return host.ipam?.range !== undefined;
+  };
+  for (const host of world.hosts) world.launch(host);
+  run(8_000);
+  world.operator.start({ kind: "recover", host: heir.index, dismisses: false });
+  run(2_000);
+  for (const host of world.hosts) host.kill();
+  heir.disk.restore(new Map([...heir.disk.copy()].filter(([key]) => !key.startsWith("ipam/"))));
+  heir.start();
+  run(1_000);
+  expect(heir.router?.status().founding).toMatchObject({ isLost: true, missing: [member.name] });
+  expect(foundOn(heir)).toBe(false);
+  heir.request({ kind: "eject", peer: member.identity.key, name: member.name, releaseSeconds: 0 }, () => undefined);
+  run(1_000);
+  expect(shownOn(heir, founder.identity.key)?.state).toBe("admin");
+  expect(foundOn(heir)).toBe(true);
 });

@@ -136,7 +136,7 @@ export function addCommands(program: Command): void {
     usage: "found",
     summary: "Found a new mesh without waiting for missing hosts",
     details:
-      "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect.",
+      "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect. In a mesh with invitations, run it on an admin if no host has an address range any more.",
     examples: [["found", ""]],
   }).action(lazily(async () => (await import("../connect.ts")).found));
 
