@@ -5,7 +5,8 @@
  *
  * Convergence: which records a host keeps depends on the records that it was given, not on their order or repetition. A
  * record leaves only for newer ones: of the same key, or of another key that covers it; or because of a limit
- * (record-limits.ts). Anti-entropy repairs lost broadcasts (record-digest.ts).
+ * (record-limits.ts). Anti-entropy repairs lost broadcasts (record-digest.ts). It also returns a covered record, if the record
+ * that covered it was replaced by one that does not; until then the order matters.
  *
  * Epochs and versions are at most the time since 1970, plus a day because clocks differ. So a higher one is always
  * valid a moment later, and no member can make a record that nothing replaces.

@@ -74,6 +74,19 @@ test("addresses outside the range have no owner, also within the mesh's IPv6 pre
     expect(owns(address), address).toEqual(keys.map(() => undefined));
 });
 
+test("a usage record that only a replaced decision removed is accepted again", () => {
+  const decision = (author: number, epoch: number, owners: readonly number[]) => {
+    const listed = new Map(owners.map((at) => [ownerId(keys[at] as (typeof keys)[number]), 0]));
+    return ringOf([], author).write({ kind: "decision", owners: listed }, { epoch, version: 1 }).added;
+  };
+  const usage = ringOf([], 2).write({ kind: "usage", blocks: [], floating: [], borrowed: [] }).added;
+  const [without, withIt] = [decision(0, 1, [0]), decision(1, 3, [1, 2])];
+  const [lost, kept] = [ringOf([...usage, ...without, ...withIt]), ringOf([...usage, ...withIt, ...without])];
+  lost.merge(encodeRecords([...kept.records.records()]));
+  expect(lost.usages().size).toBe(1);
+  expect(shown(lost)).toBe(shown(kept));
+});
+
 describe("the ring", () => {
   it("is the same whatever the order, the repeats and the parts in which records come", () => {
     fc.assert(
