@@ -148,8 +148,8 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
 
   /** Names of the members that may still have the lost ring. */
   #awaitedMembers(): readonly string[] {
-    const { members, isAdmin, isLive } = this.#deps;
-    return members().flatMap(({ key, name }) => (isAdmin(key) || isLive(key) ? [] : [name]));
+    const deps = this.#deps;
+    return deps.members().flatMap(({ key, name }) => (deps.isAdmin(key) || deps.isLive(key) ? [] : [name]));
   }
 
   #reconcile(now: Millis): readonly FoundingOutput[] {
