@@ -127,7 +127,7 @@ export class KnownMesh {
     return this.#graph.hasDetour(this.#self, peer, (neighbour) => this.#active.has(neighbour));
   }
 
-  /** Those of `peers` to which no chain of TCP connections leads. A neighbour that is late or stale is no part of a chain. */
+  /** Returns the `peers` that no chain of TCP connections reaches. Late and stale neighbours do not count. */
   withoutTcpChain(peers: readonly PeerKey[]): ReadonlySet<PeerKey> {
     const isTcp = (peer: PeerKey) => this.#active.get(peer)?.isTcp === true;
     const isSilent = (peer: PeerKey) => this.#active.get(peer)?.isOverdue ?? this.own.isStale(peer);

@@ -89,7 +89,7 @@ export class LinkGraph {
   }
 
   /**
-   * Those of `peers` to which no chain of TCP connections leads from `self`. It begins at a neighbour that `isTcp`, and passes no peer
+   * Returns the `peers` that no chain of TCP connections reaches from `self`. A chain begins at a neighbour that `isTcp`, and passes no peer
    * that `isSilent`. Ends when all are found; O(links) at worst.
    */
   withoutTcpChain(

@@ -7,7 +7,7 @@ import { between, chance, pick } from "./draw.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import type { Scenario, Step } from "./scenario.ts";
 
-/** Of the scenarios that have the size and no limit of connections. */
+/** The share of scenarios with NATs, among those that have one of these sizes and no connection limit. */
 const share = 0.28;
 const sizes = { least: 3, most: 8 };
 

@@ -49,7 +49,7 @@ function wayTo(peer: PeerView, { connections, datapath, router }: StatusView, pr
   };
 }
 
-/** Undefined for a host behind a NAT, which no host can dial, and for a connection by datagrams, which nobody dialled. */
+/** The TCP port to dial. Undefined if the host is behind a NAT, or is connected by datagrams. */
 function portOf(connection: ConnectionView | undefined, port: number | undefined): number | undefined {
   if (connection === undefined || isDatagramLink(connection.remote)) return undefined;
   return !connection.outbound && connection.translated === true ? undefined : port;
