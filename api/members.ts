@@ -15,6 +15,7 @@ const terms = {
     "The only networks that a host may use. Null: all.",
   ),
   ephemeralSeconds: about(v.nullable(integer), "A host is ejected after it has been gone for so long. Null: never."),
+  cluster: about(v.nullable(v.string()), "The Kubernetes cluster of which a host is a node. Null: none."),
 };
 
 const MemberView = v.object({
@@ -70,6 +71,7 @@ export const InviteRequest = v.object({
   ephemeralSeconds: v.optional(
     about(wholeNumber(60, yearSeconds), "Its hosts are ejected after they have been gone for so long. Absent: never."),
   ),
+  cluster: v.optional(about(word, "Its hosts are the nodes of the Kubernetes cluster with this name.")),
   seconds: v.optional(about(wholeNumber(60, yearSeconds), "Until it expires."), defaultInvitation.hours * 3_600),
   addresses: v.optional(
     about(

@@ -180,7 +180,10 @@ paths:
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
                           description: "A host is ejected after it has been gone for so long. Null: never."
-                      required: [key, id, name, state, by, at, reachable, invitation, networks, ephemeralSeconds]
+                        cluster:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: "The Kubernetes cluster of which a host is a node. Null: none."
+                      required: [key, id, name, state, by, at, reachable, invitation, networks, ephemeralSeconds, cluster]
                   invitations:
                     type: array
                     items:
@@ -205,7 +208,10 @@ paths:
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
                           description: "A host is ejected after it has been gone for so long. Null: never."
-                      required: [id, by, uses, used, expires, networks, ephemeralSeconds]
+                        cluster:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: "The Kubernetes cluster of which a host is a node. Null: none."
+                      required: [id, by, uses, used, expires, networks, ephemeralSeconds, cluster]
                 required: [admission, fingerprint, admin, adminHeardMs, members, invitations]
         default:
           description: Failure
@@ -237,6 +243,11 @@ paths:
                   minimum: 60
                   maximum: 31622400
                   description: "Its hosts are ejected after they have been gone for so long. Absent: never."
+                cluster:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: Its hosts are the nodes of the Kubernetes cluster with this name.
                 seconds: {type: integer, minimum: 60, maximum: 31622400, description: Until it expires., default: 3600}
                 addresses:
                   type: array
@@ -280,7 +291,10 @@ paths:
                   ephemeralSeconds:
                     anyOf: [{type: integer}, {type: "null"}]
                     description: "A host is ejected after it has been gone for so long. Null: never."
-                required: [token, addresses, privateOnly, id, expires, networks, ephemeralSeconds]
+                  cluster:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: "The Kubernetes cluster of which a host is a node. Null: none."
+                required: [token, addresses, privateOnly, id, expires, networks, ephemeralSeconds, cluster]
         default:
           description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}

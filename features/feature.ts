@@ -151,6 +151,8 @@ export interface MeshContext extends SharingDeps {
   readonly isAdmin: (host: PeerKey) => boolean;
   /** Whether the host is a member that may use the network with this number. */
   readonly mayUseNetwork: (host: PeerKey, network: number) => boolean;
+  /** The Kubernetes cluster of which the host is a node, as an admin signed it; undefined: it is not a member, or not a node. O(1). */
+  readonly clusterOf: (host: PeerKey) => string | undefined;
   /** The only networks that this host may use, as an admin signed them; undefined: it may use all. */
   readonly confinement: () => readonly GrantedNetwork[] | undefined;
 }

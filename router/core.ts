@@ -172,6 +172,11 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     return this.#machines.members.mayUseNetwork(host, network);
   }
 
+  /** The cluster of which the host is a node; undefined: it is not a member, or not a node. */
+  clusterOf(host: PeerKey): string | undefined {
+    return this.#machines.members.clusterOf(host);
+  }
+
   /** The networks to which an admin confined the host; undefined: it did not. */
   confinementOf(host: PeerKey): readonly GrantedNetwork[] | undefined {
     return this.#machines.members.termsOf(host).networks;

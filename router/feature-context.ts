@@ -51,6 +51,7 @@ export function meshContextOf(
     members: () => core.status().members,
     isAdmin: (host) => core.isAdmin(host),
     mayUseNetwork: (host, network) => core.mayUseNetwork(host, network),
+    clusterOf: (host) => core.clusterOf(host),
     confinement: () => core.confinementOf(self),
   };
 }

@@ -21,6 +21,7 @@ export interface InviteOptions extends OutputOptions {
   readonly network?: readonly string[];
   /** A duration. */
   readonly ephemeral?: string;
+  readonly cluster?: string;
   readonly expires: string;
   readonly address?: readonly string[];
   readonly connect?: string;
@@ -40,6 +41,7 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
     seconds: secondsOf(options.expires, "expires"),
     addresses: options.address ?? [],
     networks: options.network ?? [],
+    ...(options.cluster !== undefined && { cluster: options.cluster }),
     ...(options.connect !== undefined && { connect: options.connect }),
     ...(options.ephemeral !== undefined && { ephemeralSeconds: secondsOf(options.ephemeral, "ephemeral") }),
   });
@@ -223,8 +225,18 @@ export function membersText({
 }: MembersView): string {
   const all = [...members, ...invitations];
   const [showsNetworks, showsEphemeral] = [all.some((one) => one.networks), all.some((one) => one.ephemeralSeconds)];
-  const termsHeadings = [...(showsNetworks ? ["NETWORKS"] : []), ...(showsEphemeral ? ["EPHEMERAL"] : [])];
-  const termsCells = ({ networks, ephemeralSeconds }: Pick<MemberView, "networks" | "ephemeralSeconds">) => [
+  const showsCluster = all.some((one) => one.cluster);
+  const termsHeadings = [
+    ...(showsCluster ? ["CLUSTER"] : []),
+    ...(showsNetworks ? ["NETWORKS"] : []),
+    ...(showsEphemeral ? ["EPHEMERAL"] : []),
+  ];
+  const termsCells = ({
+    networks,
+    ephemeralSeconds,
+    cluster,
+  }: Pick<MemberView, "networks" | "ephemeralSeconds" | "cluster">) => [
+    ...(showsCluster ? [cluster ?? ""] : []),
     ...(showsNetworks ? [networks === null ? "all" : networks.map(({ name }) => name).join(",") || "none"] : []),
     ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
   ];

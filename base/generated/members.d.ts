@@ -110,6 +110,7 @@ export namespace members {
         confined: boolean;
         networks: members.Network.$Properties[];
         ephemeralSeconds: number;
+        cluster: string;
         static encode(message: members.Terms.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Terms & members.Terms.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -120,6 +121,7 @@ export namespace members {
             confined?: (boolean|null);
             networks?: (members.Network.$Properties[]|null);
             ephemeralSeconds?: (number|null);
+            cluster?: (string|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Terms.$Properties;

@@ -454,6 +454,7 @@ export const members = $root.members = (() => {
         Terms.prototype.confined = false;
         Terms.prototype.networks = $util.emptyArray;
         Terms.prototype.ephemeralSeconds = 0;
+        Terms.prototype.cluster = "";
 
         Terms.encode = function (message, writer, _depth) {
             if (!writer)
@@ -469,6 +470,8 @@ export const members = $root.members = (() => {
                     $root.members.Network.encode(message.networks[i], writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.ephemeralSeconds != null && $Object.hasOwnProperty.call(message, "ephemeralSeconds") && message.ephemeralSeconds !== 0)
                 writer.uint32(24).uint32(message.ephemeralSeconds);
+            if (message.cluster != null && $Object.hasOwnProperty.call(message, "cluster") && message.cluster !== "")
+                writer.uint32(34).string(message.cluster);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -526,6 +529,15 @@ export const members = $root.members = (() => {
                             message.ephemeralSeconds = value;
                         else
                             delete message.ephemeralSeconds;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.cluster = value;
+                        else
+                            delete message.cluster;
                         continue;
                     }
                 }

@@ -148,7 +148,7 @@ export class Controller {
 
   async #admit(peer: AdminPeer): Promise<void> {
     for (const host of newcomers(this.#nodes.all(), peer.status().members.hosts)) {
-      await peer.request({ kind: "admit", ...host });
+      await peer.request({ kind: "admit", ...host, cluster: "kubernetes" });
       this.#options.report(event("info", "node-admitted", { node: host.name, key: host.peer }));
     }
   }

@@ -178,14 +178,18 @@ export class Admin {
     return done;
   }
 
-  #admit(host: NamedPeer): MembersReply {
+  #admit(host: Extract<AdminRequest, { readonly kind: "admit" }>): MembersReply {
     if (this.#membership.isMember(host.peer)) return done;
     if (this.#isFull() && this.#membership.standingOf(host.peer).state === "unknown") return full;
     // A host that returns may have lost its name. A new key belongs to a Node of Kubernetes, which must have the Node's name
     // even while its former key is a member.
     const statement = this.#statementOf(host);
     const isKnown = this.#membership.wasMember(host.peer);
-    this.#sign([isKnown ? renamed(statement, this.#membership.freeNameFor(host.peer, statement.name)) : statement]);
+    this.#sign([
+      isKnown
+        ? renamed(statement, this.#membership.freeNameFor(host.peer, statement.name))
+        : { ...statement, terms: { ...noTerms, cluster: host.cluster } },
+    ]);
     const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
     if (!ejection || this.#membership.isMember(host.peer)) return done;
     const admin = this.#membership.nameOf(ejection.author);

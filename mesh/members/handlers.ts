@@ -12,7 +12,7 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import { formatToken, invitationKeys, tokenSecretBytes } from "./invitation.ts";
 import type { MembersRequest, MembersStatus, NamedPeer } from "./members-types.ts";
 import { newRecoveryPhrase, recoveryKeyOf } from "./recovery-phrase.ts";
-import type { GrantedNetwork, Terms } from "./terms.ts";
+import { type GrantedNetwork, isClusterName, type Terms } from "./terms.ts";
 
 export interface TokenAddresses {
   /** `host:port`. */
@@ -55,11 +55,25 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
   const { crypto, random } = parts;
   return {
     "GET /v1/members": () => membersView(parts),
-    "POST /v1/members/invitations": async ({ uses, seconds, addresses, connect, networks, ephemeralSeconds }) => {
+    "POST /v1/members/invitations": async ({
+      uses,
+      seconds,
+      addresses,
+      connect,
+      networks,
+      ephemeralSeconds,
+      cluster,
+    }) => {
       const wrong = addresses.find((address) => parseTarget(address, 1) === undefined);
       if (wrong !== undefined)
         throw invalidField("addresses", `${wrong} is not a valid address. Use HOST, HOST:PORT or tls://NAME:PORT`);
-      const terms = { networks: networks.length > 0 ? grantsOf(parts, networks) : undefined, ephemeralSeconds };
+      if (cluster !== undefined && !isClusterName(cluster))
+        throw invalidField("cluster", `${cluster} is not a valid name. Use 1 to 63 lower-case letters, digits and -`);
+      const terms = {
+        networks: networks.length > 0 ? grantsOf(parts, networks) : undefined,
+        ephemeralSeconds,
+        cluster,
+      };
       if (connect !== undefined) await parts.checkTarget(connect);
       const secret = random.bytes(tokenSecretBytes);
       await parts.request({ kind: "invite", secret, uses, seconds, terms });
@@ -190,11 +204,12 @@ function grantsOf(parts: MembersOperations, names: readonly string[]): readonly 
   });
 }
 
-function termsView({ networks, ephemeralSeconds }: Terms): Pick<MemberView, "networks" | "ephemeralSeconds"> {
+function termsView({ networks, ephemeralSeconds, cluster }: Terms): Pick<MemberView, keyof Terms> {
   return {
     networks:
       networks?.map(({ name, number, subnet }) => ({ name, subnet: number === 0 ? null : formatCidr(subnet) })) ?? null,
     ephemeralSeconds: ephemeralSeconds ?? null,
+    cluster: cluster ?? null,
   };
 }
 

@@ -46,8 +46,8 @@ export type AdminRequest =
   | { readonly kind: "cancel-invitation"; readonly invitation: PeerKey }
   /** Its addresses are reclaimed after `releaseSeconds`. Without `keepsToken` its invitation is cancelled. */
   | ({ readonly kind: "eject"; readonly releaseSeconds: number; readonly keepsToken?: boolean } & NamedPeer)
-  /** Takes back an ejection by this host, or admits a host without an invitation. */
-  | ({ readonly kind: "admit" } & NamedPeer)
+  /** Takes back an ejection by this host, or admits a host without an invitation, as a node of `cluster`. */
+  | ({ readonly kind: "admit"; readonly cluster?: string } & NamedPeer)
   /** Gives a member another name. */
   | ({ readonly kind: "rename" } & NamedPeer)
   /** Replaces the networks that a member may use; undefined: all. */

@@ -149,6 +149,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return (isOfNext ? this.#next?.mesh : this.#mesh)?.membership.standingOf(peer).terms ?? noTerms;
   }
 
+  /** Undefined: the host is not a member, or not a node. */
+  clusterOf(peer: PeerKey): string | undefined {
+    return this.isMember(peer) ? this.termsOf(peer).cluster : undefined;
+  }
+
   /** False if the host is not a member, or is confined to other networks. O(its networks). */
   mayUseNetwork(peer: PeerKey, network: number): boolean {
     return this.isMember(peer) && (this.termsOf(peer).networks?.some(({ number }) => number === network) ?? true);

@@ -29,7 +29,7 @@ export interface Standing {
   readonly state: "admin" | "member" | "ejected" | "unknown";
   /** The records that prove the state to another host. */
   readonly proof: readonly MemberRecord[];
-  /** An admin has none. */
+  /** An admin has none but its cluster. */
   readonly terms: Terms;
 }
 
@@ -117,8 +117,10 @@ export class Membership {
   /** An ejection wins. The oldest admission names the admin that admitted the host first. */
   #findStanding(peer: PeerKey): Standing {
     const appointment = this.#appointments.get(peer);
-    if (appointment?.value.dismissed === false) return { state: "admin", proof: [appointment], terms: noTerms };
     const statements = this.statementsAbout(peer);
+    const terms = newestTerms(statements.map(({ statement }) => statement.value));
+    if (appointment?.value.dismissed === false)
+      return { state: "admin", proof: [appointment], terms: { ...noTerms, cluster: terms.cluster } };
     const [first] = statements.toSorted(
       ({ statement: a }, { statement: b }) =>
         Number(b.value.ejected) - Number(a.value.ejected) ||
@@ -132,7 +134,7 @@ export class Membership {
     return {
       state: first.statement.value.ejected ? "ejected" : "member",
       proof: [first.admin, first.statement],
-      terms: newestTerms(statements.map(({ statement }) => statement.value)),
+      terms,
     };
   }
 

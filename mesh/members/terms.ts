@@ -19,6 +19,8 @@ export interface Terms {
   readonly networks: readonly GrantedNetwork[] | undefined;
   /** An admin ejects the host after it has been gone for this time. Undefined: never. */
   readonly ephemeralSeconds: number | undefined;
+  /** The host is a node of the Kubernetes cluster with this name. This is the only proof of that. Undefined: it is not a node. */
+  readonly cluster?: string | undefined;
 }
 
 export const noTerms: Terms = { networks: undefined, ephemeralSeconds: undefined };
@@ -39,6 +41,8 @@ function stricter(a: Terms, b: Terms): Terms {
   return {
     networks: a.networks?.filter(isInB) ?? b.networks,
     ephemeralSeconds: times.length > 0 ? Math.min(...times) : undefined,
+    // Sorted, so that all hosts choose the same name whatever the order of the records.
+    cluster: [a.cluster, b.cluster].toSorted()[0],
   };
 }
 
@@ -55,18 +59,24 @@ export function grantsDefaultNetwork(networks: Terms["networks"]): boolean {
   return grantsNetwork(networks, 0);
 }
 
+/** A DNS label in lower case, like the name of a namespace. */
+export function isClusterName(text: string): boolean {
+  return /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(text);
+}
+
 /** Whether a record has room for the terms. */
 export function fitsRecord(terms: Terms): boolean {
   return wire.Terms.encode(termsOut(terms) ?? {}).finish().length <= termsBytesMax;
 }
 
 /** Null: there is nothing to encode. */
-export function termsOut({ networks, ephemeralSeconds }: Terms): wire.Terms.$Properties | null {
-  if (networks === undefined && ephemeralSeconds === undefined) return null;
+export function termsOut({ networks, ephemeralSeconds, cluster }: Terms): wire.Terms.$Properties | null {
+  if (networks === undefined && ephemeralSeconds === undefined && cluster === undefined) return null;
   return {
     confined: networks !== undefined,
     networks: (networks ?? []).map(({ name, number, subnet }) => ({ name, number, ...subnet })),
     ephemeralSeconds: ephemeralSeconds ?? 0,
+    ...(cluster !== undefined && { cluster }),
   };
 }
 
@@ -81,7 +91,9 @@ export function termsIn(terms: wire.Terms.$Properties | null | undefined): Terms
   const read = {
     networks: terms.confined === true ? networks : undefined,
     ephemeralSeconds: terms.ephemeralSeconds || undefined,
+    cluster: terms.cluster || undefined,
   };
+  if (read.cluster !== undefined && !isClusterName(read.cluster)) return undefined;
   return networks.every(isValid) && fitsRecord(read) ? read : undefined;
 }
 

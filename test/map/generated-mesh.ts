@@ -60,6 +60,7 @@ function membersOf(hosts: number, time: number): MembersView {
       invitation: null,
       networks: null,
       ephemeralSeconds: null,
+      cluster: null,
     })),
     invitations: [
       {
@@ -69,6 +70,7 @@ function membersOf(hosts: number, time: number): MembersView {
         used: 0,
         networks: null,
         ephemeralSeconds: null,
+        cluster: null,
         expires: seconds + 3_600,
       },
     ],

@@ -57,6 +57,7 @@ export function addCommands(program: Command): void {
         "1h",
       ),
     )
+    .option("--cluster <NAME>", "invite the nodes of a Kubernetes cluster, which gets this name in the mesh")
     .option("--expires <TIME>", "validity, such as 30m, 12h or 7d", `${defaultInvitation.hours}h`)
     .option(
       "--address <HOST:PORT>",
