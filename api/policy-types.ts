@@ -20,12 +20,16 @@ export interface PodObject {
   readonly addresses: readonly string[];
   /** Only the named ports. */
   readonly ports: readonly NamedPort[];
+  /** The annotation `weave.route`, unchecked, and cut after `routeLengthMax` + 1 characters. */
+  readonly route?: string;
   /** This and the next two only without Kubernetes. Addresses that it may use and its host does not own, such as floating ones. */
   readonly unprovenAddresses?: readonly string[];
   readonly ownNetworks?: readonly OwnNetwork[];
   /** The DNS servers that Docker's resolver asks from inside the container. */
   readonly resolvers?: readonly string[];
 }
+
+export const routeLengthMax = 1_024;
 
 /** A network of Docker's or podman's own that a container is on too. Policies do not cover it. */
 export interface OwnNetwork {

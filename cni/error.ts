@@ -50,6 +50,8 @@ const numbers: Readonly<Record<string, number>> = {
   FIELD_INVALID: 7,
   ADDRESS_INVALID: 7,
   EXPOSE_REFUSED: 7,
+  ROUTE_INVALID: 7,
+  ROUTE_REFUSED: 7,
   MAC_TAKEN: 7,
   HOST_INVALID_ARGUMENT: 7,
   IPAM_OUT_OF_RANGE: 7,

@@ -10,6 +10,7 @@ import type { Joining } from "../features/containers/attach.ts";
 import type { Gateways } from "../features/containers/gateway.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { displayName } from "../features/containers/row-writer.ts";
+import { defaultNetworkName } from "../features/networks/network.ts";
 import { recordTag } from "../host/attachment.ts";
 import { filterBridgedFrames } from "../host/bridged-frames.ts";
 import { bridgeOf } from "../host/network-devices.ts";
@@ -151,7 +152,10 @@ async function attach(
   // The gateway translates the addresses of Services and mapped ports, and must see the replies that the bridge carries.
   if (gateways.ipv4 !== undefined || gateways.ipv6 !== undefined) await filterBridgedFrames();
   const routes = routesBy(gateways, network, source);
-  const attachment = await overlay.containers.join(joiningOf(invocation, network, netns, source, routes), signal);
+  const joining = joiningOf(invocation, network, netns, source, routes);
+  const pod = (network.name ?? defaultNetworkName) === defaultNetworkName ? joining.row?.pod : undefined;
+  const podRoutes = pod === undefined ? undefined : await overlay.podRoutes(pod, signal);
+  const attachment = await overlay.containers.join({ ...joining, row: { ...joining.row, podRoutes } }, signal);
   void takeMacOfChain(invocation, overlay).catch(() => ignoreError("mac-of-cni-chain-is-optional"));
   const { hostInterface, hostMac, mac, ipv6 } = attachment;
   const addresses = network.ipFamily === "IPv6" ? [] : attachment.addresses;

@@ -46,6 +46,8 @@ export interface Attachment {
   readonly masquerade?: boolean | undefined;
   /** Its host forwards its packets by announced routes (gateway-routes.ts). */
   readonly usesRoutes?: boolean | undefined;
+  /** A pod's annotation: its node forwards its packets for these networks by announced routes. `0.0.0.0/0` is `default`. */
+  readonly podRoutes?: readonly string[] | undefined;
   /** The inner end is in the host's namespace: its runtime has not taken it into the container yet, or has brought it back. */
   readonly waits?: boolean | undefined;
   /** The kernel refused the gate's programs on its port (gate.ts). */

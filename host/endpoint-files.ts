@@ -31,6 +31,7 @@ export const AttachmentSchema = v.object({
   rank: v.optional(v.number()),
   masquerade: flag,
   usesRoutes: flag,
+  podRoutes: v.optional(v.array(v.string())),
   waits: flag,
   isUngated: flag,
   wayOut: v.optional(v.object({ port: v.string(), mac: v.string(), addresses: v.array(v.string()) })),

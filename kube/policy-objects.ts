@@ -2,13 +2,14 @@
  * Reduces the API server's objects to the fields that policies need: a few hundred bytes of a pod's ten kilobytes.
  * Policy ignores pods in the node's own network and pods that have ended.
  */
-import type {
-  ClusterPolicyObject,
-  NamedPort,
-  NamespaceObject,
-  NodeObject,
-  PodObject,
-  PolicyObject,
+import {
+  type ClusterPolicyObject,
+  type NamedPort,
+  type NamespaceObject,
+  type NodeObject,
+  type PodObject,
+  type PolicyObject,
+  routeLengthMax,
 } from "../api/policy-types.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { ClusterNetworkPolicy, KubeObject, NetworkPolicy, Pod } from "./objects.ts";
@@ -29,7 +30,8 @@ export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject> 
   const { phase, podIP, podIPs = podIP === undefined ? [] : [{ ip: podIP }] } = status;
   const isPod = spec.hostNetwork !== true && phase !== "Succeeded" && phase !== "Failed";
   const addresses = podIPs.map(({ ip }) => ip);
-  const object = { namespace, name, uid, labels, addresses, ports: namedPorts(spec) };
+  const route = metadata.annotations?.["weave.route"]?.slice(0, routeLengthMax + 1);
+  const object = { namespace, name, uid, labels, addresses, ports: namedPorts(spec), ...(route && { route }) };
   return { name: `${namespace}/${name}`, object: isPod ? object : undefined };
 }
 

@@ -62,13 +62,15 @@ export function featuresOf(
     own: containers.names,
     datapathSocket: paths.datapathSocket,
   });
+  // Beside another pod network, the host is a gateway like any other.
+  const isNode = config.expectPolicy;
   const entrances = new Entrances(
-    { ...context, networks, policy },
+    { ...context, networks, isNode },
     config.exposeFrom,
     names.servedDomain() !== undefined,
   );
   const hostAddress = new HostAddress({ ...context, networks, entrances }, !config.isNode);
-  const routes = routesFeature(context, { entrances, hostAddress });
+  const routes = routesFeature(context, { entrances, hostAddress, isNode });
   const exposure = new Exposure({ ...context, networks, entrances, hostAddress });
   const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
@@ -77,7 +79,7 @@ export function featuresOf(
       policy: policy.state().trouble ?? undefined,
       names: names.trouble() ?? docker.namesTrouble(),
     });
-  const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, ready });
+  const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, policy, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
   const known = () => ({ endOf: flowEnds(status(), directory), judge: policy.judge() });
   const flows = new HostFlows({ ...context, known }, config.countFlows);

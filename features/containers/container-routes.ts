@@ -2,7 +2,8 @@
 
 import type { AttachRequest } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
-import { formatCidr, parseCidr } from "../../base/address.ts";
+import { routeLengthMax } from "../../api/policy-types.ts";
+import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
 import type { AttachExtras } from "../../host/attach.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { halvesOfDefault } from "../../host/container-route.ts";
@@ -29,10 +30,26 @@ export function routesNeedDefaultNetwork(container: string): Error {
   return apiError("ROUTE_REFUSED", reason, { container });
 }
 
+/** Reads a pod's annotation `weave.route`. Undefined: it names no network. @throws ROUTE_INVALID, ROUTE_REFUSED */
+export function podRoutesOf(annotation: string | undefined, isRouted: boolean): readonly string[] | undefined {
+  const texts = annotation?.match(/[^\s,]+/g) ?? [];
+  const where = "the annotation weave.route";
+  if ((annotation?.length ?? 0) > routeLengthMax)
+    throw apiError("ROUTE_INVALID", `${where} has more than ${routeLengthMax} characters. Name larger networks`);
+  if (texts.length === 0) return undefined;
+  if (isRouted) throw apiError("ROUTE_REFUSED", `${where} has no effect in a routed mesh. Remove it`);
+  return [...new Set(texts.map((text) => formatCidr(networkOf(text, `${JSON.stringify(text)} in ${where}`))))];
+}
+
 /** @throws ROUTE_INVALID */
 export function destinationsOf(text: string): readonly string[] {
+  const network = networkOf(text, text);
+  return network.prefixLength === 0 ? halvesOfDefault : [formatCidr(network)];
+}
+
+function networkOf(text: string, subject: string): Cidr {
   const network = parseCidr(text === "default" ? "0.0.0.0/0" : text);
-  if (network !== undefined) return network.prefixLength === 0 ? halvesOfDefault : [formatCidr(network)];
-  const reason = `${text} is not a valid IPv4 network. Use a form such as 192.168.5.0/24, or default`;
+  if (network !== undefined) return network;
+  const reason = `${subject} is not a valid IPv4 network. Use a form such as 192.168.5.0/24, or default`;
   throw apiError("ROUTE_INVALID", reason, { network: text });
 }

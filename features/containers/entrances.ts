@@ -13,7 +13,6 @@ import { listLinks } from "../../host/netlink/link.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
-import type { Task } from "../../host/periodic.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -31,7 +30,8 @@ import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "
 
 type EntrancesDeps = FeatureContext & {
   readonly networks: Pick<Networks, "here">;
-  readonly policy: { readonly isOfKubernetes: boolean };
+  /** Weave is the pod network of this Kubernetes node. */
+  readonly isNode: boolean;
 };
 
 export type Destinations = Pick<EntranceGuard, "announced" | "twoWay" | "sites">;
@@ -44,7 +44,7 @@ const protection = "the guard of its entrances to the mesh";
 
 export class Entrances {
   readonly name = "entrances";
-  readonly tasks: readonly Task[] = [{ everyMs: 2_000, run: () => this.#reconcileKubernetes() }];
+  readonly isNode: boolean;
   readonly #deps: EntrancesDeps;
   /** `weave launch --expose-from`, for the default network. */
   readonly #origins: readonly string[];
@@ -53,18 +53,12 @@ export class Entrances {
   readonly #servesDns: boolean;
   /** The guard depends on the host's other interfaces. */
   #isForwarding = false;
-  /** As of the last `apply`. */
-  #isNode = false;
 
   constructor(deps: EntrancesDeps, origins: readonly string[], servesDns: boolean) {
     this.#deps = deps;
     this.#origins = origins;
     this.#servesDns = servesDns;
-  }
-
-  /** Whether the host is a Kubernetes node. */
-  get isNode(): boolean {
-    return this.#isNode;
+    this.isNode = deps.isNode;
   }
 
   begin(): Promise<void> {
@@ -74,14 +68,8 @@ export class Entrances {
     return this.apply();
   }
 
-  /** Without `--kubernetes`, a host becomes a node when it gets a cluster's objects. */
-  async #reconcileKubernetes(): Promise<void> {
-    if (this.#isNode !== this.#deps.policy.isOfKubernetes) await this.apply();
-  }
-
   /** Call it before a bridge gets an address, and after it lost one. @throws HOST_NFTABLES_REFUSED */
   readonly apply = sharedTurns(async () => {
-    this.#isNode = this.#deps.policy.isOfKubernetes;
     const ipam = this.#deps.ipam();
     const own = ipam.allocations.filter(
       ({ owner }) => owner.container.startsWith(hostsPrefix) && networkOfBridge(owner.interface) !== undefined,
@@ -113,7 +101,7 @@ export class Entrances {
       delegated: delegated.flatMap(inBothFamilies),
       origins: Object.fromEntries(own.map(({ owner }) => [owner.interface, this.originsOf(owner.interface)])),
       gateways: onBridges(gateways),
-      isNode: this.#isNode,
+      isNode: this.isNode,
       ...(await this.routes()),
     });
     const beyond = own.flatMap(({ addresses }) => addresses).filter(({ address }) => !cidrContains(range, address));

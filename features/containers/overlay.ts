@@ -9,6 +9,7 @@ import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
+import { podRoutesOf } from "./container-routes.ts";
 import type { Containers } from "./containers.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { Entrances } from "./entrances.ts";
@@ -22,6 +23,7 @@ interface OverlayParts extends FeatureContext {
   readonly networks: Networks;
   readonly table: EndpointsView<EndpointRow>;
   readonly entrances: Entrances;
+  readonly policy: { routeOf(pod: string, signal: AbortSignal): Promise<string | undefined> };
   ready(): Promise<ReadyView>;
 }
 
@@ -52,6 +54,9 @@ export function overlayOfRouter(parts: OverlayParts) {
     },
     /** Containers on different hosts share no segment. */
     isRouted: () => parts.ipam().mode === "routed",
+    /** The networks of a pod's annotation, as `Attachment.podRoutes`. @throws POLICY_POD_UNKNOWN, and as `podRoutesOf` */
+    podRoutes: async (pod: string, signal: AbortSignal) =>
+      podRoutesOf(await parts.policy.routeOf(pod, signal), parts.ipam().mode === "routed"),
     /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
     gateway: exposure.gateway.bind(exposure),
     /** Addresses without an interface. Repeats give the same. `lessee`: as in `Joining`. */

@@ -244,6 +244,12 @@ export class HostPolicy {
     if (pod !== undefined && this.isOfKubernetes) await this.#objectOf(pod, signal);
   }
 
+  /** The pod's annotation `weave.route`. Waits as `admit`. @throws POLICY_POD_UNKNOWN */
+  async routeOf(pod: PodTag, signal: AbortSignal): Promise<string | undefined> {
+    if (this.isOfKubernetes) await this.#objectOf(pod, signal);
+    return this.#handedIn.routeOf(pod);
+  }
+
   /**
    * A host that cannot enforce its policies admits no container.
    * @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING

@@ -45,6 +45,10 @@ export class Announcements {
     return this.#announced.get({ host: this.#deps.self }) ?? { address: undefined, routes: [] };
   }
 
+  ownApproved(): Announcement["routes"] {
+    return this.own().routes.filter(({ network }) => this.#isApproved(this.#deps.self, network));
+  }
+
   /** Without routes that overlap the mesh's range. None while the range is unknown. */
   all(range: Cidr | undefined): readonly HostRoute[] {
     if (range === undefined) return [];

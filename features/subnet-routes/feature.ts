@@ -6,7 +6,7 @@ import { MeshRoutes, type MeshRoutesDeps, routesKernel } from "./mesh-routes.ts"
 
 export function routesFeature(
   context: FeatureContext,
-  others: { readonly entrances: Pick<Entrances, "apply" | "routes"> } & Pick<MeshRoutesDeps, "hostAddress">,
+  others: { readonly entrances: Pick<Entrances, "apply" | "routes"> } & Pick<MeshRoutesDeps, "hostAddress" | "isNode">,
   machine = routesKernel,
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, machine });

@@ -6,6 +6,7 @@
 import { linkLocalRoute, overlayBridge } from "../../host/bridge.ts";
 import type { Kernel, KernelState } from "../../host/kernel/state.ts";
 import type { Route } from "../../host/netlink/route.ts";
+import { podMark, type RoutedPod, serviceMark } from "./pod-routes.ts";
 import { type RouteGuardSets, removeRouteGuard, setBridgedGuard } from "./route-guard.ts";
 
 /** A gateway's address; or `unreachable`; or `throw`, which continues with the host's own routes. */
@@ -21,6 +22,8 @@ export interface GatewayRoutes {
   /** The addresses that use `containerRoutes`. */
   readonly containers: readonly string[];
   readonly containerRoutes: Readonly<Record<string, NextHop>>;
+  /** Only on a Kubernetes node: the pods that use `containerRoutes`. */
+  readonly pods?: readonly RoutedPod[] | undefined;
   readonly guard: RouteGuardSets;
 }
 
@@ -31,7 +34,7 @@ const owner = "gateway routes";
 
 /** Makes the kernel's state this. Packets keep flowing meanwhile. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED */
 export async function setGatewayRoutes(kernel: Kernel, wanted: GatewayRoutes): Promise<void> {
-  await setBridgedGuard(wanted.address, wanted.range, wanted.guard);
+  await setBridgedGuard(wanted.address, wanted.range, wanted.guard, wanted.pods);
   await kernel.set(owner, stateOf(wanted));
 }
 
@@ -41,7 +44,7 @@ export async function removeGatewayRoutes(kernel: Kernel): Promise<void> {
   await removeRouteGuard();
 }
 
-function stateOf({ address, containers, containerRoutes, hostRoutes }: GatewayRoutes): KernelState {
+function stateOf({ address, containers, pods, containerRoutes, hostRoutes }: GatewayRoutes): KernelState {
   const rule = (table: number, from: string | undefined, inputDevice: string) => ({
     priority: table,
     table,
@@ -57,7 +60,11 @@ function stateOf({ address, containers, containerRoutes, hostRoutes }: GatewayRo
     );
   return {
     claims,
-    sysctls: { [`net/ipv4/conf/${overlayBridge}/forwarding`]: "1" },
+    sysctls: {
+      [`net/ipv4/conf/${overlayBridge}/forwarding`]: "1",
+      // The bridge's reverse-path filter must find the route that the marks choose.
+      ...(pods && { [`net/ipv4/conf/${overlayBridge}/src_valid_mark`]: "1" }),
+    },
     routes: [
       // The containers' next hop. dns-address.ts adds it only on a host with a DNS server.
       linkLocalRoute,
@@ -66,7 +73,8 @@ function stateOf({ address, containers, containerRoutes, hostRoutes }: GatewayRo
     ],
     routingRules: [
       ...containers.map((from) => rule(tables.containers, from, overlayBridge)),
-      rule(tables.host, undefined, overlayBridge),
+      ...(pods ?? []).map((pod) => ({ ...rule(tables.containers, pod.address, overlayBridge), markBits: podMark })),
+      { ...rule(tables.host, undefined, overlayBridge), markBits: pods && serviceMark },
       // Sockets that have no address yet. Replies from the host's other addresses keep their way.
       rule(tables.host, "0.0.0.0", "lo"),
       rule(tables.host, address, "lo"),

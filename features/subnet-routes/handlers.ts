@@ -68,8 +68,6 @@ function assertPossible(parts: RoutesParts, network: Cidr, twoWay: boolean): voi
     });
   if (range !== undefined && !isDefault(network) && overlap(network, range))
     throw refuse(`it overlaps the mesh's range ${formatCidr(range)}. Announce smaller networks`);
-  if (mode !== "routed" && parts.members().joinsByKey === true)
-    throw refuse("an admin must approve it, and the admin of a Kubernetes cluster is its controller, which cannot");
   if (mode === "routed" && !twoWay)
     throw refuse(
       "a host of a routed mesh forwards only for its own containers, and does not masquerade. Use --two-way",

@@ -3,7 +3,7 @@
  * host whose mesh has no routes starts no program, and has no rule for them.
  */
 
-import { type Cidr, formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import { type Cidr, formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
 import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
@@ -22,6 +22,7 @@ import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
 import { forwardedBy, planOf, type Surroundings } from "./plan.ts";
+import type { RoutedPod } from "./pod-routes.ts";
 import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
 import { hasRouteGuard, removeRouteGuard, setRoutedGuard } from "./route-guard.ts";
 
@@ -40,6 +41,8 @@ export interface MeshRoutesDeps extends FeatureContext {
   readonly entrances: { apply(): Promise<void> };
   readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
   readonly machine: RoutesKernel;
+  /** Weave is the pod network of this Kubernetes node. */
+  readonly isNode: boolean;
 }
 
 /** The plan avoids the underlay addresses of peers. */
@@ -107,10 +110,11 @@ export class MeshRoutes {
 
   /** Does not wait: the address may have to come from another host. */
   begin(): void {
-    let users = this.#users().join();
+    const usersNow = () => JSON.stringify([this.#users(), this.#pods()]);
+    let users = usersNow();
     this.#deps.endpoints.watch(() => {
       const before = users;
-      users = this.#users().join();
+      users = usersNow();
       if (users !== before) void this.reconcile();
     });
     this.#isRunning = true;
@@ -140,8 +144,8 @@ export class MeshRoutes {
   }
 
   /** No packet of the container may take another way. @throws as `apply` */
-  async prepare({ usesRoutes }: Attachment): Promise<void> {
-    if (usesRoutes) await this.apply();
+  async prepare({ usesRoutes, podRoutes }: Attachment): Promise<void> {
+    if (usesRoutes || podRoutes) await this.apply();
   }
 
   warnings(): readonly string[] {
@@ -172,9 +176,9 @@ export class MeshRoutes {
     return host === this.#deps.self || this.#probes.answers(address);
   }
 
-  /** The addresses to which this host forwards. */
+  /** The addresses to which this host forwards. A container can choose its next hop itself, so the gateway checks the approval too. */
   async destinations(): Promise<Destinations> {
-    const { routes } = this.announcements.own();
+    const routes = this.announcements.ownApproved();
     const { range } = this.#deps.ipam();
     if (routes.length === 0 || range === undefined) return { announced: [], twoWay: [], sites: [] };
     const place = { range, ...(await this.#surroundings()) };
@@ -201,9 +205,17 @@ export class MeshRoutes {
     ]);
   }
 
+  #pods(): readonly RoutedPod[] {
+    return this.#deps.endpoints
+      .all()
+      .flatMap(({ addresses, podRoutes: networks }) =>
+        networks === undefined ? [] : addresses.map(({ address }) => ({ address: formatIpv4(address), networks })),
+      );
+  }
+
   async #applyBridged(range: Cidr): Promise<void> {
     const own = this.announcements.own();
-    const isNeeded = own.routes.length + this.elections().length + this.#users().length > 0;
+    const isNeeded = own.routes.length + this.elections().length + this.#users().length + this.#pods().length > 0;
     const isAllowed = grantsDefaultNetwork(this.#deps.confinement());
     this.#deps.hostAddress.isNeededByRoutes = isNeeded;
     if (!isNeeded || !isAllowed) return this.#removeBridged();
@@ -219,8 +231,9 @@ export class MeshRoutes {
       own: own.routes,
       elections,
       containers: this.#users(),
+      pods: this.#deps.isNode ? this.#pods() : undefined,
     });
-    await this.#change(plan, async () => {
+    await this.#change([plan, this.announcements.ownApproved()], async () => {
       await this.#deps.entrances.apply();
       await this.#deps.machine.setGatewayRoutes(this.#deps.kernel, plan);
     });

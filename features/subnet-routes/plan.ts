@@ -26,6 +26,7 @@ export interface PlanInput extends Surroundings {
   readonly elections: readonly Election[];
   /** The addresses of containers that were attached with `--route`. */
   readonly containers: readonly Ipv4[];
+  readonly pods?: GatewayRoutes["pods"];
 }
 
 export function planOf(input: PlanInput): GatewayRoutes {
@@ -46,6 +47,7 @@ export function planOf(input: PlanInput): GatewayRoutes {
       ...underlay.map((address) => [{ address, prefixLength: 32 }, "throw"] as const),
     ]),
     containers: input.containers.map(formatIpv4).toSorted(),
+    pods: input.pods,
     // Without a gateway packets must not leave with the address of this host.
     containerRoutes: routesOf([
       ...[everywhere, ...notPublic, range].map((network) => [network, "unreachable"] as const),

@@ -10,6 +10,7 @@ import { anyBridge } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { accept, drop, type Interval, masquerade, match, resetTcp, set } from "../../host/nftables/rules.ts";
 import type { Hook, Table } from "../../host/nftables/transaction.ts";
+import { podFallbackRules, podMarkingRules, type RoutedPod } from "./pod-routes.ts";
 
 /** Discard (RFC 863). The host answers with a reset, before its own firewall can drop the probe. */
 export const probePort = 9;
@@ -45,7 +46,12 @@ function forgeryChain(twoWay: keyof RouteGuardSets, range: string): ChainSpec {
 }
 
 /** `address`: this host's. `range`: the mesh's. */
-export function setBridgedGuard(address: string, range: string, sets: RouteGuardSets): Promise<void> {
+export function setBridgedGuard(
+  address: string,
+  range: string,
+  sets: RouteGuardSets,
+  pods: readonly RoutedPod[] | undefined,
+): Promise<void> {
   const translate = masquerade({ isRandom: true });
   // A port that Docker publishes at the gateway's own address.
   const isPublished = [
@@ -59,6 +65,7 @@ export function setBridgedGuard(address: string, range: string, sets: RouteGuard
     [isIn("ip daddr", "forwarded"), accept],
     [...isPublished, accept],
     [fromMesh, isIn("ip saddr", "routed"), drop],
+    ...podFallbackRules(pods ?? []),
   ];
   // A container that learned the gateway's address would keep it after a failover.
   const leaving = [[toMesh, match("icmp type", "==", "redirect"), drop]];
@@ -72,6 +79,7 @@ export function setBridgedGuard(address: string, range: string, sets: RouteGuard
   ];
   return setGuard(sets, [
     ...(sets.twoWay.length > 0 ? [forgeryChain("twoWay", range)] : []),
+    ...(pods ? [{ name: "pods", hook: filter("prerouting"), rules: podMarkingRules(pods, range) }] : []),
     // Before the guard of the entrances, which drops connections to this address.
     { name: "arriving", hook: { ...filter("input"), priority: -40 }, rules: arriving },
     { name: "forwarding", hook: filter("forward"), rules: forwarding },

@@ -28,7 +28,7 @@ export function isOwnRule({ table, to, suppressPrefixLength }: RoutingRule): boo
 
 /** Another program's rule for all packets, or for all but some. A rule that names its packets is the administrator's choice. */
 export function isCatchAll(rule: RoutingRule): boolean {
-  const isSelective = rule.isOther || (rule.from ?? rule.to ?? rule.inputDevice) !== undefined;
+  const isSelective = rule.isOther || (rule.from ?? rule.to ?? rule.inputDevice ?? rule.markBits) !== undefined;
   const isForeign = !isOwnRule(rule) && ![0, localTable].includes(rule.table) && rule.priority < mainPriority;
   return isForeign && (rule.isInverted || !isSelective);
 }
@@ -46,8 +46,18 @@ function placed(wanted: readonly DeclaredRule[], present: readonly RoutingRule[]
 }
 
 function textOf(rule: RoutingRule): string {
-  const { family = "IPv4", priority, table, from, to, inputDevice, suppressPrefixLength, isOther = false } = rule;
-  return [family, priority, table, from, to, inputDevice, suppressPrefixLength, isOther].join();
+  const {
+    family = "IPv4",
+    priority,
+    table,
+    from,
+    to,
+    inputDevice,
+    markBits,
+    suppressPrefixLength,
+    isOther = false,
+  } = rule;
+  return [family, priority, table, from, to, inputDevice, markBits, suppressPrefixLength, isOther].join();
 }
 
 /** Pure. `present` is in the kernel's order. Only our rules that lead to `ruleTables` can be stale. */

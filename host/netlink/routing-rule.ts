@@ -16,9 +16,18 @@ import {
 } from "./rtnetlink.ts";
 
 const RTM = { NEWRULE: 32, GETRULE: 34 };
-const FRA = { DST: 1, SRC: 2, IIFNAME: 3, PRIORITY: 6, SUPPRESS_PREFIXLEN: 14, TABLE: 15, PROTOCOL: 21 };
-const otherSelectors = Object.values({
+const FRA = {
+  DST: 1,
+  SRC: 2,
+  IIFNAME: 3,
+  PRIORITY: 6,
   FWMARK: 10,
+  SUPPRESS_PREFIXLEN: 14,
+  TABLE: 15,
+  FWMASK: 16,
+  PROTOCOL: 21,
+};
+const otherSelectors = Object.values({
   OIFNAME: 17,
   UID_RANGE: 20,
   IP_PROTO: 22,
@@ -43,6 +52,8 @@ export interface RoutingRule {
   readonly to?: string | undefined;
   /** The interface by which the packet came; `lo` for the host's own. */
   readonly inputDevice?: string | undefined;
+  /** Bits that the packet's mark must have. */
+  readonly markBits?: number | undefined;
   /** Routes with a prefix up to this length are ignored. */
   readonly suppressPrefixLength?: number | undefined;
   /** Only in a listed rule: it has a selector or an action that these fields do not show. */
@@ -67,6 +78,7 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
         length > 0 ? `${decodeIp(attributes.bytes(type))}/${length}` : undefined;
       const priority = attributes.hostU32(FRA.PRIORITY) ?? 0;
       const suppressed = attributes.hostU32(FRA.SUPPRESS_PREFIXLEN);
+      const [mark, mask] = [attributes.hostU32(FRA.FWMARK), attributes.hostU32(FRA.FWMASK)];
       return {
         family: family === AF_INET ? "IPv4" : "IPv6",
         priority,
@@ -74,9 +86,11 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
         from: prefix(FRA.SRC, fromLength),
         to: prefix(FRA.DST, toLength),
         inputDevice: attributes.text(FRA.IIFNAME),
+        markBits: mark === mask ? mark : undefined,
         suppressPrefixLength: suppressed === noSuppression ? undefined : suppressed,
         isOther:
           tos !== 0 ||
+          mark !== mask ||
           action !== FR_ACT_TO_TBL ||
           (flags & FIB_RULE_INVERT) !== 0 ||
           otherSelectors.some((type) => attributes.bytes(type) !== undefined),
@@ -102,6 +116,7 @@ export function addRoutingRules(rules: readonly RoutingRule[], netns?: string): 
         to.hostU32(FRA.TABLE, rule.table);
         to.u8(FRA.PROTOCOL, RTPROT_KERNEL);
         to.hostU32(FRA.SUPPRESS_PREFIXLEN, rule.suppressPrefixLength);
+        for (const type of [FRA.FWMARK, FRA.FWMASK]) to.hostU32(type, rule.markBits);
         if (from !== undefined) to.bytes(FRA.SRC, from.bytes);
         if (target !== undefined) to.bytes(FRA.DST, target.bytes);
         if (rule.inputDevice !== undefined) to.text(FRA.IIFNAME, rule.inputDevice);

@@ -340,6 +340,8 @@ describe("a mesh", () => {
     await lab.ok("h1", "weave", "expose");
     expect(await reachedBy("h2c2")).toEqual(["group6", "own"]);
     await lab.ok("h1", "weave", "hide");
+    await lab.ok("h1", "weave", "stop");
+    await lab.ok("h1", "weave", "launch", "--expect-policy", ...launchFlags);
     await lab.client("h1").call("PUT /v1/policy/kubernetes", { namespaces: [], pods: [], policies: [] });
     const ofNode = Object.keys(served).filter((name) => !name.startsWith("neighbour"));
     await expect.poll(() => reachedBy("h2c2"), { timeout: 30_000, interval: 500 }).toEqual(ofNode);

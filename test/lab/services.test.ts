@@ -12,7 +12,7 @@ import { iptablesRules, nftablesRules, podPort, type Service } from "./kube-prox
 import { meshLab, until } from "./mesh-lab.ts";
 
 /** The third host has no router: it is the world outside. */
-const lab = meshLab({ hosts: 3, ipv6: true, containers: 0 });
+const lab = meshLab({ hosts: 3, ipv6: true, containers: 0, words: ["--flag=--expect-policy"] });
 const nodes = ["h1", "h2"] as const;
 const outside = "10.99.0.3";
 let folder: string;

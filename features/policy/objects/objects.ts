@@ -178,6 +178,11 @@ export class Objects implements Cluster {
     return uids !== undefined && (this.#clusterPolicyObjects.size === 0 || uids.every(hasNamespace));
   }
 
+  /** The annotation `weave.route` of a pod. */
+  routeOf(pod: PodTag): string | undefined {
+    return this.#podObjects.get(this.#sharing.get(pod)?.at(-1) ?? "")?.route;
+  }
+
   /** The pod whose object has one of these addresses. */
   podWith(addresses: readonly string[]): PodTag | undefined {
     for (const object of this.#podObjects.values())

@@ -85,7 +85,7 @@ export function namespaceOf(name: string, labels: unknown = {}): NamespaceObject
 }
 
 function readPod(value: unknown): PodObject {
-  const fields = fieldsOf(value, "the pod", ["namespace", "name", "labels", "uid", "addresses", "ports"]);
+  const fields = fieldsOf(value, "the pod", ["namespace", "name", "labels", "uid", "addresses", "ports", "route"]);
   return {
     namespace: dnsLabelOf(fields.namespace, "namespace"),
     name: textOf(fields.name, "name"),
@@ -93,6 +93,8 @@ function readPod(value: unknown): PodObject {
     uid: textOf(fields.uid, "uid"),
     addresses: readAddresses(fields.addresses),
     ports: listOf(fields.ports, "ports", portsMax).map(readNamedPort),
+    // Checked when the pod starts. If a bad value refused the object, its author could freeze the pod's labels.
+    ...(typeof fields.route === "string" && { route: fields.route }),
   };
 }
 

@@ -93,7 +93,7 @@ export class FeatureRouter {
     const take = async () => hostAddressIn(context.ipam()) ?? (await context.request(allocation)).addresses[0]!;
     const routes = routesFeature(
       context,
-      { entrances, hostAddress: { take, isNeededByRoutes: false } },
+      { entrances, hostAddress: { take, isNeededByRoutes: false }, isNode: false },
       this.#routesKernel(),
     );
     const containers = { name: "containers", begin: () => this.#claim() };
