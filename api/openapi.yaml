@@ -1323,7 +1323,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/objects:
     post:
-      summary: Apply policies and labels of namespaces on all hosts of the mesh, without Kubernetes
+      summary: Apply policies and labels of namespaces to the containers of the mesh that are not pods
       requestBody:
         required: true
         content:
@@ -1341,7 +1341,7 @@ paths:
           description: Success
           content: {application/json: {schema: {$ref: "#/components/schemas/PolicyAppliedView"}}}
         default:
-          description: Failure, POLICY_INVALID, POLICY_OF_KUBERNETES
+          description: Failure, POLICY_INVALID
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/objects/{namespace}/{name}:
     delete:
@@ -2678,7 +2678,7 @@ components:
             address: {type: string}
             pod:
               anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`; null: the address is not a pod's."
+              description: "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
             isolatedBy:
               type: array
               items: {type: string}
@@ -2698,6 +2698,12 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
+            otherSide:
+              type: object
+              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}}
+              required: [cluster]
+              description: "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out.
+                Null: those of the mesh."
             here:
               type: boolean
               description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
@@ -2715,7 +2721,7 @@ components:
             address: {type: string}
             pod:
               anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`; null: the address is not a pod's."
+              description: "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
             isolatedBy:
               type: array
               items: {type: string}
@@ -2735,6 +2741,12 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
+            otherSide:
+              type: object
+              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}}
+              required: [cluster]
+              description: "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out.
+                Null: those of the mesh."
             here:
               type: boolean
               description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
@@ -2817,6 +2829,14 @@ components:
           required: [egress, ingress]
           description: "New connections that policies refused on this host; null: unknown."
         policies: {type: array, items: {$ref: "#/components/schemas/PolicyView"}}
+        meshPolicies:
+          type: array
+          items: {$ref: "#/components/schemas/PolicyView"}
+          description: "On a node, whose `policies` are its cluster's: those that protect the containers of other hosts."
+        otherClusters:
+          type: array
+          items: {type: string}
+          description: "The clusters whose policies this host cannot know; absent: none."
         uncovered:
           type: array
           items:
@@ -2866,7 +2886,7 @@ components:
             address: {type: string}
             pod:
               anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`; null: the address is not a pod's."
+              description: "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
             isolatedBy:
               type: array
               items: {type: string}
@@ -2886,6 +2906,12 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
+            otherSide:
+              type: object
+              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}}
+              required: [cluster]
+              description: "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out.
+                Null: those of the mesh."
             here:
               type: boolean
               description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
@@ -2903,7 +2929,7 @@ components:
             address: {type: string}
             pod:
               anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`; null: the address is not a pod's."
+              description: "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
             isolatedBy:
               type: array
               items: {type: string}
@@ -2923,6 +2949,12 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
+            otherSide:
+              type: object
+              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}}
+              required: [cluster]
+              description: "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out.
+                Null: those of the mesh."
             here:
               type: boolean
               description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
@@ -2954,7 +2986,9 @@ components:
         ingressRule:
           anyOf: [{type: string}, {type: "null"}]
           description: The rule that allows it at the destination.
-        allowed: {type: boolean}
+        allowed:
+          anyOf: [{type: boolean}, {type: "null"}]
+          description: "Null: it depends on the policies of another cluster."
         protocol: {enum: [TCP, UDP, SCTP], type: string}
         port: {type: integer}
       required: [state, trouble, source, exempt, from, to, egressRule, ingressRule, allowed, protocol, port]

@@ -189,6 +189,13 @@ export interface PolicyName {
   readonly name: string;
 }
 
+type End = { readonly otherSide?: { readonly cluster: string | null } | undefined };
+
+/** The clusters that decide on a connection too, and whose policies the router cannot know. */
+export function undecidedBy({ from, to }: { readonly from: End; readonly to: End }): readonly string[] {
+  return [...new Set([from, to].flatMap(({ otherSide }) => otherSide?.cluster ?? []))];
+}
+
 /** `shop/db`; the name alone for a ClusterNetworkPolicy. */
 export function policyIdOf({ namespace = "", name }: PolicyName): string {
   return namespace === "" ? name : `${namespace}/${name}`;

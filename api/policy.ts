@@ -51,6 +51,15 @@ export const PolicyStatusView = v.object({
     "New connections that policies refused on this host; null: unknown.",
   ),
   policies: v.array(PolicyView),
+  meshPolicies: v.optional(
+    about(
+      v.array(PolicyView),
+      "On a node, whose `policies` are its cluster's: those that protect the containers of other hosts.",
+    ),
+  ),
+  otherClusters: v.optional(
+    about(v.array(v.string()), "The clusters whose policies this host cannot know; absent: none."),
+  ),
   uncovered: v.optional(
     about(
       v.array(v.object({ pod: v.string(), ownNetworks })),
@@ -62,7 +71,10 @@ export const PolicyStatusView = v.object({
 export type PolicyEndView = Json<typeof PolicyEndView>;
 const PolicyEndView = v.object({
   address: v.string(),
-  pod: about(v.nullable(v.string()), "`namespace/name`; null: the address is not a pod's."),
+  pod: about(
+    v.nullable(v.string()),
+    "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's.",
+  ),
   isolatedBy: about(v.array(v.string()), "The NetworkPolicies that isolate it in this direction."),
   clusterRules: v.optional(
     about(
@@ -78,6 +90,12 @@ const PolicyEndView = v.object({
         }),
       ),
       "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port: all that match the other end.",
+    ),
+  ),
+  otherSide: v.optional(
+    about(
+      v.object({ cluster: v.nullable(v.string()) }),
+      "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out. Null: those of the mesh.",
     ),
   ),
   here: about(v.boolean(), "The pod is on this host. Outside Kubernetes also: the address is this host's."),
@@ -128,7 +146,7 @@ export type PolicyVerdictView = Json<typeof PolicyVerdictView>;
 export const PolicyVerdictView = v.object({
   ...PolicyRelationView.entries,
   ...PolicyPassView.entries,
-  allowed: v.boolean(),
+  allowed: about(v.nullable(v.boolean()), "Null: it depends on the policies of another cluster."),
   protocol,
   port: integer,
 });

@@ -354,7 +354,7 @@ export const routes = {
     errors: ["POLICY_POD_NOT_FOUND"],
   },
   "POST /v1/policy/objects": {
-    summary: "Apply policies and labels of namespaces on all hosts of the mesh, without Kubernetes",
+    summary: "Apply policies and labels of namespaces to the containers of the mesh that are not pods",
     request: v.object({
       manifests: about(
         v.array(v.unknown()),
@@ -363,7 +363,7 @@ export const routes = {
     }),
     bodyBytesMax: policyBytesMax,
     answer: PolicyAppliedView,
-    errors: ["POLICY_INVALID", "POLICY_OF_KUBERNETES"],
+    errors: ["POLICY_INVALID"],
   },
   "DELETE /v1/policy/objects/{namespace}/{name}": {
     summary: "Delete a policy on all hosts of the mesh",

@@ -57,9 +57,8 @@ export async function withdraw(
   { json = false, cluster = false }: { readonly json?: boolean; readonly cluster?: boolean },
 ): Promise<void> {
   const client = new WeaveClient();
-  const policy: PolicyName = cluster
-    ? { name: text }
-    : policyToDelete((await client.call("GET /v1/policy")).policies, text);
+  const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
+  const policy: PolicyName = cluster ? { name: text } : policyToDelete([...policies, ...meshPolicies], text);
   const { namespace, name } = policy;
   const answer =
     namespace === undefined

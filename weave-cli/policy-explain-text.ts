@@ -6,6 +6,7 @@ import type {
   PolicyRelationView,
   PolicyVerdictView,
 } from "../api/policy.ts";
+import { undecidedBy } from "../api/policy-types.ts";
 import { ownNetworkNotes, stateNotes } from "./policy-text.ts";
 import { table } from "./render.ts";
 
@@ -16,7 +17,8 @@ import { table } from "./render.ts";
  *   ingress of shop/db  isolated by shop/db, which does not allow it
  */
 export function verdictText(verdict: PolicyVerdictView): string {
-  const { allowed, exempt, from, to, protocol, port, egressRule, ingressRule } = verdict;
+  const { exempt, from, to, protocol, port, egressRule, ingressRule } = verdict;
+  const allowed = verdict.allowed !== false;
   const outcome = (end: PolicyEndView, rule: string | null) => {
     const { isolatedBy, clusterRules = [] } = end;
     const steps = clusterRules.map((one) => `${clusterRuleText(one)} ${effects[one.action]}`);
@@ -99,6 +101,9 @@ const exemptions = {
 
 function sentence({ exempt, from, to }: PolicyRelationView, isAllowed: boolean, ports: string): string {
   const place = ({ pod, address }: PolicyEndView) => (pod === null ? address : `${pod} (${address})`);
+  const clusters = isAllowed ? undecidedBy({ from, to }) : [];
+  if (clusters.length > 0)
+    return `the cluster ${clusters.join(" and the cluster ")} must decide whether ${place(from)} connects to ${place(to)} on ${ports}`;
   const hasOtherWay = !isAllowed && [from, to].some(({ ownNetworks }) => ownNetworks);
   const reason = exempt !== null ? exemptions[exempt] : hasOtherWay ? " by weave's networks" : "";
   return `${place(from)} may ${isAllowed ? "" : "not "}connect to ${place(to)} on ${ports}${reason}`;
@@ -112,9 +117,14 @@ function isolationText({ pod, isolatedBy }: PolicyEndView): string {
 
 /** A line for each end. */
 function endsText({ from, to }: PolicyRelationView, egress: string, ingress: string): string {
+  const bySide = ({ otherSide }: PolicyEndView, text: string) => {
+    if (otherSide === undefined) return text;
+    if (otherSide.cluster === null) return `by the mesh's policies: ${text}`;
+    return `unknown here. Run this command on a node of the cluster ${otherSide.cluster}`;
+  };
   const rows = [
-    [`egress of ${from.pod ?? from.address}`, egress],
-    [`ingress of ${to.pod ?? to.address}`, ingress],
+    [`egress of ${from.pod ?? from.address}`, bySide(from, egress)],
+    [`ingress of ${to.pod ?? to.address}`, bySide(to, ingress)],
   ];
   return table(rows, "  ");
 }
@@ -137,7 +147,7 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
   if (published.length > publishedNotesMax)
     published.splice(publishedNotesMax, Infinity, "  ! more ports are published: name one, or use --json");
   return [
-    ...stateNotes(view),
+    ...(view.state === "unused" && ends.some(({ otherSide }) => otherSide) ? [] : stateNotes(view)),
     ...new Set(ends.flatMap(ownNetworkNotes)),
     ...floating,
     ...(published.length > 0 ? published : outsiderNotes(view, isAllowed)),

@@ -45,8 +45,18 @@ export function policiesText(status: PolicyStatusView): string {
     [["POLICY", "ISOLATES", "SELECTS HERE", "ALLOWED"], ...rows],
   ].flatMap((lines) => (lines.length > 1 ? [table(lines)] : []));
   const counts = `refused on this host: ${countText(dropped.egress)} connections from containers, ${countText(dropped.ingress)} to containers`;
-  const notes = [...stateNotes(status), ...(status.uncovered ?? []).flatMap(ownNetworkNotes)];
+  const notes = [...stateNotes(status), ...sideNotes(status), ...(status.uncovered ?? []).flatMap(ownNetworkNotes)];
   return [tables.length === 0 ? "no policies" : [...tables, counts].join("\n\n"), ...notes].join("\n");
+}
+
+function sideNotes({ meshPolicies = [], otherClusters = [] }: PolicyStatusView): readonly string[] {
+  const ofMesh = `  ! these are this cluster's policies. The containers of other hosts follow the mesh's: ${meshPolicies.map(policyIdOf).join(", ")}`;
+  return [
+    ...(meshPolicies.length > 0 ? [ofMesh] : []),
+    ...otherClusters.map(
+      (name) => `  ! the pods of the cluster ${name} follow its own policies: see kubectl get networkpolicy -A there`,
+    ),
+  ];
 }
 
 export function ownNetworkNotes({ pod, ownNetworks = [] }: Pick<PolicyEndView, "pod" | "ownNetworks">): string[] {
@@ -68,7 +78,8 @@ function countText(count: number | null): string {
   return count === null ? "?" : String(count);
 }
 
-export function policyText(policy: PolicyView): string {
+/** `isOfMesh`: this host is a node, and the policy is not one of its cluster. */
+export function policyText(policy: PolicyView, isOfMesh = false): string {
   const { tier, priority } = policy;
   const head = labelled(
     [
@@ -78,6 +89,8 @@ export function policyText(policy: PolicyView): string {
     ],
     width,
   );
+  if (isOfMesh)
+    return `${head}\n  ! it is a policy of the mesh, and protects only the containers of hosts outside clusters`;
   return [head, ...(tier === undefined ? rulesText(policy) : clusterRulesText(policy))].join("\n\n");
 }
 

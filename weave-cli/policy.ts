@@ -2,8 +2,8 @@
 
 import { WeaveClient } from "../api/client.ts";
 import { invalidField } from "../api/error.ts";
-import type { PolicyView } from "../api/policy.ts";
-import { type Protocol, policyIdOf } from "../api/policy-types.ts";
+import type { PolicyRelationView, PolicyView } from "../api/policy.ts";
+import { type Protocol, policyIdOf, undecidedBy } from "../api/policy-types.ts";
 import { isIp } from "../base/ip.ts";
 import { cliError } from "./error.ts";
 import { exitStatuses } from "./exit-code.ts";
@@ -16,11 +16,13 @@ export async function list({ json = false }: OutputOptions): Promise<void> {
 }
 
 export async function show(name: string, { json = false }: OutputOptions): Promise<void> {
-  const { policies } = await new WeaveClient().call("GET /v1/policy");
-  print({ json }, policyNamed(policies, name), policyText);
+  const { policies, meshPolicies = [] } = await new WeaveClient().call("GET /v1/policy");
+  const others = meshPolicies.filter((one) => !policies.some((policy) => policyIdOf(policy) === policyIdOf(one)));
+  const policy = policyNamed([...policies, ...others], name);
+  print({ json }, policy, (one) => policyText(one, others.includes(one)));
 }
 
-/** Exit status 0: allowed, or without a port, at least one port is open; 1: refused. */
+/** Exit status 0: allowed, or without a port, at least one port is open; 1: refused; 4: another cluster decides too. */
 export async function explain(
   from: string,
   target: string,
@@ -29,18 +31,20 @@ export async function explain(
   const { to, port } = parseTarget(target);
   const protocol = given?.toUpperCase() as Protocol | undefined;
   const client = new WeaveClient();
-  let isAllowed: boolean;
+  const exit = (view: PolicyRelationView, isRefused: boolean) => {
+    if (isRefused) process.exitCode = exitStatuses.failed.status;
+    else if (undecidedBy(view).length > 0) process.exitCode = exitStatuses.unknown.status;
+  };
   if (port === undefined) {
     const answer = await client.call("GET /v1/policy/openings", { from, to });
     const openings = answer.openings.filter((opening) => protocol === undefined || opening.protocol === protocol);
     print({ json }, { ...answer, openings }, openingsText);
-    isAllowed = openings.length > 0;
+    exit(answer, openings.length === 0);
   } else {
     const answer = await client.call("GET /v1/policy/verdict", { from, to, port, protocol });
     print({ json }, answer, verdictText);
-    isAllowed = answer.allowed;
+    exit(answer, answer.allowed === false);
   }
-  if (!isAllowed) process.exitCode = exitStatuses.failed.status;
 }
 
 /** By its full name, or by a name that only one namespace has. @throws POLICY_UNKNOWN, POLICY_AMBIGUOUS */

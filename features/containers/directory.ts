@@ -4,7 +4,7 @@
  * does not matter.
  *
  * This is the one place that checks what a host may say: it must be a member that may use the network, and own the addresses in the
- * ring. A confined host leaves out the networks that it may not use itself. A change costs O(entries of that host), and O(entries) if owners or members have changed.
+ * ring. Only a node has pods, and it has neither labelled containers nor DNS names. A confined host leaves out the networks that it may not use itself. A change costs O(entries of that host), and O(entries) if owners or members have changed.
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
@@ -19,6 +19,8 @@ export interface DirectoryEntry extends RecordEntry {
   /** That host's id, and the name that an admin signed for it. Both are empty before it is admitted. */
   readonly hostId: string;
   readonly hostName: string;
+  /** The cluster of which the host is a node, as an admin signed it. */
+  readonly cluster: string | undefined;
   /** Only those that the host owns. */
   readonly addresses: readonly string[];
   /** Its addresses outside the mesh's range. They are unverified. */
@@ -32,7 +34,10 @@ export interface DirectoryChange {
   readonly removed: readonly DirectoryEntry[];
 }
 
-export type DirectoryDeps = Pick<FeatureContext, "self" | "values" | "members" | "mayUseNetwork" | "confinement"> & {
+export type DirectoryDeps = Pick<
+  FeatureContext,
+  "self" | "values" | "members" | "mayUseNetwork" | "clusterOf" | "confinement"
+> & {
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "addressOwners">;
 };
 
@@ -172,7 +177,11 @@ export class Directory {
     const hasLostAll = signed.addresses.length > 0 && addresses.length + outside.length === 0;
     if (hasLostAll && !isOwn) return undefined;
     const { id: hostId = "", name: hostName = "" } = this.#members.get(host) ?? {};
-    return { ...signed, host, hostId, hostName, addresses, outside };
+    const cluster = this.#deps.clusterOf(host);
+    // A cluster chooses the names of its nodes, so an exposed node gets no DNS name either.
+    const denied =
+      cluster === undefined ? { asPod: undefined } : { labelled: undefined, names: [], isExposed: undefined };
+    return { ...signed, ...denied, host, hostId, hostName, cluster, addresses, outside };
   }
 
   #index({ added, removed }: DirectoryChange): void {
@@ -194,6 +203,7 @@ export class Directory {
 }
 
 function isCheckedAlike(one: DirectoryEntry, other: DirectoryEntry): boolean {
-  const partsOf = ({ hostName, addresses, outside }: DirectoryEntry) => [hostName, addresses, "", outside].join();
+  const partsOf = ({ hostName, cluster, addresses, outside }: DirectoryEntry) =>
+    [hostName, cluster, addresses, "", outside].join();
   return one === other || partsOf(one) === partsOf(other);
 }

@@ -1,6 +1,6 @@
 /** A row of the endpoint table: one interface of a container, and all that this host knows about the container. */
 import * as v from "valibot";
-import type { Labels, OwnNetwork, Protocol } from "../../api/policy-types.ts";
+import type { Labels, NamedPort, OwnNetwork, Protocol } from "../../api/policy-types.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
@@ -26,8 +26,16 @@ export interface Labelled {
   readonly labels: Labels;
 }
 
+/** A pod as its cluster's API server has it. */
+export interface PodFacts extends Labelled {
+  readonly namespaceLabels: Labels;
+  readonly ports: readonly NamedPort[];
+}
+
 export interface EndpointRow extends Attachment, ContainerFacts {
   readonly names: readonly RowName[];
+  /** For the policies of hosts outside the pod's cluster. The feature `policy` writes it. */
+  readonly asPod?: PodFacts | undefined;
   /** The interface is being made. Such a row is not in the files yet. */
   readonly isNew?: boolean | undefined;
   /** The interface's name in the container, if its runtime has renamed it. */
@@ -80,6 +88,7 @@ export const RowSchema: v.GenericSchema<unknown, EndpointRow> = v.object({
   name: v.string(),
   description: v.optional(v.custom<Description>((value) => v.is(v.object({ id: v.string() }), value))),
   labelled: v.optional(v.object({ namespace: v.string(), labels: v.record(v.string(), v.string()) })),
+  asPod: v.optional(v.custom<PodFacts>((value) => v.is(v.object({ namespace: v.string() }), value))),
   isUnhealthy: v.optional(v.boolean()),
   names: v.array(RowNameSchema),
   nameInside: v.optional(v.string()),

@@ -15,7 +15,15 @@ import { unicastMac } from "../../host/allowed-address.ts";
 import { containerIdPattern } from "../../host/attachment.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { isService, nameOf } from "./dns-name.ts";
-import { addressesOn, type EndpointRow, floatingOn, idOf, type Labelled, type RowName } from "./endpoint-row.ts";
+import {
+  addressesOn,
+  type EndpointRow,
+  floatingOn,
+  idOf,
+  type Labelled,
+  type PodFacts,
+  type RowName,
+} from "./endpoint-row.ts";
 
 export interface RecordEntry {
   /**
@@ -37,6 +45,8 @@ export interface RecordEntry {
   readonly macs?: readonly string[] | undefined;
   readonly names: readonly Pick<RowName, "name" | "isAlias" | "services">[];
   readonly labelled?: Labelled | undefined;
+  /** In place of `labelled`, from the node of a cluster. */
+  readonly asPod?: PodFacts | undefined;
   readonly isUnhealthy?: boolean | undefined;
   /** This and the next two let other hosts explain a container's policies. No rule of theirs depends on them. */
   readonly floating?: readonly string[] | undefined;
@@ -69,6 +79,12 @@ const LabelsSchema: v.GenericSchema<unknown, Labels> = v.pipe(
 );
 const Address = textThat((text) => parseIp(text) === text);
 const PrintableName = textThat((name) => isPrintable(name, nameBytesMax));
+const LabelledSchema = v.object({ namespace: textThat(isNamespace), labels: LabelsSchema });
+const Port = v.object({
+  name: PrintableName,
+  protocol: v.picklist(["TCP", "UDP", "SCTP"]),
+  port: wholeNumber(1, 65_535),
+});
 const Entry = v.object({
   kind: v.picklist(["container", "host", "name", "stopped"]),
   id: v.pipe(v.string(), v.regex(containerIdPattern)),
@@ -79,7 +95,10 @@ const Entry = v.object({
   macs: v.optional(v.pipe(v.array(v.pipe(v.string(), v.regex(unicastMac))), v.maxLength(macsMax))),
   // An invalid name must not cost a container its labels.
   names: validItems(Name, itemsMax),
-  labelled: v.optional(v.object({ namespace: textThat(isNamespace), labels: LabelsSchema })),
+  labelled: v.optional(LabelledSchema),
+  asPod: v.optional(
+    v.object({ ...LabelledSchema.entries, namespaceLabels: LabelsSchema, ports: validItems(Port, itemsMax) }),
+  ),
   isUnhealthy: v.optional(v.boolean()),
   floating: v.optional(validItems(Address, addressesMax)),
   ownNetworks: v.optional(validItems(v.object({ name: PrintableName, isWayOut: v.boolean() }), addressesMax)),
@@ -96,7 +115,7 @@ export const recordPages = new SharedValue({
 
 /** `isDerived`: whether a MAC follows from an address. */
 export function entriesOf(row: EndpointRow, isDerived = (_mac: string) => false): readonly RecordEntry[] {
-  const { name, network, priority, labelled } = row;
+  const { name, network, priority, labelled, asPod } = row;
   const [id, isUnhealthy] = [idOf(row), row.isUnhealthy || undefined];
   // The container has not started yet, or has stopped while no router ran.
   const names = row.waits ? [] : row.names;
@@ -120,6 +139,7 @@ export function entriesOf(row: EndpointRow, isDerived = (_mac: string) => false)
       macs: macs.length === 0 ? undefined : macs.slice(0, macsMax),
       names: Array.from(own.values(), merged),
       labelled,
+      asPod,
       isUnhealthy,
       isWithheld,
       ...(labelled && policyFactsOf(row)),

@@ -46,7 +46,7 @@ export interface NamesOptions {
 export interface NamesDeps
   extends Pick<
     FeatureContext,
-    "self" | "values" | "share" | "host" | "check" | "isAdmin" | "confinement" | "endpoints" | "event"
+    "self" | "values" | "share" | "host" | "check" | "isAdmin" | "clusterOf" | "confinement" | "endpoints" | "event"
   > {
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
   readonly networks: Pick<Networks, "usedHere" | "find">;
@@ -193,6 +193,12 @@ export class MeshNames {
   /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
   refusalOf(name: string, addresses: readonly string[]): Error | undefined {
     const { self } = this.#deps;
+    if (this.#deps.clusterOf(self) !== undefined)
+      return apiError(
+        "NAME_REFUSED",
+        `cannot add ${name}: a node of a cluster has no names in the mesh. Use a Service`,
+        { name },
+      );
     const isGranted = (address: string) => grantsNetwork(this.#deps.confinement(), this.networkAt(address));
     const other = addresses.find((address) => !isGranted(address));
     if (other !== undefined)

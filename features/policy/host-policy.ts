@@ -26,6 +26,7 @@ import { sharedTurns } from "../../host/turns.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { EndpointTable } from "../containers/endpoint-table.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import { Arrivals } from "./arrivals.ts";
 import { closedPortWarnings } from "./closed-published-ports.ts";
@@ -40,7 +41,9 @@ import { policyTable } from "./listing.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
+import { OtherSides } from "./other-sides.ts";
 import { judgedAddresses, withFloating } from "./pod-interface.ts";
+import { reconcilePodLabels } from "./pod-labels.ts";
 import {
   droppedFacts,
   endsMeant,
@@ -51,10 +54,10 @@ import {
 } from "./policy-view.ts";
 import { proxyGuard } from "./proxy-guard.ts";
 import { type HostView, legsOf, publishedAt, readHost, waysOutOf } from "./published-ports.ts";
-import { type Judgement, judgementOn, relationOf, type Service } from "./verdict.ts";
+import { type Judgement, judgementOn, relationAcross, type Service, type SideAt } from "./verdict.ts";
 
 export interface PolicyDeps extends FeatureContext {
-  readonly endpoints: EndpointsView<EndpointRow>;
+  readonly endpoints: EndpointsView<EndpointRow> & Pick<EndpointTable, "change">;
   readonly directory: DirectoryView;
 }
 
@@ -87,11 +90,13 @@ export class HostPolicy {
   readonly tasks: readonly Task[] = [{ everyMs: reportEveryMs, run: () => this.#reportAndRetry() }];
   readonly #options: PolicyOptions;
   readonly #deps: PolicyDeps;
-  /** From the Kubernetes agent, and from the mesh. */
+  /** From the Kubernetes agent, and from the mesh. A node enforces the first, and only explains the second. */
   readonly #handedIn = new Objects();
   readonly #shared = new Objects("mesh");
   readonly #kubernetes: KubernetesObjects;
   readonly #mesh: MeshObjects;
+  readonly #outsideCluster: OtherSides;
+  readonly #outsideMesh: OtherSides;
   readonly #kernel: PolicyKernel;
   readonly #compiler: Compiler;
   readonly #log: DropLog | undefined;
@@ -103,6 +108,7 @@ export class HostPolicy {
   /** The arguments of the `groupGuard` in force. */
   #guarded: string | undefined;
   #trouble: string | undefined;
+  #labelWarnings: readonly string[] = [];
   #cancelAlign = () => {};
   #cancelRest = () => {};
 
@@ -112,6 +118,8 @@ export class HostPolicy {
     this.#deps = deps;
     this.#kubernetes = new KubernetesObjects(this.#handedIn, deps.store, (told) => deps.event(told));
     this.#mesh = new MeshObjects(this.#shared, deps);
+    this.#outsideCluster = new OtherSides(this.#handedIn, deps.directory, this.#shared);
+    this.#outsideMesh = new OtherSides(this.#shared, deps.directory, this.#shared);
     this.#arrivals = new Arrivals(deps.clock);
     this.#log = openLog(deps, kernel);
     this.#compiler = new Compiler(this.#log !== undefined);
@@ -120,20 +128,41 @@ export class HostPolicy {
   /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
   async begin(): Promise<void> {
     const { endpoints, directory, kernel } = this.#deps;
+    this.#handedIn.setCluster(this.#deps.clusterOf(this.#deps.self));
     this.#isHandedIn = (endpoints.all().length > 0 || !this.#options.isExpected) && this.#kubernetes.readStored();
-    if (!this.isOfKubernetes) this.#mesh.readAll();
+    this.#mesh.readAll();
+    this.#outsideMesh.readAll();
+    this.#readOutsideCluster();
     this.#hasBegun = true;
     kernel.watch((changed) => this.#restore(changed));
     endpoints.watch((change) => this.#rowsChanged(change));
     directory.watch((change) => {
-      if (!this.isOfKubernetes && this.#mesh.readContainers(change)) void this.#reconcileOrRetry();
+      const [hasContainers, hasPods] = [this.#mesh.readContainers(change), this.#outsideMesh.read(change)];
+      const matters = this.isOfKubernetes
+        ? this.#outsideCluster.read(change)
+        : hasContainers || (hasPods && this.#mesh.hasPolicies);
+      if (matters) void this.#reconcileOrRetry();
     });
     await this.#reconcileOrRetry();
   }
 
   /** Hosts shared these values. */
   update(names: Iterable<string>): void {
-    if (this.#hasBegun && !this.isOfKubernetes && this.#mesh.read(names)) void this.#reconcileOrRetry();
+    const { namespaces } = this.#shared;
+    if (!this.#hasBegun || !this.#mesh.read(names)) return;
+    if (namespaces !== this.#shared.namespaces) this.#readOutsideCluster();
+    void this.#reconcileOrRetry();
+  }
+
+  /** A node learns the name of its cluster with its admission. */
+  membersChanged(): void {
+    if (!this.#hasBegun || !this.#handedIn.setCluster(this.#deps.clusterOf(this.#deps.self))) return;
+    this.#readOutsideCluster();
+    void this.#reconcileOrRetry();
+  }
+
+  #readOutsideCluster(): void {
+    if (this.isOfKubernetes) this.#outsideCluster.readAll();
   }
 
   warnings(): readonly string[] {
@@ -141,9 +170,21 @@ export class HostPolicy {
     const isJudging = this.#isFiltering && !this.isOfKubernetes;
     return [
       ...this.#mesh.warnings(rows),
+      ...this.#labelWarnings,
+      ...this.#unprotectedWarnings(rows),
       ...(isJudging && rows.some(({ published }) => published) ? closedPortWarnings(this.#shared, this.#host()) : []),
       ...(isJudging && rows.some(({ allowed }) => allowed?.length) ? this.#allowedAddressWarnings(rows) : []),
     ];
+  }
+
+  #unprotectedWarnings(rows: readonly EndpointRow[]): readonly string[] {
+    const isNode = this.isOfKubernetes || this.#handedIn.cluster !== undefined;
+    const row = isNode && this.#mesh.hasPolicies ? rows.find(({ labelled, pod }) => labelled && !pod) : undefined;
+    return row
+      ? [
+          `no policy protects ${row.name}, because it runs on a node and is not a pod. Run it as a pod, or on another host`,
+        ]
+      : [];
   }
 
   #allowedAddressWarnings(rows: readonly EndpointRow[]): readonly string[] {
@@ -212,27 +253,20 @@ export class HostPolicy {
     return answer.refused === undefined ? answer : this.#took(answer);
   }
 
-  /** On all hosts; in force on this one when it returns. @throws POLICY_INVALID, POLICY_OF_KUBERNETES */
+  /** On all hosts; in force on this one when it returns. @throws POLICY_INVALID */
   async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView> {
-    this.#assertOfMesh();
     const applied = await this.#mesh.apply(manifests);
     await this.#reconcile();
-    return policyAppliedView(this.#objects, applied);
+    return policyAppliedView(this.#shared, applied);
   }
 
   /** @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES */
   async withdraw(policy: PolicyName): Promise<void> {
-    this.#assertOfMesh();
-    if (!(await this.#mesh.withdraw(policy)))
-      throw apiError("POLICY_UNKNOWN", `unknown policy ${policyIdOf(policy)}; weave policy ls shows all`, {
-        ...policy,
-      });
-    await this.#reconcile();
-  }
-
-  #assertOfMesh(): void {
-    if (this.isOfKubernetes)
-      throw apiError("POLICY_OF_KUBERNETES", "this host takes its policies from Kubernetes: change them with kubectl");
+    if (await this.#mesh.withdraw(policy)) return this.#reconcile();
+    const id = policyIdOf(policy);
+    if (this.#handedIn.policies.has(id))
+      throw apiError("POLICY_OF_KUBERNETES", `${id} is a policy of Kubernetes. Delete it with kubectl`);
+    throw apiError("POLICY_UNKNOWN", `unknown policy ${id}; weave policy ls shows all`, { ...policy });
   }
 
   /**
@@ -264,7 +298,13 @@ export class HostPolicy {
     const counts = this.#isFiltering
       ? await this.#kernel.enforcement.counts().catch(() => undefined)
       : new Map<string, number>();
-    return policyStatusView(this.#objects, this.state(), counts);
+    const clusters = new Set(this.#deps.members().hosts.flatMap(({ peer }) => this.#deps.clusterOf(peer) ?? []));
+    const otherClusters = [...clusters].filter((name) => name !== this.#objects.cluster).sort();
+    return {
+      ...policyStatusView(this.#objects, this.state(), counts),
+      ...(this.isOfKubernetes && { meshPolicies: policyStatusView(this.#shared, this.state(), undefined).policies }),
+      ...(otherClusters.length > 0 && { otherClusters }),
+    };
   }
 
   /** Between addresses or pods. @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID */
@@ -287,13 +327,18 @@ export class HostPolicy {
       const ends = this.#endsMeant(from, to);
       const [publication] = service === undefined ? [] : publishedAt(ends.to, host, service);
       const legs = publication ? Object.values(legsOf(objects, ends, publication, host)) : [{ ...ends, service }];
-      const each = legs.map((leg) => judgementOn(relationOf(objects, leg, host.addresses), leg.service));
+      const each = legs.map((leg) => judgementOn(relationAcross(objects, leg, host), leg.service));
       return each.includes("denied") ? "denied" : each.includes("allowed") ? "allowed" : "unjudged";
     };
   }
 
   #host(): HostView {
-    return readHost(this.isOfKubernetes ? [] : this.#deps.endpoints.all());
+    const sideAt: SideAt = (address) => {
+      const entry = this.#deps.directory.at(address);
+      if (entry?.kind !== "container" || entry.cluster === this.#objects.cluster) return undefined;
+      return entry.cluster ?? this.#shared;
+    };
+    return { ...readHost(this.isOfKubernetes ? [] : this.#deps.endpoints.all()), sideAt };
   }
 
   #endsMeant(from: string, to: string): ReturnType<typeof endsMeant> {
@@ -313,13 +358,14 @@ export class HostPolicy {
   }
 
   async #took(answer: PolicyRefusalsView): Promise<PolicyRefusalsView> {
+    if (!this.isOfKubernetes) this.#outsideCluster.readAll();
     this.#isHandedIn = true;
     this.#arrivals.came();
     await this.#reconcile();
     return answer;
   }
 
-  /** If true, other hosts cannot influence this host's policies. */
+  /** If true, this host enforces the policies of its cluster, and not those of the mesh. */
   get isOfKubernetes(): boolean {
     return this.#options.isExpected || this.#isHandedIn;
   }
@@ -336,12 +382,13 @@ export class HostPolicy {
     const here = new Map<PodTag, readonly string[]>();
     for (const row of this.#deps.endpoints.all()) {
       const texts = this.isOfKubernetes ? judgedAddresses(row) : withFloating(row);
-      const tag = this.isOfKubernetes ? (row.pod ?? this.#handedIn.podWith(texts)) : uidOf(this.#deps.self, idOf(row));
+      const tag = this.isOfKubernetes ? this.#podTagOf(row) : uidOf(this.#deps.self, idOf(row));
       if (tag !== undefined) here.set(tag, here.has(tag) ? [...new Set(here.get(tag)).union(new Set(texts))] : texts);
     }
     this.#objects.place(here, this.isOfKubernetes ? [] : waysOutOf(this.#deps.endpoints.all()));
-    this.#objects.setPodRanges(rangesOf(this.#deps.ipam()));
+    for (const objects of [this.#handedIn, this.#shared]) objects.setPodRanges(rangesOf(this.#deps.ipam()));
     try {
+      if (this.#isHandedIn) this.#reconcilePodLabels();
       // Rules of an earlier launch stay in force until the objects are known.
       if (this.#isKnown) await this.#writeRules();
       await this.#filterBridgedFrames();
@@ -351,6 +398,17 @@ export class HostPolicy {
       this.#fails(error as Error);
       throw error;
     }
+  }
+
+  #podTagOf(row: EndpointRow): PodTag | undefined {
+    return row.pod ?? this.#handedIn.podWith(judgedAddresses(row));
+  }
+
+  /** Every host stores every record, so a cluster that is alone in its mesh publishes no labels. */
+  #reconcilePodLabels(): void {
+    const isWanted = this.#handedIn.cluster !== undefined && this.#outsideCluster.hasMet;
+    const podOn = (row: EndpointRow) => (isWanted ? this.#handedIn.podHere(this.#podTagOf(row) ?? "") : undefined);
+    this.#labelWarnings = reconcilePodLabels(this.#deps.endpoints, podOn, this.#handedIn);
   }
 
   async #writeRules(): Promise<void> {

@@ -1,6 +1,6 @@
 /**
  * NetworkPolicy without Kubernetes: policies that an admin applied, which are shared values, and the containers and hosts of the
- * directory. Only a value or a container that changed is read.
+ * directory that are in no cluster. Only a value or a container that changed is read.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -17,6 +17,7 @@ import type { FeatureContext } from "../feature.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
 import { readManifest } from "./objects/manifest.ts";
 import type { Objects } from "./objects/objects.ts";
+import { withOwner } from "./objects/owner-labels.ts";
 import { noNamespace } from "./objects/pod.ts";
 import { nameIn, namespaceOf } from "./objects/read-objects.ts";
 import { clusterPolicySpecs, namespaceLabels, objectsIn, policySpecs, policyValues } from "./objects/shared-values.ts";
@@ -26,8 +27,6 @@ export interface MeshDeps extends Pick<FeatureContext, "values" | "share" | "eve
   ipam(): { readonly ipv6Prefix: Uint8Array | undefined };
 }
 
-/** The label with the name that an admin signed for the container's host. The reader sets it, so no member can forge it. */
-const hostLabel = "weave.host";
 /** Lines in the log for the values of one reading. */
 const refusalsLoggedMax = 20;
 const none = { namespaces: [], pods: [], policies: [] };
@@ -91,18 +90,19 @@ export class MeshObjects {
 
   /** False if no rule can have changed. */
   readContainers({ host, added, removed }: DirectoryChange): boolean {
-    const changed = [...added, ...removed];
+    const changed = [...added, ...removed].filter(({ cluster }) => cluster === undefined);
+    if (changed.length === 0) return false;
     this.#readUnlabelled(changed.flatMap(({ addresses }) => addresses));
-    const ids = new Set(changed.filter(isPod).map(({ id }) => id));
+    const ids = new Set(changed.filter(isContainer).map(({ id }) => id));
     if (ids.size === 0) return [...this.#objects.policies.values()].some(({ tier }) => tier !== "NetworkPolicy");
-    const entries = this.#deps.directory.of(host).filter((entry) => isPod(entry) && ids.has(entry.id));
+    const entries = this.#deps.directory.of(host).filter((entry) => isContainer(entry) && ids.has(entry.id));
     const byId = Map.groupBy(entries, ({ id }) => id);
     const gone = [...ids].flatMap((id) => (byId.has(id) ? [] : uidOf(host, id)));
     this.#setPods(
       [...byId.values()].flatMap((interfaces) => podOf(interfaces) ?? []),
       gone,
     );
-    this.#implyNamespaces(changed.filter(isPod).map(namespaceOfPod), added);
+    this.#implyNamespaces(changed.filter(isContainer).map(namespaceOfPod), added);
     this.isUsed ||= changed.some(({ labelled }) => labelled !== undefined);
     return this.isUsed;
   }
@@ -111,7 +111,7 @@ export class MeshObjects {
   #readUnlabelled(changed: readonly string[]): void {
     const pods = changed.flatMap((address) => {
       const entry = this.#deps.directory.at(address);
-      if (entry === undefined || isPod(entry)) return [];
+      if (entry === undefined || entry.cluster !== undefined || isContainer(entry)) return [];
       const addresses = [address, ...(entry.kind === "host" ? this.#ipv6Of(address) : [])];
       return { uid: address, namespace: noNamespace, name: "", labels: {}, addresses, ports: [] };
     });
@@ -181,7 +181,7 @@ export class MeshObjects {
   /** `added`: new entries of the directory. If they use all these namespaces, the other entries need not be read. */
   #implyNamespaces(changed: readonly string[], added: readonly DirectoryEntry[]): void {
     const implied = [...new Set(changed)].filter((name) => !this.#applied.has(name));
-    const usedBy = (entries: readonly DirectoryEntry[]) => new Set(entries.filter(isPod).map(namespaceOfPod));
+    const usedBy = (entries: readonly DirectoryEntry[]) => new Set(entries.filter(isContainer).map(namespaceOfPod));
     const used = usedBy(usedBy(added).isSupersetOf(new Set(implied)) ? added : this.#deps.directory.all());
     this.#objects.change({
       set: { ...none, namespaces: implied.filter((name) => used.has(name)).map((name) => namespaceOf(name)) },
@@ -191,29 +191,27 @@ export class MeshObjects {
 }
 
 /** Also a container without labels of its own: its host could otherwise hide it from a rule that names the host. */
-function isPod({ kind, labelled, isWithheld }: DirectoryEntry): boolean {
-  return kind === "container" && (labelled !== undefined || !isWithheld);
+export function isContainer({ kind, cluster, labelled, isWithheld }: DirectoryEntry): boolean {
+  return kind === "container" && cluster === undefined && (labelled !== undefined || !isWithheld);
 }
 
-function namespaceOfPod({ labelled }: DirectoryEntry): string {
-  return labelled?.namespace ?? "default";
+function namespaceOfPod({ asPod, labelled }: DirectoryEntry): string {
+  return (asPod ?? labelled)?.namespace ?? "default";
 }
 
-/** `entries`: the interfaces of one container. Only addresses that its host owns identify it. */
-function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined {
+/** `entries`: the interfaces of one container or pod. Only addresses that its host owns identify it. */
+export function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined {
   const [first] = entries;
   if (first === undefined) return undefined;
-  const { host, hostName, id, name, labelled } = first;
-  const { [hostLabel]: _claimed, ...own } = labelled?.labels ?? {};
-  const labels = hostName !== "" ? { ...own, [hostLabel]: hostName } : own;
+  const { host, id, name, labelled, asPod } = first;
   const addresses = [...new Set(entries.flatMap((entry) => entry.addresses))];
   return {
     uid: uidOf(host, id),
     namespace: namespaceOfPod(first),
-    name: name || id,
-    labels,
+    name: (asPod ? name?.replace(`${asPod.namespace}/`, "") : name) || id,
+    labels: withOwner((asPod ?? labelled)?.labels ?? {}, first),
     addresses,
-    ports: [],
+    ports: asPod?.ports ?? [],
     unprovenAddresses: entries.flatMap(({ outside, floating = [] }) => [...outside, ...floating]),
     ownNetworks: entries.find(({ ownNetworks }) => ownNetworks)?.ownNetworks ?? [],
     resolvers: entries.flatMap(({ resolvers = [] }) => resolvers),

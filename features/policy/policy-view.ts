@@ -10,7 +10,7 @@ import type {
   PolicyVerdictView,
   PolicyView,
 } from "../../api/policy.ts";
-import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
+import { type PolicyName, policyIdOf, undecidedBy } from "../../api/policy-types.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import { counterOf } from "./compiler/classes.ts";
 import { byPrecedence, namespaceOf, policiesOn } from "./compiler/subjects.ts";
@@ -30,7 +30,7 @@ import {
   type Passes,
   podAt,
   type Relation,
-  relationOf,
+  relationAcross,
   type Service,
   type Verdict,
   verdictOn,
@@ -76,7 +76,7 @@ export function policyAppliedView(cluster: Cluster, applied: readonly PolicyName
 }
 
 function selectedBy({ subjects }: Policy, pods: readonly Pod[], { namespaces }: Cluster): readonly Pod[] {
-  return pods.filter((pod) => selectsPod(subjects, pod, namespaces));
+  return pods.filter((pod) => pod.otherSide === undefined && selectsPod(subjects, pod, namespaces));
 }
 
 function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Rule) => number | null): PolicyView {
@@ -101,11 +101,14 @@ type VerdictView = Omit<PolicyVerdictView, keyof PolicyStateView>;
 
 export function policyVerdictView(cluster: Cluster, ends: EndsMeant, service: Service, host: HostView): VerdictView {
   const [publication] = publishedAt(ends.to, host, service);
-  return publication ? publishedView(cluster, ends, publication, host) : legView(cluster, { ...ends, service }, host);
+  const view = publication
+    ? publishedView(cluster, ends, publication, host)
+    : legView(cluster, { ...ends, service }, host);
+  return view.allowed && undecidedBy(view).length > 0 ? { ...view, allowed: null } : view;
 }
 
 function legView(cluster: Cluster, leg: Leg & EndsMeant, host: HostView): VerdictView {
-  const relation = relationOf(cluster, leg, host.addresses);
+  const relation = relationAcross(cluster, leg, host);
   const verdict = verdictOn(relation, leg.service);
   return {
     ...relationView(leg, relation, verdict.applied, host),
@@ -137,7 +140,7 @@ export function policyOpeningsView(
   ends: EndsMeant,
   host: HostView,
 ): Omit<PolicyOpeningsView, keyof PolicyStateView> {
-  const relation = relationOf(cluster, ends, host.addresses);
+  const relation = relationAcross(cluster, ends, host);
   const verdicts = publishedAt(ends.to, host)
     .toSorted((a, b) => a.hostPort - b.hostPort)
     .map((publication) => publishedView(cluster, ends, publication, host));
@@ -176,13 +179,14 @@ function relationView(ends: EndsMeant, relation: Relation, rules: Verdict["appli
   const end = (
     ip: NumberedIp,
     pod: Pod | undefined,
-    { isolatedBy }: DirectionRelation,
+    { isolatedBy, otherSide }: DirectionRelation,
     those: readonly Rule[],
   ): PolicyEndView => ({
     address: ip.text,
     pod: pod?.id ?? null,
     here: pod?.isHere ?? (isMesh && host.addresses.includes(ip.text)),
     isolatedBy,
+    ...(otherSide && { otherSide }),
     ...(exempt === undefined && clusterRulesView(those)),
     ...(pod?.ownNetworks?.length ? { ownNetworks: pod.ownNetworks.map(({ name }) => name) } : {}),
     ...(isMesh && pod && !identifies(ip, pod) && !host.waysOut.includes(ip.text) && { floating: true }),
@@ -229,7 +233,7 @@ export function droppedFacts(cluster: Cluster, packet: LoggedPacket): EventOutpu
 type EndsMeant = Ends & Pick<PolicyVerdictView, "source">;
 
 /**
- * The ends that a user means, addresses or pods: by `namespace/name`, or by a name that only one pod has.
+ * The ends that a user means, addresses or pods: by `namespace/name`, or by a name that only one pod has. Another side's may have `@OWNER` behind that.
  * Both have an address of one family, IPv4 when they can choose.
  * @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID
  */
@@ -251,13 +255,17 @@ const nameless = {
 function addressesMeant({ pods }: Cluster, text: string, source: keyof typeof nameless): readonly NumberedIp[] {
   const address = readIp(text);
   if (address !== undefined) return [address];
-  const named = [...pods.values()].filter(({ id }) => id === text || id.endsWith(`/${text}`));
+  const called = (nameOf: (pod: Pod) => string) =>
+    [...pods.values()].filter((pod) => nameOf(pod) === text || nameOf(pod).endsWith(`/${text}`));
+  const exact = called(({ id }) => id);
+  const named = exact.length > 0 ? exact : called(({ id }) => id.replace(/@[^@]*$/, ""));
   // If two pods of Kubernetes have the same full name, the first is terminating.
   const pod = named.at(-1);
   const unknown = (reason: string) => apiError("POLICY_POD_NOT_FOUND", reason, { pod: text });
   if (pod === undefined) throw unknown(`${text} is not an address, and ${nameless[source]}`);
-  if (named.some(({ id }) => id !== pod.id)) throw unknown(`${text} is in several namespaces: write namespace/name`);
-  if (source === "mesh" && named.length > 1)
+  if (named.some(({ id }) => id !== pod.id))
+    throw unknown(`${text} is in several namespaces: write a whole name, such as ${pod.id}`);
+  if ((source === "mesh" || pod.otherSide) && named.length > 1)
     throw unknown(`several containers are called ${pod.id}: use an address from weave ps --all`);
   if (pod.addresses.length === 0) throw unknown(`${pod.id} has no address yet`);
   return pod.addresses;

@@ -41,7 +41,12 @@ export interface DirectionRelation {
   readonly isolatedBy: readonly string[];
   /** Rules that match the other end, on some port, in the order in which they decide. */
   readonly rules: readonly Rule[];
+  /** As in `PolicyEndView`. */
+  readonly otherSide?: { readonly cluster: string | null };
 }
+
+/** The side whose policies apply at an address: its objects, or only the name of a cluster. Undefined: this host's side. */
+export type SideAt = (address: string) => Cluster | string | undefined;
 
 /** Rules by which a connection passes each end; undefined where it needs none, and where nothing lets it through. */
 export interface Passes {
@@ -98,6 +103,22 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
   return { ...relation, egress: { isolatedBy: [], rules: [...rules, byDefault] } };
 }
 
+/** Each end by the policies of its own side. An end whose policies this host cannot know lets everything pass. */
+export function relationAcross(
+  cluster: Cluster,
+  ends: Ends,
+  { addresses, sideAt }: { readonly addresses: readonly string[]; readonly sideAt?: SideAt },
+): Relation {
+  const relation = relationOf(cluster, ends, addresses);
+  const on = (direction: Direction, { text }: NumberedIp): DirectionRelation => {
+    const side = sideAt?.(text);
+    if (side === undefined) return relation[direction];
+    if (typeof side === "string") return { isolatedBy: [], rules: [byDefault], otherSide: { cluster: side } };
+    return { ...relationOf(side, ends, [])[direction], otherSide: { cluster: null } };
+  };
+  return { ...relation, egress: on("egress", ends.from), ingress: on("ingress", ends.to) };
+}
+
 /** The policies that apply at an address, all their rules, and the DNS servers to which these do not apply. */
 function rulesAt(cluster: Cluster, direction: Direction, { text }: NumberedIp) {
   const subjects = holdersOf(cluster, text).flatMap((pod) => {
@@ -151,7 +172,7 @@ export function verdictOn(relation: Relation, { protocol, port }: Service): Verd
 /** The verdict on traffic between two ends. */
 export type Judgement = "allowed" | "denied" | "unjudged";
 
-/** `service` undefined: a protocol without ports. There is no verdict when no policy applies at either end. */
+/** `service` undefined: a protocol without ports. There is no verdict when no policy applies at either end, or another cluster may deny. */
 export function judgementOn(relation: Relation, service: Service | undefined): Judgement {
   const { exempt, egress, ingress } = relation;
   if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return "unjudged";
@@ -159,7 +180,8 @@ export function judgementOn(relation: Relation, service: Service | undefined): J
     service === undefined
       ? [egress, ingress].every(({ rules }) => decidingWithoutPort(rules)?.action === "Accept")
       : verdictOn(relation, service).isAllowed;
-  return isAllowed ? "allowed" : "denied";
+  if (!isAllowed) return "denied";
+  return [egress, ingress].some(({ otherSide }) => otherSide?.cluster) ? "unjudged" : "allowed";
 }
 
 /** All ports that are open from one end to the other. */
@@ -195,7 +217,8 @@ function holdersOf({ pods, judgesHost }: Cluster, address: string): readonly Pod
   const ip = readIp(address);
   const all = [...pods.values()].filter(({ addresses }) => addresses.some(({ text }) => text === ip?.text));
   const isLabelled = ({ namespace }: Pod) => namespace !== noNamespace;
-  if (!judgesHost || ip === undefined) return all.filter(isLabelled).slice(0, 1);
+  if (!judgesHost || ip === undefined)
+    return [...all.filter(({ otherSide }) => otherSide), ...all.filter(isLabelled)].slice(0, 1);
   const [here, owners] = [all.filter(({ isHere }) => isHere), all.filter((pod) => identifies(ip, pod))];
   return here.length > 0 ? here : (owners.length > 0 ? owners : all).filter(isLabelled).slice(0, 1);
 }

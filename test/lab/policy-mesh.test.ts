@@ -280,10 +280,8 @@ test("a host that takes its policies from Kubernetes ignores those that others a
   const isOn = async (host: string) => (await lab.ok(host, "weave", "policy", "show", "shop/db")).includes("ingress 1");
   await until(() => isOn("h3"), { what: "the policy to reach the other hosts" });
   expect([await isOn("h1"), await welcome()]).toEqual([false, []]);
-  for (const words of [
-    ["apply", file],
-    ["delete", "shop/db"],
-  ])
-    expect((await lab.exec("h1", "weave", "policy", ...words)).stderr).toContain("change them with kubectl");
-  expect(await isOn("h3")).toBe(true);
+  expect(await lab.ok("h1", "weave", "policy", "ls")).toMatch(/follow the mesh's: .*shop\/db/);
+  await lab.ok("h1", "weave", "policy", "rm", "shop/db");
+  expect((await lab.exec("h1", "weave", "policy", "rm", "shop/db")).stderr).toContain("Delete it with kubectl");
+  expect(await welcome()).toEqual([]);
 });

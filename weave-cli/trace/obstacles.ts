@@ -44,7 +44,7 @@ const obstacles = {
   "no-route": missingRoute,
   "no-path": ({ path }) => (path?.reachable === false ? path.sentence : undefined),
   policy: ({ policy }) =>
-    policy === undefined || ("allowed" in policy ? policy.allowed : policy.openings.length > 0)
+    policy === undefined || ("allowed" in policy ? policy.allowed !== false : policy.openings.length > 0)
       ? undefined
       : "a policy forbids the connection",
 } satisfies Record<string, (connection: Connection) => string | undefined>;

@@ -53,6 +53,8 @@ export class MemoryMesh {
     [a, "home"],
     [b, "office"],
   ]);
+  /** The clusters of the members that are nodes. */
+  readonly clusters = new Map<PeerKey, string>();
   readonly admins = new Set<PeerKey>();
   /** The next calls of `share` throw it. */
   refusal: Error | undefined;
@@ -137,6 +139,7 @@ export class MemoryMesh {
       },
       members: () => ({ hosts: Array.from(this.members, ([peer, name]) => ({ peer, id: peer.slice(0, 2), name })) }),
       mayUseNetwork: (host: PeerKey) => this.members.has(host),
+      clusterOf: (host: PeerKey) => this.clusters.get(host),
       isAdmin: (host: PeerKey) => this.admins.has(host),
       confinement: () => undefined,
       host: (key: PeerKey) => ({ isAway: false, name: this.members.get(key) }),

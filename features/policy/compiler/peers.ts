@@ -4,7 +4,7 @@ import type { Labels } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
 import { getOrCreate } from "../../../base/maps.ts";
 import type { Pod } from "../objects/pod.ts";
-import type { BlockPeer, PodPeer, Rule } from "../objects/policy.ts";
+import { type BlockPeer, type PodPeer, type Rule, selectsPod } from "../objects/policy.ts";
 import { selects } from "../objects/selector.ts";
 import { nameOf } from "./names.ts";
 
@@ -90,14 +90,17 @@ export class PodPeers {
   readonly #of: ReadonlyMap<string | undefined, readonly PodPeer[]>;
   /** By namespace. */
   readonly #about = new Map<string, readonly PodPeer[]>();
+  readonly #aboutOtherSides: readonly PodPeer[];
 
   constructor(all: readonly PodPeer[]) {
     this.all = all;
+    this.#aboutOtherSides = all.filter(({ otherSides }) => otherSides !== "none");
     this.#of = Map.groupBy(all, ({ namespaces }) => (typeof namespaces === "string" ? namespaces : undefined));
   }
 
   /** `namespaces`: the same in all calls. */
   matching(pod: Pod, namespaces: Namespaces): readonly PodPeer[] {
+    if (pod.otherSide !== undefined) return this.#aboutOtherSides.filter((peer) => selectsPod(peer, pod, namespaces));
     return this.#aboutOf(pod, namespaces).filter(({ pods }) => selects(pods, pod.labels));
   }
 

@@ -16,6 +16,7 @@ import type {
 import { recordTag } from "../../../host/attachment.ts";
 import type { Cluster } from "./cluster.ts";
 import { contains, linkLocalBlock, type NumberedIp, parseBlock, readIp } from "./ip.ts";
+import { withOwner } from "./owner-labels.ts";
 import type { Pod } from "./pod.ts";
 import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
@@ -43,6 +44,8 @@ export class Objects implements Cluster {
   policies: ReadonlyMap<string, Policy> = new Map();
   podRanges: readonly string[] = [];
   waysOut: readonly string[] = [];
+  /** The signed name of the cluster whose objects these are. */
+  cluster: string | undefined;
   readonly #source: PodSource;
   readonly #podObjects = new Map<string, PodObject>();
   readonly #policyObjects = new Map<string, PolicyObject>();
@@ -108,6 +111,37 @@ export class Objects implements Cluster {
     for (const node of set.nodes ?? []) this.#nodes.set(node.name, node);
     if ([set.nodes, removed.nodes].some(hasItems)) this.#rereadClusterPolicies();
     return this.#changePolicies({ set, removed });
+  }
+
+  /** False if it has this name already. */
+  setCluster(name: string | undefined): boolean {
+    if (name === this.cluster) return false;
+    this.cluster = name;
+    for (const tag of Array.from(this.#sharing.keys())) this.#refresh(tag);
+    return true;
+  }
+
+  /** Sets or removes an endpoint of another side. It has no tag, so it cannot take an interface of this host. */
+  setOther(uid: string, object: (PodObject & { readonly namespaceLabels: Labels }) | undefined): void {
+    const key = `other ${uid}`;
+    const before = this.pods.get(key);
+    if (before !== undefined) this.podGroups.remove(before);
+    this.pods.delete(key);
+    if (object === undefined) return;
+    const { namespace, labels, ports, namespaceLabels } = object;
+    const addresses = object.addresses.flatMap((text) => readIp(text) ?? []);
+    const pod = {
+      id: idOf(object),
+      namespace,
+      labels,
+      ports,
+      addresses,
+      peerAddresses: addresses,
+      isHere: false,
+      otherSide: { namespaceLabels },
+    };
+    this.podGroups.add(pod);
+    this.pods.set(key, pod);
   }
 
   /** Sets the CIDRs from which pods get their addresses. */
@@ -183,6 +217,14 @@ export class Objects implements Cluster {
     return this.#podObjects.get(this.#sharing.get(pod)?.at(-1) ?? "")?.route;
   }
 
+  /** The pod of this host that has the tag. */
+  podHere(tag: PodTag): Pod | undefined {
+    return this.#sharing
+      .get(tag)
+      ?.map((uid) => this.pods.get(uid))
+      .find((pod) => pod?.isHere);
+  }
+
   /** The pod whose object has one of these addresses. */
   podWith(addresses: readonly string[]): PodTag | undefined {
     for (const object of this.#podObjects.values())
@@ -249,7 +291,8 @@ export class Objects implements Cluster {
 
   /** `here`: the addresses of its interfaces, if it is on this host. */
   #podOf(object: PodObject, here: readonly string[] | undefined): Pod {
-    const { namespace, labels, ports, unprovenAddresses = [], ownNetworks, resolvers } = object;
+    const { namespace, ports, unprovenAddresses = [], ownNetworks, resolvers } = object;
+    const labels = this.#source === "mesh" ? object.labels : withOwner(object.labels, { cluster: this.cluster });
     const texts = new Set(here ?? [...object.addresses, ...unprovenAddresses]);
     const addresses = [...texts].flatMap((text) => readIp(text) ?? []);
     // In a mesh the object has only the addresses that its host owns (mesh-objects.ts).

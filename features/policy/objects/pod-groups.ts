@@ -61,7 +61,9 @@ export class PodGroups {
     const pods = this.#pods.get(name);
     pods?.delete(pod);
     if (pods?.size === 0) this.#pods.delete(name);
-    this.#changed.add(name);
+    // A host without subjects never reads the groups.
+    if (this.#pods.has(name) || this.#indexes.has(name)) this.#changed.add(name);
+    else this.#changed.delete(name);
     this.#count(pod, -1);
   }
 
@@ -78,6 +80,6 @@ export class PodGroups {
   }
 }
 
-function nameOf({ namespace, labels, ports }: Pod): string {
-  return JSON.stringify([namespace, labels, ports]);
+function nameOf({ namespace, labels, ports, otherSide }: Pod): string {
+  return JSON.stringify([namespace, labels, ports, otherSide]);
 }

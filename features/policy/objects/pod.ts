@@ -21,6 +21,8 @@ export interface Pod {
   readonly peerAddresses: readonly NumberedIp[];
   /** The pod is on this host, which enforces policy on its traffic. */
   readonly isHere: boolean;
+  /** Present if it belongs to another side than the policies (other-sides.ts). Its namespace is not one of theirs, whatever its name. */
+  readonly otherSide?: { readonly namespaceLabels: Labels } | undefined;
   /** As in `PodObject`. */
   readonly ownNetworks?: readonly OwnNetwork[] | undefined;
   readonly resolvers?: readonly string[] | undefined;

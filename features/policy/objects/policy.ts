@@ -2,6 +2,7 @@
 
 import type { Labels, Protocol } from "../../../api/policy-types.ts";
 import type { IpRange } from "../../../base/ip.ts";
+import { requiresOwner } from "./owner-labels.ts";
 import type { Pod } from "./pod.ts";
 import { type Selector, selects } from "./selector.ts";
 
@@ -52,6 +53,8 @@ export interface PodPeer {
   /** A namespace's name, or those that a selector selects. */
   readonly namespaces: string | Selector;
   readonly pods: Selector;
+  /** Which endpoints of other sides it matches. */
+  readonly otherSides: "none" | "selected" | "all";
 }
 
 export interface BlockPeer {
@@ -69,14 +72,27 @@ export interface Port {
 
 /** A selector of namespaces matches no pod whose namespace is unknown. */
 export function selectsPod(peer: PodPeer, pod: Pod, namespaces: ReadonlyMap<string, Labels>): boolean {
+  if (pod.otherSide !== undefined && peer.otherSides !== "selected") return peer.otherSides === "all";
   if (typeof peer.namespaces === "string") return peer.namespaces === pod.namespace && selects(peer.pods, pod.labels);
-  const labels = namespaces.get(pod.namespace);
+  const labels = pod.otherSide?.namespaceLabels ?? namespaces.get(pod.namespace);
   return labels !== undefined && selects(peer.namespaces, labels) && selects(peer.pods, pod.labels);
 }
 
 export function podPeerOf(namespaces: PodPeer["namespaces"], pods: Selector): PodPeer {
   const of = typeof namespaces === "string" ? namespaces : `(${namespaces.text})`;
-  return { kind: "pods", text: `pods ${of} (${pods.text})`, namespaces, pods };
+  return {
+    kind: "pods",
+    text: `pods ${of} (${pods.text})`,
+    namespaces,
+    pods,
+    otherSides: requiresOwner(pods) ? "selected" : "none",
+  };
+}
+
+/** The peer in a Deny rule. Another side chooses its own namespaces and labels, so it must not escape the rule by them. */
+export function deniedPeerOf(peer: Peer): Peer {
+  if (peer.kind === "block" || peer.otherSides === "selected") return peer;
+  return { ...peer, text: `${peer.text} and other sides`, otherSides: "all" };
 }
 
 export function blockPeerOf(block: IpRange, except: readonly IpRange[] = []): BlockPeer {

@@ -13,6 +13,7 @@ import { contains, linkLocalBlock, readIp } from "./ip.ts";
 import {
   blockPeerOf,
   type Direction,
+  deniedPeerOf,
   type Peer,
   type PodPeer,
   type Policy,
@@ -105,7 +106,8 @@ function readRule(
   const hasAddresses = given.some(([kind]) => kind === "nodes" || kind === "networks");
   if (hasAddresses && ports?.some(({ port }) => typeof port === "string"))
     throw new FieldError(`${where}.protocols`, "nodes and networks have no named ports");
-  const peers = given.flatMap((peer) => readPeer(...peer, network?.nodes));
+  const read = given.flatMap((peer) => readPeer(...peer, network?.nodes));
+  const peers = action === "Deny" ? read.map(deniedPeerOf) : read;
   if (action === "Deny" && given.some(([kind]) => kind !== "networks")) peers.push(linkLocal);
   return { ...(name !== "" && { name: printable(name, 4 * ruleNameLengthMax) }), action, peers, ports };
 }

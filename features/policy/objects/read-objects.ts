@@ -17,6 +17,7 @@ import type {
 import { objectKinds } from "../../../api/policy-types.ts";
 import { dnsLabelOf, fieldsOf, labelsOf, listOf, oneOf, textOf, wrong } from "./fields.ts";
 import { readIp } from "./ip.ts";
+import { withOwner } from "./owner-labels.ts";
 import { portMax, protocols } from "./policy.ts";
 import { isPort } from "./read.ts";
 
@@ -81,7 +82,7 @@ function readNamespace(value: unknown): NamespaceObject {
 
 /** Every namespace has its name as a label, as in Kubernetes. */
 export function namespaceOf(name: string, labels: unknown = {}): NamespaceObject {
-  return { name, labels: { ...labelsOf(labels, "labels"), "kubernetes.io/metadata.name": name } };
+  return { name, labels: { ...withOwner(labelsOf(labels, "labels")), "kubernetes.io/metadata.name": name } };
 }
 
 function readPod(value: unknown): PodObject {

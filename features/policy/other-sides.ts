@@ -1,0 +1,67 @@
+/**
+ * The endpoints of other sides, from the directory (decision 0129). A side is one cluster, or all hosts that are in none. These
+ * endpoints are peers and never subjects. Hosts of other sides are left out, so their addresses are strangers'.
+ */
+import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
+import { isContainer, podOf, uidOf } from "./mesh-objects.ts";
+import type { Cluster } from "./objects/cluster.ts";
+import type { Objects } from "./objects/objects.ts";
+import { namespaceOf } from "./objects/read-objects.ts";
+
+const isEndpoint = (entry: DirectoryEntry) =>
+  isContainer(entry) || (entry.kind === "container" && entry.asPod !== undefined);
+
+export class OtherSides {
+  readonly #objects: Objects;
+  readonly #directory: Pick<DirectoryView, "all" | "of">;
+  readonly #mesh: Pick<Cluster, "namespaces">;
+  readonly #uids = new Set<string>();
+  /** The directory had an entry of another side since `readAll`. */
+  hasMet = false;
+
+  /** `mesh`: it has the labels of containers' namespaces. */
+  constructor(objects: Objects, directory: Pick<DirectoryView, "all" | "of">, mesh: Pick<Cluster, "namespaces">) {
+    this.#objects = objects;
+    this.#directory = directory;
+    this.#mesh = mesh;
+  }
+
+  /** Call it at the start, and after a change of `Objects.cluster` or of the mesh's namespaces. O(entries). */
+  readAll(): void {
+    for (const uid of this.#uids) this.#objects.setOther(uid, undefined);
+    this.#uids.clear();
+    this.hasMet = false;
+    for (const [host, added] of Map.groupBy(this.#directory.all(), (entry) => entry.host))
+      this.read({ host, added, removed: [] });
+  }
+
+  /** False if the change is about this side. */
+  read({ host, added, removed }: DirectoryChange): boolean {
+    const isOther = ({ cluster }: DirectoryEntry) => cluster !== this.#objects.cluster;
+    const ids = new Set([...added, ...removed].filter(isOther).map(({ id }) => id));
+    if (ids.size === 0) return false;
+    this.hasMet ||= added.some(isOther);
+    const entries = this.#directory
+      .of(host)
+      .filter((entry) => ids.has(entry.id) && isOther(entry) && isEndpoint(entry));
+    const byId = Map.groupBy(entries, ({ id }) => id);
+    for (const id of ids) this.#set(uidOf(host, id), byId.get(id) ?? []);
+    return true;
+  }
+
+  #set(uid: string, interfaces: readonly DirectoryEntry[]): void {
+    const [[first], object] = [interfaces, podOf(interfaces)];
+    if (first === undefined || object === undefined) {
+      if (this.#uids.delete(uid)) this.#objects.setOther(uid, undefined);
+      return;
+    }
+    const { namespace, name } = object;
+    const given = first.asPod?.namespaceLabels ?? this.#mesh.namespaces.get(namespace);
+    this.#uids.add(uid);
+    this.#objects.setOther(uid, {
+      ...object,
+      name: `${name}@${first.cluster ?? first.hostName}`,
+      namespaceLabels: namespaceOf(namespace, given).labels,
+    });
+  }
+}

@@ -1,0 +1,324 @@
+/** Two clusters and a plain host in one mesh, with the real feature, records and directories: who can pose, and what joining admits. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import type { ClusterPolicyObject, LabelSelector, Labels, PolicyObject } from "../../api/policy-types.ts";
+import { parseCidr } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { EndpointRow } from "../../features/containers/endpoint-row.ts";
+import { hostOwner } from "../../features/containers/owners.ts";
+import { a, b, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
+import { type RuleSet, wholeOf } from "../../features/policy/compiler/rule-set.ts";
+import { HostPolicy, type PolicyDeps, type PolicyKernel } from "../../features/policy/host-policy.ts";
+import { readObjects } from "../../features/policy/objects/read-objects.ts";
+import { recordTag } from "../../host/attachment.ts";
+import { lets } from "./interpret.ts";
+
+const c = "c".repeat(64) as PeerKey;
+/** Each side has one host, and on it the endpoints `db` and `web`. */
+const sides = {
+  home: { key: a, db: "10.32.0.1", web: "10.32.0.2", owner: { "weave.host": "home" } },
+  red: { key: b, db: "10.40.0.1", web: "10.40.0.2", owner: { "weave.cluster": "red" } },
+  blue: { key: c, db: "10.44.0.1", web: "10.44.0.2", owner: { "weave.cluster": "blue" } },
+};
+type Side = keyof typeof sides;
+const names = Object.keys(sides) as Side[];
+const service = { protocol: "TCP", port: 80 } as const;
+const range = parseCidr("10.32.0.0/12");
+const nothing = async () => {};
+
+interface Claims {
+  readonly namespace: string;
+  readonly labels: Labels;
+  readonly namespaceLabels: Labels;
+}
+const honest: Claims = { namespace: "shop", labels: { app: "web" }, namespaceLabels: { team: "sales" } };
+
+async function hostOf(mesh: MemoryMesh, side: Side) {
+  const host = mesh.launch(sides[side].key);
+  let rules: RuleSet = new Map();
+  const enforce = async (next: RuleSet) => {
+    rules = next;
+  };
+  const kernel = {
+    enforcement: { enforce, align: nothing, doubt: nothing, counts: async () => new Map() },
+    filterBridgedFrames: nothing,
+    releaseBridgedFrames: () => {},
+    forgetConnections: nothing,
+    openDropLog: () => undefined,
+  };
+  const deps = {
+    ...host.context,
+    directory: host.directory,
+    ipam: () => ({ ...host.context.ipam(), range }),
+    clock: { after: () => () => {} },
+    kernel: { watch: () => {}, set: nothing },
+  } as unknown as PolicyDeps;
+  const policy = new HostPolicy(
+    { isExpected: side !== "home", rest: () => {} },
+    deps,
+    kernel as unknown as PolicyKernel,
+  );
+  host.features.push(policy);
+  await policy.begin();
+
+  /** Runs `db`, and `web` with these claims, under these policies. */
+  async function run(web: Claims, policies: readonly PolicyObject[] = [], guards: readonly ClusterPolicyObject[] = []) {
+    const claims = { db: { ...honest, labels: { app: "db" } }, web };
+    const namespaces = [claims.db, web].map((one) => ({ name: one.namespace, labels: one.namespaceLabels }));
+    const pods = (["db", "web"] as const).map((name) => {
+      const { namespace, labels } = claims[name];
+      return { namespace, name, labels, uid: name, addresses: [sides[side][name]], ports: [] };
+    });
+    for (const { name, namespace, labels, addresses } of pods) {
+      const more =
+        side === "home" ? { labelled: { namespace, labels } } : { pod: recordTag(name), name: `${namespace}/${name}` };
+      await host.put(rowOf(name, addresses[0]!, more));
+    }
+    if (side !== "home") await policy.replace(readObjects({ namespaces, pods, policies, clusterPolicies: guards }));
+    else
+      await policy.apply([
+        ...namespaces.map((metadata) => ({ apiVersion: "v1", kind: "Namespace", metadata })),
+        ...policies.map((one) => ({ apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...one })),
+        ...guards.map((one) => ({
+          apiVersion: "policy.networking.k8s.io/v1alpha2",
+          kind: "ClusterNetworkPolicy",
+          ...one,
+        })),
+      ]);
+    await host.record.publish("web");
+  }
+
+  /** The directions in which this host's rules let `db` and the address connect. Its verdicts must agree. */
+  async function open(peer: string): Promise<string> {
+    await new Promise(setImmediate);
+    const passes = (from: string, to: string) => {
+      const isPassed = lets(wholeOf(rules.values()), { from, to, ...service });
+      expect(policy.verdict(from, to, service).allowed !== false, `the verdict on ${from} to ${to}`).toBe(isPassed);
+      return isPassed;
+    };
+    return [passes(peer, sides[side].db) ? "in" : [], passes(sides[side].db, peer) ? "out" : []].flat().join();
+  }
+  return { ...host, policy, run, open };
+}
+
+async function mixedMesh() {
+  const mesh = new MemoryMesh();
+  mesh.members.set(c, "cloud");
+  mesh.clusters.set(b, "red").set(c, "blue");
+  for (const address of ["10.44.0.1", "10.44.0.2"]) mesh.move(address, c);
+  return { mesh, home: await hostOf(mesh, "home"), red: await hostOf(mesh, "red"), blue: await hostOf(mesh, "blue") };
+}
+
+interface Peer {
+  readonly podSelector: LabelSelector;
+  readonly namespaceSelector?: LabelSelector;
+}
+const db = { matchLabels: { app: "db" } };
+const allowing = (peer: Peer): PolicyObject => ({
+  metadata: { namespace: "shop", name: "db" },
+  spec: { podSelector: db, ingress: [{ from: [peer] }], egress: [{ to: [peer] }] },
+});
+const guard = (...rules: readonly (readonly ["Accept" | "Deny" | "Pass", Peer])[]): ClusterPolicyObject => ({
+  metadata: { name: "guard" },
+  spec: {
+    tier: "Admin",
+    priority: 1,
+    subject: { pods: { podSelector: db } },
+    ingress: rules.map(([action, pods]) => ({ action, from: [{ pods }] })),
+    egress: rules.map(([action, pods]) => ({ action, to: [{ pods }] })),
+  },
+});
+const everybody: Peer = { podSelector: {} };
+
+const ownerKeys = ["weave.host", "weave.cluster"];
+const values = fc.constantFrom("web", "sales", "shop", ...names);
+const labels = fc.dictionary(fc.constantFrom("app", "team", ...ownerKeys), values);
+const claims = fc.record({ namespace: fc.constantFrom("shop", "lab"), labels, namespaceLabels: labels });
+const expression = fc
+  .tuple(
+    fc.constantFrom("app", "team", "kubernetes.io/metadata.name", ...ownerKeys),
+    fc.constantFrom("In", "NotIn", "Exists", "DoesNotExist"),
+    values,
+  )
+  .map(([key, operator, value]) => ({ key, operator, values: operator.endsWith("In") ? [value] : [] }));
+const selectorOf = (one: typeof expression) => fc.record({ matchExpressions: fc.array(one, { maxLength: 2 }) });
+const withoutOwner = expression.filter(({ key, operator }) => !ownerKeys.includes(key) || operator.includes("Not"));
+const plainPeer = fc.record(
+  { podSelector: selectorOf(withoutOwner), namespaceSelector: selectorOf(expression) },
+  { requiredKeys: ["podSelector"] },
+);
+const side = fc.constantFrom(...names);
+
+test("a selector that requires no owner admits nobody of another side, and as a Deny misses nobody", async () => {
+  const forms = {
+    allow: (peer: Peer) => [[allowing(peer)], []] as const,
+    accept: (peer: Peer) => [[], [guard(["Accept", peer], ["Deny", everybody])]] as const,
+    pass: (peer: Peer) => [[], [guard(["Pass", peer], ["Deny", everybody])]] as const,
+    deny: (peer: Peer) => [[], [guard(["Deny", peer])]] as const,
+  };
+  await fc.assert(
+    fc.asyncProperty(
+      side,
+      plainPeer,
+      claims,
+      fc.constantFrom(...Object.values(forms)),
+      async (own, peer, web, form) => {
+        const hosts = await mixedMesh();
+        const others = names.filter((name) => name !== own);
+        const [policies, guards] = form(peer);
+        await hosts[own].run(honest, policies, guards);
+        for (const other of others) await hosts[other].run(web);
+        for (const other of others) expect(await hosts[own].open(sides[other].web), other).toBe("");
+      },
+    ),
+  );
+});
+
+test("a selector that requires an owner matches only that owner's endpoints, whatever the others claim", async () => {
+  await fc.assert(
+    fc.asyncProperty(side, side, labels, fc.constantFrom("allow", "accept", "deny"), async (own, named, more, form) => {
+      const hosts = await mixedMesh();
+      const { owner } = sides[named];
+      const peer = {
+        namespaceSelector: { matchLabels: { team: "sales" } },
+        podSelector: { matchLabels: { app: "web", ...owner } },
+      };
+      const web = { ...honest, labels: { ...more, app: "web", ...owner } };
+      const guards = {
+        allow: [],
+        accept: [guard(["Accept", peer], ["Deny", everybody])],
+        deny: [guard(["Deny", peer])],
+      };
+      for (const name of names)
+        if (name !== own) await hosts[name].run(web);
+        else await hosts[name].run(web, form === "allow" ? [allowing(peer)] : [], guards[form]);
+      for (const name of names)
+        expect(await hosts[own].open(sides[name].web), name).toBe(
+          (name === named) === (form === "deny") ? "" : "in,out",
+        );
+    }),
+    { numRuns: 60 },
+  );
+});
+
+const ofRed = { podSelector: { matchLabels: { app: "web", "weave.cluster": "red" } } };
+const ofHome = { podSelector: { matchLabels: { app: "web", "weave.host": "home" } } };
+
+test("a host gains nothing by writing the other kind of entry, or an owner, into its record", async () => {
+  const { home, red, blue } = await mixedMesh();
+  await blue.run(honest, [allowing(ofRed)]);
+  const forged: Partial<EndpointRow> = {
+    labelled: { namespace: "shop", labels: ofRed.podSelector.matchLabels },
+    asPod: { ...honest, labels: ofRed.podSelector.matchLabels, ports: [] },
+  };
+  await home.put(rowOf("forged", "10.32.0.9", forged));
+  expect(await blue.open("10.32.0.9")).toBe("");
+  // A container on a node is not a pod.
+  await red.put(rowOf("container", "10.40.0.9", { labelled: honest }));
+  expect(await blue.open("10.40.0.9")).toBe("");
+  await blue.run(honest, [allowing({ podSelector: { matchLabels: { "weave.host": "office" } } })]);
+  expect(await blue.open("10.40.0.9")).toBe("");
+  expect(home.directory.at("10.40.0.9")).toMatchObject({ cluster: "red", names: [], labelled: undefined });
+});
+
+test("a changed label of a pod or of its namespace reaches the other sides, and too many make it a stranger", async () => {
+  const { home, red } = await mixedMesh();
+  const namespaceSelector = { matchLabels: { team: "sales" } };
+  await home.run(honest, [allowing({ ...ofRed, namespaceSelector })]);
+  const many = Object.fromEntries(Array.from({ length: 500 }, (_, at) => [`label-${at}`, ""]));
+  for (const [web, expected] of [
+    [honest, "in,out"],
+    [{ ...honest, labels: { app: "other" } }, ""],
+    [honest, "in,out"],
+    [{ ...honest, namespaceLabels: {} }, ""],
+    [honest, "in,out"],
+    [{ ...honest, labels: { ...honest.labels, ...many } }, ""],
+  ] as const) {
+    await red.run(web);
+    expect(await home.open(sides.red.web)).toBe(expected);
+  }
+  expect(red.policy.warnings()).toEqual([expect.stringContaining("take shop/web for an unknown address")]);
+  await red.run(honest, [allowing({ ...ofHome, namespaceSelector })]);
+  expect(await red.open(sides.home.web)).toBe("in,out");
+  await home.policy.apply([{ apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } }]);
+  expect(await red.open(sides.home.web)).toBe("");
+});
+
+test("a cluster publishes labels only when the mesh has another side", async () => {
+  const { home, red } = await mixedMesh();
+  await red.run(honest);
+  const { name, asPod } = home.directory.at(sides.red.web)!;
+  expect([name, asPod]).toEqual(["shop/web", undefined]);
+  await home.run(honest);
+  await home.open(sides.red.web);
+  expect(home.directory.at(sides.red.web)?.asPod).toMatchObject(honest);
+});
+
+test("a container that got the address of a pod whose object lingers is not that pod", async () => {
+  const { mesh, home, red } = await mixedMesh();
+  await red.run(honest, [allowing({ podSelector: { matchLabels: { app: "web" } } })]);
+  const stale = {
+    namespace: "shop",
+    name: "gone",
+    uid: "gone",
+    labels: honest.labels,
+    addresses: ["10.40.0.9"],
+    ports: [],
+  };
+  const none = { namespaces: [], pods: [], policies: [] };
+  const report = (pod: typeof stale) => red.policy.change({ set: { ...none, pods: [pod] }, removed: none }, []);
+  await report(stale);
+  expect(await red.open("10.40.0.9")).toBe("in,out");
+  mesh.move("10.40.0.9", a);
+  await home.put(rowOf("new", "10.40.0.9"));
+  await report({ ...stale, uid: "later" });
+  expect(await red.open("10.40.0.9")).toBe("");
+});
+
+test("hosts of another side are strangers to a Deny, and a host that becomes a node changes sides", async () => {
+  const { mesh, home, red } = await mixedMesh();
+  const denying = [guard(["Deny", { podSelector: { matchLabels: { "weave.cluster": "blue" } } }])];
+  for (const [host, address] of [
+    [home, "10.32.0.7"],
+    [red, "10.40.0.7"],
+  ] as const) {
+    await host.run(honest, [], denying);
+    host.allocations.push({ owner: hostOwner, addresses: [rowOf("host", address).addresses[0]!] });
+    await host.record.publish(hostOwner.container);
+  }
+  expect([await home.open("10.32.0.7"), await home.open("10.40.0.7"), await red.open("10.32.0.7")]).toEqual([
+    "in,out",
+    "",
+    "",
+  ]);
+  expect(await home.open(sides.red.web)).toBe("in,out");
+  mesh.clusters.set(b, "blue");
+  mesh.notify((feature) => feature.membersChanged?.());
+  expect([await home.open(sides.red.web), await red.open(sides.red.web)]).toEqual(["", ""]);
+});
+
+test("each side's policies protect only its own, and a verdict says which side decides", async () => {
+  const { home, red, blue } = await mixedMesh();
+  const closed = { metadata: { namespace: "shop", name: "closed" }, spec: { podSelector: {} } };
+  await blue.run(honest);
+  await red.run(honest);
+  await home.run(honest, [closed]);
+  expect(await red.open(sides.blue.web)).toBe("in,out");
+  expect(red.policy.verdict("shop/web", "shop/db@home", service)).toMatchObject({
+    allowed: false,
+    to: { pod: "shop/db@home", isolatedBy: ["shop/closed"], otherSide: { cluster: null } },
+  });
+  expect(red.policy.verdict("shop/web@home", "shop/db", service).allowed).toBe(true);
+  expect(home.policy.verdict("shop/web", "shop/db@red", service)).toMatchObject({
+    allowed: null,
+    to: { isolatedBy: [], otherSide: { cluster: "red" } },
+  });
+  expect(home.policy.judge()?.(sides.home.web, sides.red.db, service)).toBe("unjudged");
+  const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
+  expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
+  expect(await red.policy.status()).toMatchObject({
+    policies: [],
+    meshPolicies: [{ name: "closed" }],
+    otherClusters: ["blue"],
+  });
+});
