@@ -19,7 +19,7 @@ export interface Access {
   readonly token: () => string | undefined;
 }
 
-export type Method = "GET" | "PUT" | "PATCH";
+export type Method = "GET" | "PUT" | "PATCH" | "DELETE";
 
 const defaultCallMs = 20_000;
 /** 100 nodes with long lists of images are 2 MB. */

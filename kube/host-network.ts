@@ -10,6 +10,7 @@
 import { existsSync, mkdirSync, watch } from "node:fs";
 import { whyNotReady } from "../api/readiness.ts";
 import { ipOf } from "../base/ip.ts";
+import type { Millis } from "../base/time.ts";
 import { hasAttachments } from "../host/attachment.ts";
 import {
   type CniFolders,
@@ -21,10 +22,13 @@ import {
   weaveNetsFiles,
 } from "../host/cni-files.ts";
 import { unwritable } from "./error.ts";
-import { meshAddresses, meshAddressesMax } from "./nodes.ts";
+import { meshAddresses, meshAddressesMax, networkConditionOf, networkReasons } from "./nodes.ts";
 import { onlyFamily, rangeRefusal, serviceRanges } from "./service-ranges.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 import { Verdict } from "./verdict.ts";
+
+/** A router must run this long before it contradicts the controller: it may crash again, and kubelet probes it every 5 s. */
+const provenAfterMs: Millis = 10_000;
 
 export class HostNetwork {
   readonly #parts: Parts;
@@ -41,6 +45,8 @@ export class HostNetwork {
   #trouble = "";
   #earlier = "";
   #hasWatchFailed = false;
+  /** The time since which the network works while the controller reports that the router is not ready. */
+  #doubtedSince: Millis | undefined;
 
   /** `pluginTrouble` returns why the plugins are not installed; empty: they are. */
   constructor(parts: Parts, folders: CniFolders, pluginTrouble = () => "") {
@@ -150,29 +156,26 @@ export class HostNetwork {
   }
 
   /** Writes the current state to the Node object, and corrects changes by other writers. */
-  async tell(): Promise<void> {
-    const { node, nodes, say } = this.#parts;
+  async tell(): Promise<Progress> {
+    const { server, node, nodes, now, say } = this.#parts;
     const known = nodes.get(node);
-    if (this.#works === undefined || known === undefined) return;
+    if (this.#works === undefined || known === undefined) return "settled";
+    const isDoubted = this.#works && known.network?.reason === networkReasons.routerNotReady;
+    this.#doubtedSince = isDoubted ? (this.#doubtedSince ?? now()) : undefined;
+    if (this.#doubtedSince !== undefined && now() - this.#doubtedSince < provenAfterMs) return "waiting";
     const status = this.#works ? "False" : "True";
-    const reason = this.#works ? "WeaveWorks" : this.#refusal ? "WeaveRangeRefused" : "WeaveDown";
+    const reason = networkReasons[this.#works ? "works" : this.#refusal ? "rangeRefused" : "down"];
     const own = this.#addresses?.map(ipOf);
     const mesh = own?.slice(0, meshAddressesMax) ?? known.mesh;
     const isSaid = known.network?.status === status && known.network.reason === reason;
-    if (isSaid && known.mesh.join() === mesh.join()) return;
+    if (isSaid && known.mesh.join() === mesh.join()) return "settled";
     const message = this.#works ? "packets pass between containers" : this.#trouble;
-    await setCondition(this.#parts, { status, reason, message }, { [meshAddresses]: mesh.join() });
+    await server.call("PATCH", `/api/v1/nodes/${node}/status`, {
+      metadata: { annotations: { [meshAddresses]: mesh.join() } },
+      status: { conditions: [networkConditionOf(status, reason, message)] },
+    });
+    this.#doubtedSince = undefined;
     if (!isSaid) say("info", "node-condition-set", { networkUnavailable: status, reason: message });
+    return "settled";
   }
-}
-
-/** Writes `NetworkUnavailable` on this host's Node. Throws as `ApiServer`. */
-export async function setCondition(
-  { server, node }: Pick<Parts, "server" | "node">,
-  condition: Readonly<Record<"status" | "reason" | "message", string>>,
-  annotations: Readonly<Record<string, string>> = {},
-): Promise<void> {
-  const time = new Date().toISOString();
-  const conditions = [{ type: "NetworkUnavailable", ...condition, lastHeartbeatTime: time, lastTransitionTime: time }];
-  await server.call("PATCH", `/api/v1/nodes/${node}/status`, { metadata: { annotations }, status: { conditions } });
 }

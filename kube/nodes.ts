@@ -7,7 +7,7 @@ import type { Listener } from "./collection.ts";
 import type { Condition, Node } from "./objects.ts";
 
 export interface NodeAddresses {
-  /** The addresses in the Node object. */
+  /** Its addresses outside the mesh. */
   readonly underlay: readonly string[];
   /** The addresses that its agent reported. */
   readonly mesh: readonly string[];
@@ -20,13 +20,29 @@ export const routerKeyAnnotation = "weave/router-key";
 /** The id of the address ring that the node's router has; empty: none yet. */
 export const meshIdAnnotation = "weave/mesh-id";
 
+/** The InternalIPs that are on the mesh, with commas. The controller writes both in one request. */
+export const nodeIpsAnnotation = "weave/node-ips";
+
+/** Of the condition `NetworkUnavailable`. The controller writes `routerNotReady`, and the agent the others. */
+export const networkReasons = {
+  works: "WeaveWorks",
+  down: "WeaveDown",
+  rangeRefused: "WeaveRangeRefused",
+  routerNotReady: "WeaveRouterNotReady",
+} as const;
+
+export function networkConditionOf(status: "True" | "False", reason: string, message: string): object {
+  const time = new Date().toISOString();
+  return { type: "NetworkUnavailable", status, reason, message, lastHeartbeatTime: time, lastTransitionTime: time };
+}
+
 export interface NodeFacts extends NodeAddresses {
   readonly name: string;
   readonly labels: Labels;
   /** Its router's key; undefined until its agent has written a valid one. */
   readonly key: PeerKey | undefined;
   readonly hasRing: boolean;
-  /** Its first addresses of the types InternalIP and ExternalIP, where its router is dialled. */
+  /** Its first addresses in its site and its first ExternalIPs, where its router is dialled. */
   readonly internal: readonly string[];
   readonly external: readonly string[];
   /** Its kubelet reports that it is ready. */
@@ -84,19 +100,34 @@ export class Nodes implements Listener<Node> {
   }
 }
 
-export function factsOf({ metadata, status }: Node): NodeFacts {
-  // Not those of the type InternalDNS: in a cluster across sites they are on the mesh, and a former one may be a pod's now.
-  const addressesOf = (...kinds: string[]) =>
-    (status?.addresses ?? []).flatMap(({ type, address }) => (kinds.includes(type) && isIp(address) ? [address] : []));
+/** The Node's InternalIPs that are on the mesh. An agent can write the annotation, but no addresses. */
+export function nodeIpsOf({ metadata, status }: Node): readonly string[] {
+  const named = (metadata.annotations?.[nodeIpsAnnotation] ?? "").split(",", 2);
+  return named.filter((one) =>
+    status?.addresses?.some(({ type, address }) => type === "InternalIP" && address === one),
+  );
+}
+
+/** Kubelet's `--node-ip`, the primary family first. Empty without `--cloud-provider=external`. */
+export function siteAddresses({ metadata }: Node): readonly string[] {
+  return (metadata.annotations?.["alpha.kubernetes.io/provided-node-ip"] ?? "").split(",", 2).filter(isIp);
+}
+
+export function factsOf(node: Node): NodeFacts {
+  const { metadata, status } = node;
+  const addressesOf = (kind: string) =>
+    (status?.addresses ?? []).flatMap(({ type, address }) => (type === kind && isIp(address) ? [address] : []));
+  // Routers cannot be dialled through the mesh, and a former address on it may be a pod's now.
+  const internal = nodeIpsOf(node).length > 0 ? siteAddresses(node) : addressesOf("InternalIP");
   const condition = (kind: string) => status?.conditions?.find(({ type }) => type === kind);
   return {
     name: metadata.name,
     labels: metadata.labels ?? {},
     key: parsePeerKey(metadata.annotations?.[routerKeyAnnotation] ?? ""),
     hasRing: Boolean(metadata.annotations?.[meshIdAnnotation]),
-    internal: addressesOf("InternalIP").slice(0, addressesMax),
+    internal: internal.slice(0, addressesMax),
     external: addressesOf("ExternalIP").slice(0, addressesMax),
-    underlay: addressesOf("InternalIP", "ExternalIP"),
+    underlay: [...internal, ...addressesOf("ExternalIP")],
     mesh: (metadata.annotations?.[meshAddresses] ?? "").split(",", meshAddressesMax).filter(isIp),
     isReady: condition("Ready")?.status === "True",
     kubeletVersion: status?.nodeInfo?.kubeletVersion,

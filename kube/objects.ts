@@ -4,7 +4,10 @@ import type { ClusterPolicySpec, Labels, PolicySpec, Protocol } from "../api/pol
 export interface KubeObject {
   readonly metadata: {
     readonly name: string;
+    readonly uid?: string;
     readonly resourceVersion?: string;
+    readonly deletionTimestamp?: string;
+    readonly ownerReferences?: readonly { readonly kind: string }[];
     readonly labels?: Labels;
     readonly annotations?: Readonly<Record<string, string>>;
   };
@@ -31,6 +34,7 @@ export interface Status {
 }
 
 export interface Node extends KubeObject {
+  readonly spec?: { readonly taints?: readonly { readonly key: string }[] };
   readonly status?: {
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
     readonly conditions?: readonly Condition[];
@@ -54,6 +58,8 @@ export interface Pod extends NamespacedObject {
   };
   readonly status?: {
     readonly phase?: string;
+    readonly conditions?: readonly Condition[];
+    readonly hostIP?: string;
     readonly podIP?: string;
     /** IPv4 and IPv6; `podIP` is the first. */
     readonly podIPs?: readonly { readonly ip: string }[];

@@ -47,13 +47,12 @@ it("a Node names only IP addresses to dial, and few", () => {
   const internal = Array.from({ length: 50 }, (_, at) => `10.0.0.${at}`);
   const addresses = [
     ...of("ExternalIP", "example.com", "203.0.113.1:22", "2001:db8::1"),
-    ...of("InternalDNS", "10.32.0.1"),
     ...of("InternalIP", ...internal),
   ];
   expect(factsOf({ metadata: { name: "a" }, status: { addresses } })).toMatchObject({
     internal: internal.slice(0, 4),
     external: ["2001:db8::1"],
-    underlay: ["2001:db8::1", ...internal],
+    underlay: [...internal, "2001:db8::1"],
   });
 });
 

@@ -5,20 +5,12 @@ import { event } from "../base/machine.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { type Agent, type AgentOptions, startAgent } from "../kube/agent.ts";
 import { ApiServer } from "../kube/api-server.ts";
-import { setCondition } from "../kube/host-network.ts";
 import { accessOfPod } from "../kube/service-account.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { Drive } from "./drive.ts";
 import type { Servers } from "./servers.ts";
 
-/** A half-launched router must end soon. */
-const failureReportMs = 3_000;
 const { env } = process;
-
-/** @throws KUBE_CONFIG_INVALID */
-function cluster(callMs?: number) {
-  return { server: new ApiServer(accessOfPod(env), callMs), node: env["NODE_NAME"] ?? hostname() };
-}
 
 /** @throws KUBE_CONFIG_INVALID */
 export function kubernetesFeature(
@@ -29,7 +21,8 @@ export function kubernetesFeature(
 ): Feature {
   const root = env["WEAVE_CNI_ROOT"] ?? "";
   const options: AgentOptions = {
-    ...cluster(),
+    server: new ApiServer(accessOfPod(env)),
+    node: env["NODE_NAME"] ?? hostname(),
     router,
     folders: { binDir: root + defaultCniFolders.binDir, confDir: root + defaultCniFolders.confDir },
     isSecondary: config.kubernetes === "secondary",
@@ -52,9 +45,4 @@ export function kubernetesFeature(
     },
     close: () => ending.abort(),
   };
-}
-
-/** Keeps new pods away from a node whose router cannot start. @throws KUBE_CONFIG_INVALID, and as `ApiServer` */
-export async function reportLaunchFailure({ message }: Error): Promise<void> {
-  await setCondition(cluster(failureReportMs), { status: "True", reason: "WeaveDown", message });
 }

@@ -68,10 +68,6 @@ async function main(): Promise<void> {
       });
   } catch (error) {
     log.logger.error({ code: (error as WeaveError).code, reason: (error as Error).message }, "launch-failed");
-    if (config.kubernetes === "primary" && (error as WeaveError).code !== "ROUTER_ALREADY_RUNNING")
-      await (await import("./kubernetes.ts"))
-        .reportLaunchFailure(error as Error)
-        .catch(({ message }: Error) => log.logger.warn({ reason: message }, "node-condition-not-set"));
     throw error;
   }
 }

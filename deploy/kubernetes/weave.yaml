@@ -90,6 +90,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]
+  # The policy weave-own-node narrows this.
+  - apiGroups: [""]
+    resources: [nodes/status]
+    verbs: [patch]
 ---
 # Source: weave/templates/access.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -134,6 +138,9 @@ rules:
     resources: [leases]
     resourceNames: [weave-controller]
     verbs: [get, update]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list, watch]
 ---
 # Source: weave/templates/controller-access.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -237,6 +244,8 @@ spec:
             - name: MESH
               valueFrom: { configMapKeyRef: { name: weave-mesh, key: join }}
           securityContext: { privileged: true }
+          # `kubectl describe` then shows why it ended, also where `kubectl logs` needs the mesh.
+          terminationMessagePolicy: FallbackToLogsOnError
           resources:
             requests:
               cpu: 50m
@@ -329,6 +338,8 @@ spec:
           image: weave:latest
           imagePullPolicy: IfNotPresent
           command: [weave, kube-controller, --reclaim-after=300]
+          args:
+            - --routers=app.kubernetes.io/name=weave
           securityContext:
             runAsUser: 65534
             runAsGroup: 65534
@@ -358,7 +369,8 @@ metadata:
 ---
 # Source: weave/templates/own-node.yaml
 # RBAC can only allow an agent to patch the status of all Nodes, which includes their labels and addresses. This policy limits it to
-# weave's annotations and condition on the Node to which its token is bound.
+# weave's annotations and condition on the Node to which its token is bound. The controller may write the same on all Nodes, and with the
+# value `sites` also their addresses and the taint of a node without a cloud provider.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -372,12 +384,20 @@ spec:
         operations: [UPDATE]
         resources: [nodes, nodes/status]
   matchConditions:
-    - name: agent
-      expression: request.userInfo.username == 'system:serviceaccount:weave:weave'
+    - name: weave
+      expression: request.userInfo.username in ['system:serviceaccount:weave:weave', 'system:serviceaccount:weave:weave-controller']
   variables:
+    - name: isAgent
+      expression: request.userInfo.username == 'system:serviceaccount:weave:weave'
+    - name: writable
+      expression: "['conditions']"
     # Each is a pair: before and after.
     - name: metadata
       expression: "[dyn(oldObject.metadata), dyn(object.metadata)]"
+    - name: spec
+      expression: "[dyn(oldObject.spec), dyn(object.spec)]"
+    - name: taints
+      expression: "variables.spec.map(s, has(s.taints) ? s.taints : [])"
     - name: status
       expression: "[dyn(oldObject.status), dyn(object.status)]"
     - name: annotations
@@ -388,17 +408,23 @@ spec:
     - message: an agent of weave may change only its own Node
       reason: Forbidden
       expression: >-
-        request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([]) == [object.metadata.name]
-    - message: an agent of weave may change no metadata but the annotations weave/*
+        !variables.isAgent || request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([]) == [object.metadata.name]
+    - message: weave may change no metadata but the annotations weave/*
       reason: Forbidden
       expression: >-
         variables.metadata.all(a, variables.metadata.all(b, a.all(k, k in ['annotations', 'managedFields'] || k in b && a[k] == b[k])))
         && variables.annotations.all(a, variables.annotations.all(b, a.all(k, k.startsWith('weave/') || k in b && a[k] == b[k])))
-    - message: an agent of weave may change no status but the condition NetworkUnavailable
+    - message: weave may change no status but the condition NetworkUnavailable
       reason: Forbidden
       expression: >-
-        variables.status.all(a, variables.status.all(b, a.all(k, k == 'conditions' || k in b && a[k] == b[k])))
+        variables.status.all(a, variables.status.all(b, a.all(k, k in variables.writable || k in b && a[k] == b[k])))
         && variables.conditions[0] == variables.conditions[1]
+    - message: weave may change no spec, except to remove the taint node.cloudprovider.kubernetes.io/uninitialized
+      reason: Forbidden
+      expression: >-
+        variables.spec.all(a, variables.spec.all(b, a.all(k, k == 'taints' || k in b && a[k] == b[k])))
+        && variables.taints[1].all(t, t in variables.taints[0])
+        && variables.taints[0].all(t, t in variables.taints[1] || t.key == 'node.cloudprovider.kubernetes.io/uninitialized')
 ---
 # Source: weave/templates/own-node.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -408,4 +434,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 58f6e51bd207a3c16685563a7bf1a2df8b5bb75f0c377ae8005239ca75ed81d9
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 2edea26c680755fca6238a24000a1e93d322530f9a58c7a3f83992d548373648

@@ -1,6 +1,7 @@
 /** `weave kube-controller`. It reads the routers' configuration file for their port and address range. */
 import { readFileSync } from "node:fs";
 import { invalidSetting } from "../../api/config-file.ts";
+import { parseIp } from "../../base/ip.ts";
 import { readConfig } from "../../router/config/config.ts";
 import { openLog } from "../../router/log.ts";
 import { ApiServer } from "../api-server.ts";
@@ -13,10 +14,14 @@ export interface KubeControllerOptions {
   readonly secretFile: string;
   /** Seconds, as given. */
   readonly reclaimAfter: string;
+  readonly routers?: string;
+  /** `NODE=ADDRESS,...` */
+  readonly sites?: string;
 }
 
 /** Runs until SIGTERM or SIGINT. @throws CONFIG_INVALID, KUBE_CONFIG_INVALID */
-export async function kubeController({ server, secretFile, reclaimAfter }: KubeControllerOptions): Promise<void> {
+export async function kubeController(options: KubeControllerOptions): Promise<void> {
+  const { server, secretFile, reclaimAfter, routers, sites } = options;
   if (!/^\d{1,7}$/.test(reclaimAfter))
     throw invalidSetting("--reclaim-after", `${JSON.stringify(reclaimAfter)} is not a number of seconds`);
   const config = readConfig({ arguments: [], environment: {} });
@@ -27,11 +32,24 @@ export async function kubeController({ server, secretFile, reclaimAfter }: KubeC
     server: new ApiServer(accessOfPod(process.env, server)),
     namespace: namespaceOfPod() ?? "weave",
     reclaimAfterMs: 1_000 * Number(reclaimAfter),
+    routers,
+    sites: sites === undefined ? undefined : new Map(sites.split(",").map(parseSite)),
     now: () => performance.now(),
     report: (event) => log.event(performance.now(), event),
   });
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => controller.end());
   await controller.run();
+}
+
+function parseSite(text: string): readonly [node: string, address: string] {
+  const [, node, address = ""] = /^([^=]+)=(.*)$/.exec(text) ?? [];
+  const ip = parseIp(address);
+  if (node === undefined || ip === undefined)
+    throw invalidSetting(
+      "--sites",
+      `${JSON.stringify(text)} is not a node's name and an IP address, such as server=203.0.113.1`,
+    );
+  return [node, ip];
 }
 
 function readSecret(file: string): string {

@@ -15,7 +15,7 @@ import { systemRandom } from "../../crypto/primitives.ts";
 import { admissionsMax } from "../../mesh/members/statement.ts";
 import type { MeshStatus } from "../../mesh/mesh-types.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
-import type { ApiServer } from "../api-server.ts";
+import type { RouterStatus } from "../../router/status/router-status.ts";
 import { follow, listAll } from "../collection.ts";
 import { factsOf, type NodeFacts, Nodes } from "../nodes.ts";
 import type { Node } from "../objects.ts";
@@ -23,15 +23,12 @@ import { firstOf, type MeshView, Targets } from "../targets.ts";
 import { type AdminPeer, type AdminPeerOptions, startAdminPeer } from "./admin-peer.ts";
 import { publishMesh } from "./keys.ts";
 import { ControllerLease } from "./lease.ts";
+import { NodeKeeper, type NodeKeeperOptions } from "./node-keeper.ts";
 import { Departures, newcomers } from "./roster.ts";
 
-export interface ControllerOptions extends AdminPeerOptions {
-  readonly server: ApiServer;
-  readonly namespace: string;
+export interface ControllerOptions extends AdminPeerOptions, NodeKeeperOptions {
   /** How long a Node must be gone before its router is ejected. */
   readonly reclaimAfterMs: Millis;
-  /** A monotonic clock. */
-  readonly now: () => Millis;
 }
 
 const nodesPath = "/api/v1/nodes";
@@ -46,6 +43,8 @@ export class Controller {
   readonly #nodes = new Nodes();
   readonly #lease: ControllerLease;
   readonly #ended = new AbortController();
+  /** From its latest view of the address ring; undefined while it has none. */
+  #owners: RouterStatus["ipam"]["addressOwners"];
   #dialled = "";
   #waitsFor = "";
   #isFull = false;
@@ -61,7 +60,14 @@ export class Controller {
     const { server } = this.#options;
     const { signal } = this.#ended;
     const surroundings = { sleep: this.#sleep, random: systemRandom, failed: this.#failed };
+    const keeper = new NodeKeeper(this.#options, {
+      ...surroundings,
+      signal,
+      mayAct: () => this.#lease.term !== undefined,
+      isOwner: (key, address) => this.#owners?.isOwner(key, address) === true,
+    });
     await Promise.all([
+      keeper.run(),
       follow(server, { path: nodesPath, keep: (node: Node) => node }, this.#nodes, surroundings, signal),
       this.#govern().finally(() => this.end()),
       this.#keepObjects().finally(() => this.end()),
@@ -117,6 +123,7 @@ export class Controller {
       await this.#dial(peer, targets);
       await this.#sleep(reconcileEveryMs);
       if (!mayAct()) return this.#options.report(event("warn", "lease-lost"));
+      this.#owners = peer.status().ipam.addressOwners;
       if (peer.status().ipam.state === "ready") {
         if (!this.#isFull) await this.#admit(peer).catch(this.#admissionFailed);
         await this.#eject(peer, departures).catch(this.#failed);

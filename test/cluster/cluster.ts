@@ -126,7 +126,13 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     // End the lab's own mesh: from here on the pods run weave.
     for (const host of [...nodes, outside]) await lab.ok(host, "weave", "reset", "--force");
     await layout?.connect(lab);
-    controlPlane = await startControlPlane(lab, outside, { folder, programs, flags, addresses: addressesOf(outside) });
+    controlPlane = await startControlPlane(lab, outside, {
+      folder,
+      programs,
+      flags,
+      addresses: addressesOf(outside),
+      verifiesKubelets: "serverTLSBootstrap" in (options.kubelet ?? {}),
+    });
     const common = {
       folder,
       programs,

@@ -27,12 +27,14 @@ export interface ControlPlaneOptions {
   readonly flags: Flags;
   /** The host's, one of each IP family of the cluster, the primary family first. */
   readonly addresses: readonly string[];
+  /** Kubelets must have certificates that the cluster signed. */
+  readonly verifiesKubelets: boolean;
 }
 
 export async function startControlPlane(
   lab: MeshLab,
   host: string,
-  { folder, programs, addresses, flags: further }: ControlPlaneOptions,
+  { folder, programs, addresses, flags: further, verifiesKubelets }: ControlPlaneOptions,
 ): Promise<ControlPlane> {
   const [address = ""] = addresses;
   const server = `https://${isIPv6(address) ? `[${address}]` : address}:${port}`;
@@ -60,6 +62,13 @@ export async function startControlPlane(
     "--service-account-issuer=https://kubernetes.default.svc",
     `--service-account-key-file=${cert}`,
     `--service-account-signing-key-file=${key}`,
+    // For API servers in pods, such as metrics-server.
+    `--requestheader-client-ca-file=${cert}`,
+    "--requestheader-username-headers=X-Remote-User",
+    "--requestheader-group-headers=X-Remote-Group",
+    `--proxy-client-cert-file=${cert}`,
+    `--proxy-client-key-file=${key}`,
+    ...(verifiesKubelets ? [`--kubelet-certificate-authority=${cert}`] : []),
   ];
   // A server that is starting accepts a connection and may never answer on it.
   const ready = ["curl", "-sS", "--max-time", "5", "--cacert", cert, "-H", `authorization: Bearer ${token}`];
@@ -77,6 +86,8 @@ export async function startControlPlane(
     `--kubeconfig=${kubeconfig}`,
     `--root-ca-file=${cert}`,
     `--service-account-private-key-file=${key}`,
+    `--cluster-signing-cert-file=${cert}`,
+    `--cluster-signing-key-file=${key}`,
     "--leader-elect=false",
   );
   start("kube-scheduler", `--kubeconfig=${kubeconfig}`, "--leader-elect=false");

@@ -18,6 +18,7 @@ describe() {
     ginkgo) package=github.com/onsi/ginkgo/v2/ginkgo ;;
     agnhost | regression-issue-74839) package=k8s.io/kubernetes/test/images/$1 ;;
     metallb-controller | metallb-speaker) module=go.universe.tf/metallb@v0.15.2 package=go.universe.tf/metallb/${1#*-} ;;
+    metrics-server) module=sigs.k8s.io/metrics-server@v0.8.1 package=sigs.k8s.io/metrics-server/cmd/metrics-server ;;
     policy-suite.test)
       module=sigs.k8s.io/network-policy-api@v0.3.1 package=sigs.k8s.io/network-policy-api/conformance
       adapt=test/conformance/adapt-policy-suite.sh

@@ -19,13 +19,7 @@ const { lab, kubectl, kubeconfig, folder, addressOf } = cluster({
   },
 });
 
-/** k3s and its cloud controller do this for `--node-external-ip`. */
-async function initializeNodes(): Promise<void> {
-  const patch = [
-    { op: "add", path: "/status/addresses/-", value: { type: "ExternalIP", address: addressOf(outside) } },
-  ];
-  await kubectl("patch", "node", outside, "--subresource=status", "--type=json", `--patch=${JSON.stringify(patch)}`);
-  await kubectl("taint", "nodes", "--all", "node.cloudprovider.kubernetes.io/uninitialized-");
+async function labelServer(): Promise<void> {
   await kubectl("label", "nodes", "--all", "node-restriction.kubernetes.io/weave-controller-");
   await kubectl("label", "node", outside, "node-role.kubernetes.io/control-plane=true");
 }
@@ -33,10 +27,16 @@ async function initializeNodes(): Promise<void> {
 test("the agents refuse the default range, and all works with the one that they name", {
   timeout: 1_800_000,
 }, async () => {
-  await initializeNodes();
+  await labelServer();
   const path = `PATH=${join(root, "build/kubernetes-clients")}:${process.env["PATH"]}`;
   const environment = [path, `KUBECONFIG=${kubeconfig()}`, `HOME=${folder()}`];
-  const words = [join(root, "test/k3s/check.sh"), join(root, "deploy/helm/weave"), busyboxImage, addressOf(outside)];
+  const words = [
+    join(root, "test/k3s/check.sh"),
+    join(root, "deploy/helm/weave"),
+    busyboxImage,
+    outside,
+    addressOf(outside),
+  ];
   // From a host that is not a node, as a visitor of the hostPort is.
   const check = lab.start("h2", "env", ...environment, "sh", ...words);
   expect(await check.ended, check.stdout() + check.stderr()).toBe(0);

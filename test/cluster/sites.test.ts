@@ -1,28 +1,36 @@
 /** Follows docs/kubernetes-sites.md on a real Kubernetes whose nodes are behind NATs. The flags and commands come from that page. */
+import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
+import { run } from "../../host/run.ts";
+import { netnsOf } from "../lab/fast-path-lab.ts";
 import { until } from "../lab/mesh-lab.ts";
+import { busyboxImage } from "../lab/podman-host.ts";
 import { blocksOf } from "../markdown.ts";
-import { cluster, nodes, outside } from "./cluster.ts";
+import { cluster, type List, nodes, outside, type Pod } from "./cluster.ts";
 import { root } from "./images.ts";
-import { privateAddresses, siteNetwork, sites } from "./sites.ts";
-import { nodePorts, servicePort, webClient, webObjects } from "./web.ts";
+import { installMetricsServer, metricsServerImage } from "./metrics-server.ts";
+import { installAcrossSites, privateAddresses, siteNetwork, sites } from "./sites.ts";
+import { exporterObjects, exporterPort, nodePorts, servicePort, webClient, webObjects } from "./web.ts";
 import { webhookObjects } from "./webhook.ts";
 
 const guide = readFileSync(join(root, "docs/kubernetes-sites.md"), "utf8")
   .replaceAll(/^ {3}/gm, "")
   .replaceAll("203.0.113.1", "10.99.0.4")
-  .replaceAll("node server", `node ${outside}`);
-const [apiServerFlags = "", kubeletFlags = "", addPublicAddress = "", addMeshAddresses = ""] = blocksOf(guide).map(
-  ({ text }) => text.trim(),
-);
+  .replaceAll("sites.server", `sites.${outside}`);
+const [apiServerFlags = "", kubeletFlags = "", helmLine = ""] = blocksOf(guide).map(({ text }) => text.trim());
 const across = cluster({
   families: "ipv4",
   layout: sites,
-  proxy: { clusterCIDR: /`clusterCIDR: (\S+)`/.exec(guide)?.[1] },
+  images: async (folder) => [await metricsServerImage(folder)],
+  kubelet: { serverTLSBootstrap: true },
+  proxy: {
+    clusterCIDR: /`clusterCIDR: (\S+)`/.exec(guide)?.[1],
+    nodePortAddresses: [/`nodePortAddresses: \[(\S+)\]`/.exec(guide)?.[1]],
+  },
   flags: {
     "kube-apiserver": apiServerFlags.split("\n"),
     // Every test cluster sets --node-ip.
@@ -33,43 +41,63 @@ const { lab, kubectl, get, apply, routerPodOf } = across;
 const { webPods, ask, askAll } = webClient(across);
 const all = [...nodes, outside];
 const patient = { timeoutMs: 240_000, everyMs: 2_000 };
-
-/** @returns the script's standard error */
-async function follow(script: string): Promise<string> {
-  const path = `PATH=${join(root, "build/kubernetes-clients")}:${process.env["PATH"]}`;
-  const environment = [path, `KUBECONFIG=${across.kubeconfig()}`, `KUBECACHEDIR=${join(across.folder(), "kubectl")}`];
-  const shell = lab.start(outside, "env", ...environment, "sh", "-c", script);
-  await shell.ended;
-  return shell.stderr();
-}
+const eventually = (check: () => Promise<unknown>) =>
+  vi.waitFor(check, { timeout: patient.timeoutMs, interval: patient.everyMs });
 
 const inRouter = async (node: string, ...command: string[]) =>
   await kubectl("--namespace=weave", "exec", await routerPodOf(node), "--container=router", "--", ...command);
 const podOn = async (node: string) => (await webPods()).find(({ spec }) => spec.nodeName === node);
 
-test("nodes behind NATs join through the server's ExternalIP", { timeout: 900_000 }, async () => {
-  expect(await follow(addPublicAddress)).toBe("");
-  const file = join(across.folder(), "weave.yaml");
-  const values = [
-    `options.fast-path=trusted=${siteNetwork}`,
-    `controller.nodeSelector.kubernetes\\.io/hostname=${outside}`,
-  ];
-  const helm = [join(root, "build/kubernetes-clients/helm"), "template", "weave", join(root, "deploy/helm/weave")];
-  await writeFile(file, await lab.ok(outside, ...helm, "--namespace=weave", ...values.map((one) => `--set=${one}`)));
-  await kubectl("create", "namespace", "weave");
-  await across.install(file);
-});
+const podsOf = async (app: string) => (await get<List<Pod>>("pods", `--selector=app=${app}`)).items;
+const nodeField = (node: string, path: string) => kubectl("get", "node", node, `--output=jsonpath={${path}}`);
+const internalIpOf = (node: string) => nodeField(node, '.status.addresses[?(@.type=="InternalIP")].address');
 
-test("the API server reaches kubelets after they have their addresses on the mesh", { timeout: 600_000 }, async () => {
-  const logOf = async (node: string) =>
-    await kubectl("--namespace=weave", "logs", await routerPodOf(node), "--container=router", "--request-timeout=30s");
-  await expect(logOf("h2")).rejects.toThrow("192.168.1.2");
-  expect(await follow(addMeshAddresses)).toBe("");
-  for (const node of all) expect(await logOf(node)).toContain("node-condition-set");
-  const addresses = () => kubectl("get", "nodes", "--output=jsonpath={.items[*].status.addresses}");
-  const before = await addresses();
-  expect(await follow(addMeshAddresses)).toMatch(/duplicate/i);
-  expect(await addresses()).toBe(before);
+/** A kubelet asks for a certificate whenever its Node has other addresses. */
+async function approveCertificates(): Promise<void> {
+  const requests = (await kubectl("get", "csr", "--output=name")).trim().split("\n");
+  await kubectl("certificate", "approve", ...requests);
+}
+
+/** The API server, metrics-server and the pods of all sites reach each node at its InternalIP. */
+async function expectAddressesToWork(): Promise<void> {
+  await eventually(async () => {
+    await approveCertificates();
+    for (const node of all) {
+      const log = await kubectl("--namespace=weave", "logs", await routerPodOf(node), "--request-timeout=10s");
+      expect(log, node).toContain(" ready ");
+    }
+  });
+  await eventually(async () => {
+    const [clients, exporters] = [await webPods(), await podsOf("exporter")];
+    expect([clients.length, exporters.length]).toEqual([all.length, all.length]);
+    for (const { spec, status } of exporters) expect(status.podIP).toBe(await internalIpOf(spec.nodeName));
+    for (const { spec, status } of exporters)
+      for (const { metadata } of clients)
+        expect((await ask(`${status.podIP}:${exporterPort}`, metadata.name)).node).toBe(spec.nodeName);
+  });
+  const service = await kubectl("get", "service", "exporter", "--output=jsonpath={.spec.clusterIP}");
+  for (const { metadata } of await webPods()) await askAll(`${service}:${exporterPort}`, metadata.name);
+  const since = Date.now();
+  await eventually(async () => {
+    const { items } = await get<List<{ readonly timestamp: string }>>("nodes.metrics.k8s.io");
+    expect(items.filter(({ timestamp }) => Date.parse(timestamp) > since)).toHaveLength(all.length);
+  });
+  expect((await kubectl("top", "nodes")).match(/^h\d +\d+m /gm)).toHaveLength(all.length);
+}
+
+test("with one value, nodes behind NATs join and get their addresses on the mesh", { timeout: 900_000 }, async () => {
+  await apply(exporterObjects);
+  await kubectl("rollout", "status", "daemonset/exporter", "--timeout=300s");
+  await installAcrossSites(across, helmLine.split("--set ")[1] ?? "", `options.fast-path=trusted=${siteNetwork}`);
+  for (const node of all)
+    expect(await internalIpOf(node)).toBe(
+      (await nodeField(node, ".metadata.annotations.weave/mesh-addresses")).split(",")[0],
+    );
+  await installMetricsServer(across);
+  await eventually(async () => {
+    await approveCertificates();
+    for (const node of all) await inRouter(node, "true");
+  });
 });
 
 test("pods reach pods, Services and the API server from all sites", { timeout: 900_000 }, async () => {
@@ -88,6 +116,31 @@ test("pods reach pods, Services and the API server from all sites", { timeout: 9
     await kubectl("exec", metadata.name, "--", "nc", "-w", "10", "10.96.0.1", "443", "-e", "true");
   }
   await askAll(`${privateAddresses[outside]}:${nodePorts.anyNode}`);
+});
+
+test("logs, metrics and pods in the nodes' networks work from all sites", { timeout: 900_000 }, expectAddressesToWork);
+
+test("the controller's token changes no more than its part", async () => {
+  const asController = ["--as=system:serviceaccount:weave:weave-controller", "--dry-run=server"];
+  const patch = async (path: string, body: object) => {
+    const token = (await kubectl("--namespace=weave", "create", "token", "weave-controller")).trim();
+    const headers = [`authorization: Bearer ${token}`, "content-type: application/merge-patch+json"];
+    const url = `https://${across.addressOf(outside)}:6443/api/v1/${path}?dryRun=All`;
+    const flags = [...headers.flatMap((header) => ["-H", header]), "-d", JSON.stringify(body)];
+    return await lab.ok(outside, "curl", "-sSk", "-X", "PATCH", ...flags, url);
+  };
+  await kubectl("taint", "node", "h1", "dedicated:PreferNoSchedule");
+  for (const spec of [
+    { unschedulable: true },
+    { taints: null },
+    { taints: [{ key: "dedicated", effect: "NoExecute" }] },
+  ])
+    expect(await patch("nodes/h1", { spec })).toContain("no spec, except");
+  await kubectl("taint", "node", "h1", "dedicated-");
+  expect(await patch("nodes/h1", { metadata: { labels: { trusted: "" } } })).toContain("no metadata but");
+  expect(await patch("nodes/h1/status", { status: { conditions: null } })).toContain("no status but");
+  for (const { metadata } of [...(await podsOf("exporter")).slice(0, 1), ...(await webPods()).slice(0, 1)])
+    await expect(kubectl("delete", "pod", metadata.name, ...asController)).rejects.toThrow("may delete only");
 });
 
 test("the API server calls a webhook behind a NAT", async () => {
@@ -126,4 +179,59 @@ test("full-size packets pass a path between sites that has a small MTU", async (
   const [from, to] = [await podOn("h3"), await podOn("h2")];
   const ping = ["exec", from?.metadata.name ?? "", "--", "ping", "-c1", "-W2", "-s1348", to?.status.podIP ?? ""];
   await until(() => kubectl(...ping).then(Boolean, () => false), { what: "an answer", ...patient });
+});
+
+test("a node whose router crashes gets no new pods within a minute, until it is back", {
+  timeout: 900_000,
+}, async () => {
+  const running = await podOn("h2");
+  const script = `while :; do
+    for pid in $(ip netns pids ${netnsOf(lab, "h2")}); do grep -qa 'kubernetes=[p]rimary' /proc/$pid/cmdline && kill -KILL $pid; done
+    sleep 2; done`;
+  const killer = spawn("sh", ["-c", script], { stdio: "ignore" });
+  const taints = () => nodeField("h2", ".spec.taints[*].key");
+  try {
+    await expect.poll(taints, { timeout: 60_000, interval: 1_000 }).toBe("node.kubernetes.io/network-unavailable");
+    await kubectl("create", "deployment", "new", `--image=${busyboxImage}`, "--replicas=6", "--", "sleep", "3600");
+    await kubectl("rollout", "status", "deployment/new", "--timeout=120s");
+    expect((await podsOf("new")).map(({ spec }) => spec.nodeName)).not.toContain("h2");
+  } finally {
+    killer.kill();
+  }
+  await kubectl("delete", "deployment", "new");
+  await expect.poll(taints, { timeout: patient.timeoutMs, interval: 1_000 }).toBe("");
+  expect((await podOn("h2"))?.metadata.name).toBe(running?.metadata.name);
+});
+
+test("a rolling update of the routers keeps no pods away", { timeout: 600_000 }, async () => {
+  const conditions = () =>
+    Promise.all(all.map((node) => nodeField(node, '.status.conditions[?(@.type=="NetworkUnavailable")]')));
+  const before = await conditions();
+  await kubectl("--namespace=weave", "rollout", "restart", "daemonset/weave");
+  await kubectl("--namespace=weave", "rollout", "status", "daemonset/weave", "--timeout=400s");
+  expect(await conditions()).toEqual(before);
+});
+
+test("all works again on a Node that is created again, and on one with a new key", { timeout: 1_200_000 }, async () => {
+  const former = await internalIpOf("h2");
+  await kubectl("delete", "node", "h1");
+  await across.node("h1").restartKubelet();
+  await across.node("h2").reboot(() => rm(join(across.folder(), "h2/upper/var/lib/weave"), { recursive: true }));
+  await eventually(async () => expect(await internalIpOf("h2")).not.toBe(former));
+  await expectAddressesToWork();
+  expect(await kubectl("get", "nodes", "--output=jsonpath={..taints}")).toBe("");
+  // h2's kube-proxy is in nftables mode, and has started with the address on the mesh.
+  const page = `http://${privateAddresses["h2"]}:${nodePorts.ownNode}/cgi-bin/who`;
+  const fromLan = await run("ip", [
+    "netns",
+    "exec",
+    `${netnsOf(lab, "h2")}n1`,
+    "curl",
+    "-sS",
+    "--noproxy",
+    "*",
+    "-m10",
+    page,
+  ]);
+  expect(fromLan.stdout).toMatch(/^h2 /);
 });

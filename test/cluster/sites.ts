@@ -6,9 +6,13 @@
  *     h2 192.168.1.2 =================== NAT === 10.99.0.2 ─┼─ 10.99.0.4: h4, 172.16.0.4
  */
 
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { netnsOf } from "../lab/fast-path-lab.ts";
-import { type Layout, outside } from "./cluster.ts";
+import { until } from "../lab/mesh-lab.ts";
+import { type Cluster, type Layout, outside } from "./cluster.ts";
+import { root } from "./images.ts";
 
 export const siteNetwork = "192.168.1.0/24";
 export const privateAddresses: Readonly<Record<string, string>> = {
@@ -54,3 +58,15 @@ export const sites: Layout = {
     );
   },
 };
+
+/** Installs the chart with these `--set` values and the controller on the server. Returns when all nodes take pods. */
+export async function installAcrossSites(across: Cluster, ...values: string[]): Promise<void> {
+  const file = join(across.folder(), "weave.yaml");
+  const helm = [join(root, "build/kubernetes-clients/helm"), "template", "weave", join(root, "deploy/helm/weave")];
+  const flags = [...values, `controller.nodeSelector.kubernetes\\.io/hostname=${outside}`].map((one) => `--set=${one}`);
+  await writeFile(file, await across.lab.ok(outside, ...helm, "--namespace=weave", ...flags));
+  await across.kubectl("create", "namespace", "weave");
+  await across.install(file);
+  const areOpen = async () => (await across.kubectl("get", "nodes", "--output=jsonpath={..taints}")).trim() === "";
+  await until(areOpen, { what: "nodes without taints", timeoutMs: 120_000, everyMs: 1_000 });
+}

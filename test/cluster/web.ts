@@ -54,6 +54,29 @@ export const webObjects = [
   service("web-own-node", { ...ports(nodePorts.ownNode), externalTrafficPolicy: "Local" }),
 ];
 
+export const exporterPort = 9_100;
+
+/** The same page in each node's network, and its Service. Like a node exporter, it starts before the node has a network. */
+export const exporterObjects = [
+  {
+    ...daemonSet,
+    metadata: { name: "exporter" },
+    spec: {
+      selector: { matchLabels: { app: "exporter" } },
+      template: {
+        metadata: { labels: { app: "exporter" } },
+        spec: {
+          hostNetwork: true,
+          tolerations: [{ operator: "Exists" }],
+          terminationGracePeriodSeconds: 1,
+          containers: [{ ...container, command: ["sh", "-c", `${serve} -p ${exporterPort}`] }],
+        },
+      },
+    },
+  },
+  service("exporter", { selector: { app: "exporter" }, ports: [{ port: exporterPort }] }),
+];
+
 /** One pod, on one node, and its Service. */
 export const singleObjects = (nodeName: string): readonly object[] => [
   {

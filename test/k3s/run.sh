@@ -62,18 +62,19 @@ nsenter --net --target "$(docker inspect --format '{{.State.Pid}}' "$prefix-nat"
   iptables -t nat -A POSTROUTING -d 203.0.113.0/24 -j MASQUERADE
   iptables -A INPUT -s 203.0.113.0/24 -j DROP'
 
-start server internet $server "exec k3s $(sed -n 's/^server# curl .* sh -s - //p' docs/k3s.md)"
+start server internet $server "exec k3s $(sed -n '/^server# curl /,/[^\\]$/{s/.* sh -s - //;p;}' docs/k3s.md)"
+agent_flags=$(sed -n 's/^home1# .* sh -s - //p' docs/k3s.md)
 eventually docker cp "$prefix-server:/etc/rancher/k3s/k3s.yaml" "$KUBECONFIG"
 sed -i "s/127.0.0.1/$server/" "$KUBECONFIG"
 eventually kubectl get node server
 token=$(docker exec "$prefix-server" cat /var/lib/rancher/k3s/server/agent-token)
 for number in 1 2; do
   start home$number home 192.168.77.1$number \
-    "ip route add 203.0.113.0/24 via 192.168.77.1; exec k3s agent --server https://$server:6443 --token $token"
+    "ip route add 203.0.113.0/24 via 192.168.77.1; exec k3s agent --server https://$server:6443 --token $token $agent_flags"
 done
 eventually kubectl get nodes home1 home2
 
-sh test/k3s/check.sh "$work/weave" busybox:1.37 $server
+sh test/k3s/check.sh "$work/weave" busybox:1.37 server $server
 
 # The parts that only k3s has: its tunnels to kubelets, its DNS, and its load balancer in front of its ingress.
 for pod in $(kubectl get pods --selector=app=web --output=name); do

@@ -111,6 +111,20 @@ test("without inotify the agent keeps checking", async () => {
   expect(existsSync(networkFile(options.folders))).toBe(true);
 });
 
+test("the agent contradicts the controller only after it has worked for 10 seconds", async () => {
+  const [nodes, clock] = [new Nodes(), { now: 0 }];
+  const conditions = [{ type: "NetworkUnavailable", status: "True", reason: "WeaveRouterNotReady" }];
+  nodes.replace([{ metadata: { name: "n1" }, status: { conditions } }]);
+  const network = new HostNetwork({ ...options, nodes, now: () => clock.now }, options.folders);
+  await network.reconcileServices();
+  await network.reconcile();
+  for (clock.now of [0, 9_999]) expect(await network.tell()).toBe("waiting");
+  expect(ownNode()).not.toContain("WeaveWorks");
+  clock.now = 10_000;
+  await network.tell();
+  expect(ownNode()).toContain("WeaveWorks");
+});
+
 test("a failure that repeats is logged once", async () => {
   refuse("/api/v1/nodes", 503);
   await startAgent(options, ending.signal);

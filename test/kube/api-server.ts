@@ -130,7 +130,7 @@ function isSelected(object: StoredObject, query: URLSearchParams): boolean {
   const found = field
     .split(".")
     .reduce<unknown>((at, key) => (at as Record<string, unknown> | undefined)?.[key], object);
-  return found === value;
+  return String(found) === value;
 }
 
 function watch(store: ObjectStore, path: string, query: URLSearchParams, response: ServerResponse): void {

@@ -51,6 +51,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real programs",
       controller: { tolerations: [{ key: "a", operator: "Exists" }] },
     },
     { secondary: true },
+    { sites: { server: "203.0.113.1", "b.example": "2001:db8::1" } },
     { podMonitor: { enabled: true, labels: { release: "prometheus" } }, cni: { binDir: "/var/lib/cni/bin" } },
   ])("Kubernetes takes what it makes of %j", async (values) => {
     const made = manifestsIn(await rendered(values)).filter(({ kind }) => kind !== "PodMonitor");
@@ -73,6 +74,8 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real programs",
     [{ options: { "ipaloc-range": "10.0.0.0/8" } }, "'ipaloc-range' not allowed"],
     [{ options: { relay: false } }, "got boolean, want string"],
     [{ options: { "metrics-addr": "192.0.2.1:6782" } }, "does not match"],
+    [{ sites: { server: "example.com" } }, "does not match"],
+    [{ sites: { server: "203.0.113.1" }, options: { mode: "routed" } }, "addresses on the mesh"],
     [{ image: "" }, "/image"],
     [{ resources: { routre: {} } }, "'routre' not allowed"],
   ])("%j is refused", async (values, reason) => {

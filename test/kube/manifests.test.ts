@@ -53,7 +53,7 @@ function needed(request: string): string {
   return `${verbOfMethod[method]} ${kind}${rest.replace(/^\/[^/]+/, "")}`;
 }
 
-test("only the controller has the Secret, and it can write nothing but the mesh's public key and its Lease", () => {
+test("only the controller has the Secret, and it can write nothing but the Nodes' status, the mesh's public key and its Lease", () => {
   const users = manifests.filter((manifest) => /secret/i.test(JSON.stringify(manifest)));
   expect(users.map(({ kind }) => kind)).toEqual(["Deployment"]);
   const own = "weave/configmaps/weave-mesh";
@@ -61,10 +61,13 @@ test("only the controller has the Secret, and it can write nothing but the mesh'
   expect(granted("weave-controller")).toEqual([
     "list nodes",
     "watch nodes",
+    "patch nodes/status",
     `get ${own}`,
     `patch ${own}`,
     `get ${lease}`,
     `update ${lease}`,
+    "list pods",
+    "watch pods",
   ]);
 });
 

@@ -67,7 +67,7 @@ export class ObjectStore {
   }
 
   patch(path: string, patch: object, isStrategic: boolean): StoredObject {
-    return this.#write("MODIFIED", path, merged(this.get(path), patch, isStrategic) as StoredObject);
+    return this.replace(path, merged(this.get(path), patch, isStrategic) as StoredObject);
   }
 
   delete(path: string): StoredObject {
@@ -119,9 +119,11 @@ function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf("/"));
 }
 
-/** RFC 7396; `isStrategic`: lists of objects with a `type` are merged by it. */
+/** RFC 7396; `isStrategic`: lists of objects with a `type` are merged by it, unless they have the directive to replace. */
 function merged(target: unknown, patch: unknown, isStrategic: boolean): unknown {
   if (isStrategic && Array.isArray(patch)) {
+    if (!patch.some(({ type }) => type) || patch.some(({ $patch }) => $patch === "replace"))
+      return patch.filter(({ $patch }) => $patch === undefined);
     const types = new Set(patch.map(({ type }: { type: string }) => type));
     const others = Array.isArray(target) ? target.filter(({ type }: { type: string }) => !types.has(type)) : [];
     return [...others, ...patch];

@@ -172,8 +172,6 @@ test("a node reaches pods though no runtime ever made one on it, and still does 
   await lab.ok("h2", "weave", "detach", podOf("h2"));
   await lab.lab("kill", "h2");
   await lab.ok("h2", "ip", "address", "flush", "dev", "weave");
-  await launch("h2", "--kubernetes=primary", "--state-dir=/dev/null/none").ended;
-  expect(await networkUnavailable("h2"), "after a launch that failed").toBe("True");
   await startRouter("h2");
   await networkWorks("h2");
   await until(() => reaches("h2", pod), { what: "h2 to reach the pod again", timeoutMs: patienceMs, everyMs: 300 });

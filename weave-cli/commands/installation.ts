@@ -37,6 +37,11 @@ export function addCommands(program: Command): void {
       "/etc/weave-admin/secret",
     )
     .option("--reclaim-after <SECONDS>", "eject a router SECONDS after its Node object was deleted", "300")
+    .option("--routers <SELECTOR>", "keep new pods away from nodes whose pod with these labels is not ready")
+    .option(
+      "--sites <NODE=ADDRESS,...>",
+      "give these Nodes public addresses, and all Nodes their addresses on the mesh",
+    )
     .action(lazily(async () => (await import("../../kube/controller/command.ts")).kubeController));
 
   command(program, {

@@ -13,6 +13,10 @@ options:
 # to them. Do not change this after the installation.
 secondary: false
 
+# For a cluster in several sites (docs/kubernetes-sites.md): the public address of each node that all sites reach, such as
+# `server: 203.0.113.1`. The controller then makes each node's address on the mesh its InternalIP.
+sites: {}
+
 # For nodes whose network permits only HTTPS (docs/https.md).
 https:
   # A Secret in the release's namespace with the keys HTTPS_PROXY and NO_PROXY.

@@ -12,6 +12,18 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]
+  {{- if not .Values.secondary }}
+  # The policy weave-own-node narrows this.
+  - apiGroups: [""]
+    resources: [nodes/status{{ if .Values.sites }}, nodes{{ end }}]
+    verbs: [patch]
+  {{- end }}
+  {{- if .Values.sites }}
+  # The policy weave-stale-pods narrows this.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list, watch, delete]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -40,6 +52,11 @@ rules:
     resources: [leases]
     resourceNames: [weave-controller]
     verbs: [get, update]
+  {{- if not .Values.secondary }}
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list, watch]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -69,6 +69,15 @@ spec:
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
           command: [weave, kube-controller, --reclaim-after={{ int .Values.controller.reclaimAfterSeconds }}]
+          {{- if not .Values.secondary }}
+          args:
+            - --routers=app.kubernetes.io/name=weave
+            {{- with .Values.sites }}
+            {{- $sites := list }}
+            {{- range $node, $address := . }}{{ $sites = append $sites (printf "%s=%s" $node $address) }}{{ end }}
+            - {{ printf "--sites=%s" (join "," $sites) | quote }}
+            {{- end }}
+          {{- end }}
           securityContext:
             runAsUser: 65534
             runAsGroup: 65534

@@ -1,5 +1,7 @@
+{{- $agent := printf "system:serviceaccount:%s:weave" .Release.Namespace -}}
 # RBAC can only allow an agent to patch the status of all Nodes, which includes their labels and addresses. This policy limits it to
-# weave's annotations and condition on the Node to which its token is bound.
+# weave's annotations and condition on the Node to which its token is bound. The controller may write the same on all Nodes, and with the
+# value `sites` also their addresses and the taint of a node without a cloud provider.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -13,12 +15,20 @@ spec:
         operations: [UPDATE]
         resources: [nodes, nodes/status]
   matchConditions:
-    - name: agent
-      expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:weave'
+    - name: weave
+      expression: request.userInfo.username in ['{{ $agent }}', '{{ $agent }}-controller']
   variables:
+    - name: isAgent
+      expression: request.userInfo.username == '{{ $agent }}'
+    - name: writable
+      expression: "{{ if .Values.sites }}!variables.isAgent ? ['conditions', 'addresses'] : {{ end }}['conditions']"
     # Each is a pair: before and after.
     - name: metadata
       expression: "[dyn(oldObject.metadata), dyn(object.metadata)]"
+    - name: spec
+      expression: "[dyn(oldObject.spec), dyn(object.spec)]"
+    - name: taints
+      expression: "variables.spec.map(s, has(s.taints) ? s.taints : [])"
     - name: status
       expression: "[dyn(oldObject.status), dyn(object.status)]"
     - name: annotations
@@ -29,17 +39,23 @@ spec:
     - message: an agent of weave may change only its own Node
       reason: Forbidden
       expression: >-
-        request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([]) == [object.metadata.name]
-    - message: an agent of weave may change no metadata but the annotations weave/*
+        !variables.isAgent || request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([]) == [object.metadata.name]
+    - message: weave may change no metadata but the annotations weave/*
       reason: Forbidden
       expression: >-
         variables.metadata.all(a, variables.metadata.all(b, a.all(k, k in ['annotations', 'managedFields'] || k in b && a[k] == b[k])))
         && variables.annotations.all(a, variables.annotations.all(b, a.all(k, k.startsWith('weave/') || k in b && a[k] == b[k])))
-    - message: an agent of weave may change no status but the condition NetworkUnavailable
+    - message: weave may change no status but the condition NetworkUnavailable
       reason: Forbidden
       expression: >-
-        variables.status.all(a, variables.status.all(b, a.all(k, k == 'conditions' || k in b && a[k] == b[k])))
+        variables.status.all(a, variables.status.all(b, a.all(k, k in variables.writable || k in b && a[k] == b[k])))
         && variables.conditions[0] == variables.conditions[1]
+    - message: weave may change no spec, except to remove the taint node.cloudprovider.kubernetes.io/uninitialized
+      reason: Forbidden
+      expression: >-
+        variables.spec.all(a, variables.spec.all(b, a.all(k, k == 'taints' || k in b && a[k] == b[k])))
+        && variables.taints[1].all(t, t in variables.taints[0])
+        && variables.taints[0].all(t, t in variables.taints[1] || t.key == 'node.cloudprovider.kubernetes.io/uninitialized')
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

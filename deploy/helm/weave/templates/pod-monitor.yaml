@@ -14,4 +14,12 @@ spec:
   podMetricsEndpoints:
     - port: metrics
       interval: {{ .Values.podMonitor.interval }}
+      {{- if .Values.sites }}
+      # A router's podIP remains the address in its site.
+      relabelings:
+        - sourceLabels: [__meta_kubernetes_pod_host_ip]
+          regex: ([0-9.]+)
+          replacement: $1:{{ include "weave.metricsPort" . }}
+          targetLabel: __address__
+      {{- end }}
 {{- end }}

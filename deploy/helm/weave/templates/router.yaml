@@ -55,6 +55,8 @@ spec:
             - secretRef: { name: {{ quote . }} }
           {{- end }}
           securityContext: { privileged: true }
+          # `kubectl describe` then shows why it ended, also where `kubectl logs` needs the mesh.
+          terminationMessagePolicy: FallbackToLogsOnError
           resources:
             {{- toYaml .Values.resources.router | nindent 12 }}
           ports:

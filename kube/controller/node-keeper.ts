@@ -1,0 +1,144 @@
+/** The controller's writes to Nodes. They need the Lease but not the mesh, whose routers may wait for them. */
+import { WeaveError } from "../../base/error.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import type { ApiServer } from "../api-server.ts";
+import { type Collection, follow, type Surroundings } from "../collection.ts";
+import { factsOf, networkConditionOf, networkReasons, siteAddresses } from "../nodes.ts";
+import type { KubeObject, Node, Pod } from "../objects.ts";
+import { addressChange, type IsOwner, isStale, type NodeChange } from "./node-addresses.ts";
+import { UnreadyRouters } from "./unready-routers.ts";
+
+export interface NodeKeeperOptions {
+  readonly server: ApiServer;
+  /** Of weave's pods. */
+  readonly namespace: string;
+  /** The label selector of the routers' pods. Undefined: another plugin is the pod network, and owns the Nodes' condition. */
+  readonly routers?: string | undefined;
+  /** Public addresses by the node's name. Undefined: the cluster is in one site, and its Nodes keep their addresses. */
+  readonly sites?: ReadonlyMap<string, string> | undefined;
+  /** A monotonic clock. */
+  readonly now: () => Millis;
+  readonly report: (event: EventOutput) => void;
+}
+
+export interface NodeKeeperDeps extends Surroundings {
+  readonly mayAct: () => boolean;
+  readonly isOwner: IsOwner;
+  readonly signal: AbortSignal;
+}
+
+const reconcileEveryMs: Millis = 1_000;
+
+export class NodeKeeper {
+  readonly #options: NodeKeeperOptions;
+  readonly #deps: NodeKeeperDeps;
+  readonly #unready = new UnreadyRouters();
+  #warnings: readonly string[] = [];
+
+  constructor(options: NodeKeeperOptions, deps: NodeKeeperDeps) {
+    this.#options = options;
+    this.#deps = deps;
+  }
+
+  /** Runs until the signal aborts. */
+  async run(): Promise<void> {
+    const { namespace, routers, sites } = this.#options;
+    if (!routers && !sites) return;
+    const nodes = this.#follow<Node>({ path: "/api/v1/nodes" });
+    const routerPods =
+      routers && this.#follow<Pod>({ path: `/api/v1/namespaces/${namespace}/pods`, query: { labelSelector: routers } });
+    const hostPods =
+      sites && this.#follow<Pod>({ path: "/api/v1/pods", query: { fieldSelector: "spec.hostNetwork=true" } });
+    while (!this.#deps.signal.aborted) {
+      if (routerPods) await this.#markUnready(nodes() ?? [], routerPods());
+      if (sites) await this.#writeAddresses(nodes(), sites);
+      if (hostPods) await this.#deleteStale(hostPods() ?? []);
+      await this.#deps.sleep(reconcileEveryMs);
+    }
+  }
+
+  /** Kubernetes turns the condition into a taint, which evicts no pod. The node's agent resets it when it runs again. */
+  async #markUnready(nodes: readonly Node[], routers: readonly Pod[] | undefined): Promise<void> {
+    if (routers === undefined) return;
+    for (const node of this.#unready.update(this.#options.now(), nodes, routers)) {
+      const message = `weave's router on this node is not ready. Describe its pod in the namespace ${this.#options.namespace}`;
+      const status = { conditions: [networkConditionOf("True", networkReasons.routerNotReady, message)] };
+      await this.#patch(node, { subresource: "/status", patch: { status } }, "router-not-ready");
+    }
+  }
+
+  async #writeAddresses(nodes: readonly Node[] | undefined, sites: ReadonlyMap<string, string>): Promise<void> {
+    if (nodes === undefined) return;
+    const names = nodes.map(({ metadata }) => metadata.name);
+    const warnings = [...sites.keys()]
+      .filter((name) => !names.includes(name))
+      .map((name) => `the chart's value sites names ${name}, but the cluster has no such Node`);
+    const byKey = Map.groupBy(nodes.map(factsOf), ({ key }) => key);
+    // A node can write any key on its Node, and would get the address of that key's router.
+    const isOwner: IsOwner = (key, address) => byKey.get(key)?.length === 1 && this.#deps.isOwner(key, address);
+    for (const [key, claims] of byKey)
+      if (key !== undefined && claims.length > 1)
+        warnings.push(
+          `the Nodes ${claims.map(({ name }) => name).join(", ")} name the same router. Delete the false one`,
+        );
+    for (const node of nodes) {
+      const { name } = node.metadata;
+      const change = addressChange(node, sites.get(name), isOwner);
+      if (siteAddresses(node).length === 0)
+        warnings.push(`start the kubelet of ${name} with --cloud-provider=external and --node-ip`);
+      else if (change) await this.#patch(node, change, change.patch.spec ? "node-initialized" : "node-addresses-set");
+    }
+    for (const reason of warnings)
+      if (!this.#warnings.includes(reason)) this.#options.report(event("warn", "node-addresses-not-set", { reason }));
+    this.#warnings = warnings;
+  }
+
+  /** Weave's own pods stay: a new datapath pod would interrupt the node's traffic, and no Service leads to them. */
+  async #deleteStale(pods: readonly Pod[]): Promise<void> {
+    for (const { namespace, name, uid } of pods.filter(isStale).map(({ metadata }) => metadata)) {
+      if (namespace === this.#options.namespace) continue;
+      const deleted = event("info", "stale-pod-deleted", { pod: `${namespace}/${name}` });
+      await this.#write("DELETE", `/api/v1/namespaces/${namespace}/pods/${name}`, { preconditions: { uid } }, deleted);
+    }
+  }
+
+  /** The API server refuses the patch if the Node has changed since it was read. */
+  async #patch({ metadata: { name, resourceVersion } }: Node, change: NodeChange, what: string): Promise<void> {
+    const body = { ...change.patch, metadata: { ...change.patch.metadata, resourceVersion } };
+    await this.#write("PATCH", `/api/v1/nodes/${name}${change.subresource}`, body, event("info", what, { node: name }));
+  }
+
+  /** A failure concerns only this object, and the next turn tries again. */
+  async #write(method: "PATCH" | "DELETE", path: string, body: object, done: EventOutput): Promise<void> {
+    if (!this.#deps.mayAct()) return;
+    try {
+      await this.#options.server.call(method, path, body);
+      this.#options.report(done);
+    } catch (error) {
+      if (!(error instanceof WeaveError)) throw error;
+      if (error.code !== "KUBE_CONFLICT") this.#deps.failed(error);
+    }
+  }
+
+  /** Returns the function that gives the current objects; undefined before the first list. */
+  #follow<T extends KubeObject>(collection: Omit<Collection<T, T>, "keep">): () => readonly T[] | undefined {
+    let objects: Map<string, T> | undefined;
+    const idOf = ({ metadata }: T) => metadata.uid ?? metadata.name;
+    const listener = {
+      replace(all: readonly T[]) {
+        objects = new Map(all.map((one) => [idOf(one), one]));
+      },
+      set: (one: T) => objects?.set(idOf(one), one),
+      remove: (one: T) => objects?.delete(idOf(one)),
+    };
+    void follow(
+      this.#options.server,
+      { ...collection, keep: (one: T) => one },
+      listener,
+      this.#deps,
+      this.#deps.signal,
+    );
+    return () => objects && [...objects.values()];
+  }
+}

@@ -1,0 +1,33 @@
+/** Finds the nodes that must get no new pods, because their router crashes, hangs or is missing and cannot report that. Pure. */
+import type { Millis } from "../../base/time.ts";
+import { factsOf, networkReasons } from "../nodes.ts";
+import type { Node, Pod } from "../objects.ts";
+
+/** A rolling update replaces a router within this time. Kubelet's probe needs up to 20 s more to notice one that hangs. */
+export const unreadyAfterMs: Millis = 30_000;
+
+export class UnreadyRouters {
+  /** By the node's name. */
+  #since: ReadonlyMap<string, Millis> = new Map();
+
+  /** Returns the Nodes that still take pods although they had no ready router at every call for `unreadyAfterMs`. */
+  update(now: Millis, nodes: readonly Node[], routers: readonly Pod[]): readonly Node[] {
+    const podsOn = Map.groupBy(routers, ({ spec }) => spec.nodeName);
+    const unready = nodes.filter((node) => {
+      const { name, isReady, network } = factsOf(node);
+      const pods = podsOn.get(name);
+      // The chart's nodeSelector may leave a node to another network.
+      const needsRouter = pods !== undefined || network?.reason === networkReasons.works;
+      // Without its kubelet a node gets no pods anyway, and all its pods count as not ready.
+      return isReady && needsRouter && !pods?.some(isPodReady);
+    });
+    this.#since = new Map(unready.map(({ metadata: { name } }) => [name, this.#since.get(name) ?? now]));
+    const isDue = ({ metadata }: Node) => now - (this.#since.get(metadata.name) ?? now) >= unreadyAfterMs;
+    return unready.filter((node) => isDue(node) && factsOf(node).network?.status !== "True");
+  }
+}
+
+function isPodReady({ metadata, status }: Pod): boolean {
+  const condition = status?.conditions?.find(({ type }) => type === "Ready");
+  return condition?.status === "True" && metadata.deletionTimestamp === undefined;
+}
