@@ -15,7 +15,7 @@ import { systemRandom } from "../../crypto/primitives.ts";
 import { admissionsMax } from "../../mesh/members/statement.ts";
 import type { MeshStatus } from "../../mesh/mesh-types.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
-import type { RouterStatus } from "../../router/status/router-status.ts";
+import { explainView } from "../../router/status/explain-view.ts";
 import { follow, listAll } from "../collection.ts";
 import { factsOf, type NodeFacts, Nodes } from "../nodes.ts";
 import type { Node } from "../objects.ts";
@@ -43,8 +43,7 @@ export class Controller {
   readonly #nodes = new Nodes();
   readonly #lease: ControllerLease;
   readonly #ended = new AbortController();
-  /** From its latest view of the address ring; undefined while it has none. */
-  #owners: RouterStatus["ipam"]["addressOwners"];
+  #peer: AdminPeer | undefined;
   #dialled = "";
   #waitsFor = "";
   #isFull = false;
@@ -64,7 +63,10 @@ export class Controller {
       ...surroundings,
       signal,
       mayAct: () => this.#lease.term !== undefined,
-      isOwner: (key, address) => this.#owners?.isOwner(key, address) === true,
+      explain: async (about) => {
+        if (this.#peer === undefined) throw new WeaveError("PEER_UNKNOWN", "the controller is not in the mesh yet");
+        return explainView(this.#peer.status(), about);
+      },
     });
     await Promise.all([
       keeper.run(),
@@ -116,6 +118,7 @@ export class Controller {
     const departures = new Departures(this.#options.reclaimAfterMs);
     const targets = new Targets();
     await using peer = startAdminPeer(this.#options, withRing().length === 0, mayAct);
+    this.#peer = peer;
     this.#dialled = "";
     this.#waitsFor = "";
     this.#firstKeyAt = undefined;
@@ -123,7 +126,6 @@ export class Controller {
       await this.#dial(peer, targets);
       await this.#sleep(reconcileEveryMs);
       if (!mayAct()) return this.#options.report(event("warn", "lease-lost"));
-      this.#owners = peer.status().ipam.addressOwners;
       if (peer.status().ipam.state === "ready") {
         if (!this.#isFull) await this.#admit(peer).catch(this.#admissionFailed);
         await this.#eject(peer, departures).catch(this.#failed);

@@ -2,7 +2,6 @@
  * The addresses of a Node in a cluster across sites, where the controller takes the place of a cloud provider. Pure.
  * See docs/decisions/0050-nodes-in-several-sites.md.
  */
-import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf } from "../../base/ip.ts";
 import { factsOf, nodeIpsAnnotation, nodeIpsOf, siteAddresses } from "../nodes.ts";
 import type { Node, Pod } from "../objects.ts";
@@ -15,13 +14,19 @@ export interface NodeChange {
   readonly patch: { readonly metadata?: object; readonly spec?: object; readonly status?: object };
 }
 
-/** Whether the address belongs to the host with this key. False while that is unknown. */
-export type IsOwner = (key: PeerKey, address: string) => boolean;
+/** The first address on the mesh that the agent reports in each of the node's families. */
+export function claimedAddresses(node: Node): readonly string[] {
+  const { mesh } = factsOf(node);
+  return siteAddresses(node).flatMap((site) => mesh.find((one) => familyOf(one) === familyOf(site)) ?? []);
+}
 
 /** Undefined: nothing is to be changed now. The taint goes last, so that pods start with the address on the mesh. */
-export function addressChange(node: Node, publicAddress: string | undefined, isOwner: IsOwner): NodeChange | undefined {
+export function addressChange(
+  node: Node,
+  mesh: readonly string[],
+  publicAddress: string | undefined,
+): NodeChange | undefined {
   const present = node.status?.addresses ?? [];
-  const mesh = provenAddresses(node, isOwner) ?? nodeIpsOf(node);
   const addresses = [
     ...(mesh.length > 0 ? mesh : siteAddresses(node)).map((address) => ({ type: "InternalIP", address })),
     ...(publicAddress === undefined ? [] : [{ type: "ExternalIP", address: publicAddress }]),
@@ -37,13 +42,6 @@ export function addressChange(node: Node, publicAddress: string | undefined, isO
   const taints = node.spec?.taints ?? [];
   if (mesh.length === 0 || !taints.some(({ key }) => key === uninitialized)) return undefined;
   return { subresource: "", patch: { spec: { taints: taints.filter(({ key }) => key !== uninitialized) } } };
-}
-
-/** The first address that the agent reports in each of the node's families. Undefined unless its router owns them all. */
-function provenAddresses(node: Node, isOwner: IsOwner): readonly string[] | undefined {
-  const { key, mesh } = factsOf(node);
-  const proven = siteAddresses(node).flatMap((site) => mesh.find((one) => familyOf(one) === familyOf(site)) ?? []);
-  return key !== undefined && proven.length > 0 && proven.every((one) => isOwner(key, one)) ? proven : undefined;
 }
 
 /**

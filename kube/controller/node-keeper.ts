@@ -1,12 +1,14 @@
 /** The controller's writes to Nodes. They need the Lease but not the mesh, whose routers may wait for them. */
+import type { ExplainView } from "../../api/diagnosis.ts";
 import { WeaveError } from "../../base/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
 import { type Collection, follow, type Surroundings } from "../collection.ts";
-import { factsOf, networkConditionOf, networkReasons, siteAddresses } from "../nodes.ts";
+import { factsOf, type NodeFacts, networkConditionOf, networkReasons, nodeIpsOf, siteAddresses } from "../nodes.ts";
 import type { KubeObject, Node, Pod } from "../objects.ts";
-import { addressChange, type IsOwner, isStale, type NodeChange } from "./node-addresses.ts";
+import { addressChange, claimedAddresses, isStale, type NodeChange } from "./node-addresses.ts";
 import { UnreadyRouters } from "./unready-routers.ts";
 
 export interface NodeKeeperOptions {
@@ -24,7 +26,8 @@ export interface NodeKeeperOptions {
 
 export interface NodeKeeperDeps extends Surroundings {
   readonly mayAct: () => boolean;
-  readonly isOwner: IsOwner;
+  /** `GET /v1/ipam/explain` of a router. */
+  readonly explain: (about: string) => Promise<ExplainView>;
   readonly signal: AbortSignal;
 }
 
@@ -46,16 +49,22 @@ export class NodeKeeper {
     const { namespace, routers, sites } = this.#options;
     if (!routers && !sites) return;
     const nodes = this.#follow<Node>({ path: "/api/v1/nodes" });
-    const routerPods =
-      routers && this.#follow<Pod>({ path: `/api/v1/namespaces/${namespace}/pods`, query: { labelSelector: routers } });
-    const hostPods =
-      sites && this.#follow<Pod>({ path: "/api/v1/pods", query: { fieldSelector: "spec.hostNetwork=true" } });
-    while (!this.#deps.signal.aborted) {
-      if (routerPods) await this.#markUnready(nodes() ?? [], routerPods());
-      if (sites) await this.#writeAddresses(nodes(), sites);
-      if (hostPods) await this.#deleteStale(hostPods() ?? []);
-      await this.#deps.sleep(reconcileEveryMs);
+    const jobs: (() => Promise<void>)[] = [];
+    if (routers) {
+      const query = { labelSelector: routers };
+      const pods = this.#follow<Pod>({ path: `/api/v1/namespaces/${namespace}/pods`, query });
+      jobs.push(() => this.#markUnready(nodes() ?? [], pods()));
     }
+    if (sites) {
+      const pods = this.#follow<Pod>({ path: "/api/v1/pods", query: { fieldSelector: "spec.hostNetwork=true" } });
+      jobs.push(() => this.#writeAddresses(nodes(), sites).then(() => this.#deleteStale(pods() ?? [])));
+    }
+    // Apart, because the addresses may wait for a router that hangs.
+    await Promise.all(
+      jobs.map(async (job) => {
+        while (!this.#deps.signal.aborted) await job().then(() => this.#deps.sleep(reconcileEveryMs));
+      }),
+    );
   }
 
   /** Kubernetes turns the condition into a taint, which evicts no pod. The node's agent resets it when it runs again. */
@@ -75,23 +84,40 @@ export class NodeKeeper {
       .filter((name) => !names.includes(name))
       .map((name) => `the chart's value sites names ${name}, but the cluster has no such Node`);
     const byKey = Map.groupBy(nodes.map(factsOf), ({ key }) => key);
-    // A node can write any key on its Node, and would get the address of that key's router.
-    const isOwner: IsOwner = (key, address) => byKey.get(key)?.length === 1 && this.#deps.isOwner(key, address);
-    for (const [key, claims] of byKey)
-      if (key !== undefined && claims.length > 1)
-        warnings.push(
-          `the Nodes ${claims.map(({ name }) => name).join(", ")} name the same router. Delete the false one`,
-        );
     for (const node of nodes) {
-      const { name } = node.metadata;
-      const change = addressChange(node, sites.get(name), isOwner);
-      if (siteAddresses(node).length === 0)
+      const { name, key } = factsOf(node);
+      if (siteAddresses(node).length === 0) {
         warnings.push(`start the kubelet of ${name} with --cloud-provider=external and --node-ip`);
-      else if (change) await this.#patch(node, change, change.patch.spec ? "node-initialized" : "node-addresses-set");
+        continue;
+      }
+      const [present, claimed] = [nodeIpsOf(node), claimedAddresses(node)];
+      const isNew = key !== undefined && claimed.length > 0 && claimed.join() !== present.join();
+      const doubt = isNew ? await this.#doubt(key, claimed, byKey.get(key) ?? []) : "";
+      if (doubt !== "") warnings.push(`${name} waits for its address: ${doubt}`);
+      const change = addressChange(node, isNew && doubt === "" ? claimed : present, sites.get(name));
+      if (change) await this.#patch(node, change, change.patch.spec ? "node-initialized" : "node-addresses-set");
     }
     for (const reason of warnings)
       if (!this.#warnings.includes(reason)) this.#options.report(event("warn", "node-addresses-not-set", { reason }));
     this.#warnings = warnings;
+  }
+
+  /** Why the addresses may not be those of the node with this key; empty: they are. A node can write any key and any address. */
+  async #doubt(key: PeerKey, addresses: readonly string[], withKey: readonly NodeFacts[]): Promise<string> {
+    const names = withKey.map(({ name }) => name);
+    if (names.length > 1) return `the Nodes ${names.join(", ")} name the same router. Delete the false one`;
+    try {
+      const { peer } = await this.#deps.explain(key);
+      for (const address of addresses) {
+        const claims = (await this.#deps.explain(address)).address?.claims ?? [];
+        if (claims.length === 0 || claims.some(({ id }) => id !== peer?.id))
+          return `its router does not own ${address}`;
+      }
+      return "";
+    } catch (error) {
+      if (!(error instanceof WeaveError)) throw error;
+      return error.message;
+    }
   }
 
   /** Weave's own pods stay: a new datapath pod would interrupt the node's traffic, and no Service leads to them. */

@@ -1,6 +1,7 @@
 /** The controller's writes to Nodes, with an API server. `test/cluster/sites.test.ts` shows their effect on a real Kubernetes. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { ExplainView } from "../../api/diagnosis.ts";
 import { seededRandom } from "../../base/random.ts";
 import { ApiServer } from "../../kube/api-server.ts";
 import { NodeKeeper, type NodeKeeperOptions } from "../../kube/controller/node-keeper.ts";
@@ -50,7 +51,8 @@ async function start(options: Pick<NodeKeeperOptions, "routers" | "sites">): Pro
       failed: report,
       signal: ending.signal,
       mayAct: () => hasLease,
-      isOwner: (key, address) => ring[address] === key,
+      explain: async (about) =>
+        ({ peer: { id: about }, address: { claims: [{ id: ring[about] }] } }) as unknown as ExplainView,
     },
   ).run();
   await vi.waitUntil(() => api.requests.some((line) => line.includes("/nodes?watch")), { timeout: 10_000 });
@@ -59,7 +61,7 @@ async function start(options: Pick<NodeKeeperOptions, "routers" | "sites">): Pro
 
 async function settle(afterMs = 0): Promise<void> {
   now += afterMs;
-  const enough = turns + 30;
+  const enough = turns + 40;
   await vi.waitUntil(() => turns >= enough, { timeout: 10_000 });
 }
 
@@ -150,7 +152,8 @@ function createNode(name: string, reason: string, routerIsReady?: string, isRead
   const network = { type: "NetworkUnavailable", status: reason === "WeaveDown" ? "True" : "False", reason };
   const conditions = [{ type: "Ready", status: isReady }, network];
   api.store.create("/api/v1/nodes", { metadata: { name }, status: { conditions } });
-  if (routerIsReady) api.store.create(routerPods, { metadata: { name }, spec: { nodeName: name }, ...readiness(routerIsReady) });
+  if (routerIsReady)
+    api.store.create(routerPods, { metadata: { name }, spec: { nodeName: name }, ...readiness(routerIsReady) });
 }
 
 test("a node is marked after 30 seconds without a ready router, unless it needs none or takes no pods", async () => {
