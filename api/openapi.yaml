@@ -2700,7 +2700,7 @@ components:
                 all that match the other end."
             otherSide:
               type: object
-              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}}
+              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
               description: "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out.
                 Null: those of the mesh."
@@ -2743,7 +2743,7 @@ components:
                 all that match the other end."
             otherSide:
               type: object
-              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}}
+              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
               description: "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out.
                 Null: those of the mesh."
@@ -2908,7 +2908,7 @@ components:
                 all that match the other end."
             otherSide:
               type: object
-              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}}
+              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
               description: "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out.
                 Null: those of the mesh."
@@ -2951,7 +2951,7 @@ components:
                 all that match the other end."
             otherSide:
               type: object
-              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}}
+              properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
               description: "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out.
                 Null: those of the mesh."

@@ -189,6 +189,9 @@ export interface PolicyName {
   readonly name: string;
 }
 
+/** In an `ipBlock` it stands for the anonymous clients of all nodes (decision 0128). No packet has this address. */
+export const anonymousClient = "169.254.67.84";
+
 type End = { readonly otherSide?: { readonly cluster: string | null } | undefined };
 
 /** The clusters that decide on a connection too, and whose policies the router cannot know. */

@@ -94,7 +94,7 @@ const PolicyEndView = v.object({
   ),
   otherSide: v.optional(
     about(
-      v.object({ cluster: v.nullable(v.string()) }),
+      v.object({ cluster: v.nullable(v.string()), isService: v.optional(v.boolean()) }),
       "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out. Null: those of the mesh.",
     ),
   ),

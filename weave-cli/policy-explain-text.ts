@@ -6,7 +6,7 @@ import type {
   PolicyRelationView,
   PolicyVerdictView,
 } from "../api/policy.ts";
-import { undecidedBy } from "../api/policy-types.ts";
+import { anonymousClient, undecidedBy } from "../api/policy-types.ts";
 import { ownNetworkNotes, stateNotes } from "./policy-text.ts";
 import { table } from "./render.ts";
 
@@ -119,6 +119,8 @@ function isolationText({ pod, isolatedBy }: PolicyEndView): string {
 function endsText({ from, to }: PolicyRelationView, egress: string, ingress: string): string {
   const bySide = ({ otherSide }: PolicyEndView, text: string) => {
     if (otherSide === undefined) return text;
+    if (otherSide.isService)
+      return `a Service, whose pods see an anonymous client. On a node of ${otherSide.cluster} run: weave policy explain ${anonymousClient} POD:PORT`;
     if (otherSide.cluster === null) return `by the mesh's policies: ${text}`;
     return `unknown here. Run this command on a node of the cluster ${otherSide.cluster}`;
   };
@@ -150,6 +152,9 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
     ...(view.state === "unused" && ends.some(({ otherSide }) => otherSide) ? [] : stateNotes(view)),
     ...new Set(ends.flatMap(ownNetworkNotes)),
     ...floating,
+    ...(!isAllowed && ends.every(({ pod }) => pod) && view.from.otherSide?.cluster !== view.to.otherSide?.cluster
+      ? ["  ! a rule allows another side only if its podSelector requires weave.cluster or weave.host"]
+      : []),
     ...(published.length > 0 ? published : outsiderNotes(view, isAllowed)),
   ];
 }
@@ -157,9 +162,15 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
 /** Hints about an address that no known container has. */
 function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: boolean): readonly string[] {
   const [outsider, pod] = from.pod === null ? [from, to] : [to, from];
+  if (outsider.otherSide) return [];
   const isStranger = pod.clusterRules?.some(({ unknownPeer }) => unknownPeer);
   const mayBeHost =
-    source === "kubernetes" && !isAllowed && outsider.pod === null && !pod.here && from.clusterRules === undefined;
+    source === "kubernetes" &&
+    !isAllowed &&
+    outsider.pod === null &&
+    !pod.here &&
+    !pod.otherSide &&
+    from.clusterRules === undefined;
   return [
     ...(mayBeHost
       ? [

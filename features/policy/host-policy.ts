@@ -12,7 +12,7 @@ import type {
   PolicyStatusView,
   PolicyVerdictView,
 } from "../../api/policy.ts";
-import { type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
+import { anonymousClient, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -54,7 +54,7 @@ import {
 } from "./policy-view.ts";
 import { proxyGuard } from "./proxy-guard.ts";
 import { type HostView, legsOf, publishedAt, readHost, waysOutOf } from "./published-ports.ts";
-import { type Judgement, judgementOn, relationAcross, type Service, type SideAt } from "./verdict.ts";
+import { type Judgement, judgementOn, relationAcross, type Service, type Sides } from "./verdict.ts";
 
 export interface PolicyDeps extends FeatureContext {
   readonly endpoints: EndpointsView<EndpointRow> & Pick<EndpointTable, "change">;
@@ -88,6 +88,11 @@ const restAfterMs: Millis = 2_000;
 export class HostPolicy {
   readonly name = "policy";
   readonly tasks: readonly Task[] = [{ everyMs: reportEveryMs, run: () => this.#reportAndRetry() }];
+  /** For verdicts: the cluster that offers a Service's address, and this node's anonymous client. Subnet routes set it. */
+  services: Readonly<{ clusterAt: Sides["serving"]; client(): string | undefined }> = {
+    clusterAt: () => undefined,
+    client: () => undefined,
+  };
   readonly #options: PolicyOptions;
   readonly #deps: PolicyDeps;
   /** From the Kubernetes agent, and from the mesh. A node enforces the first, and only explains the second. */
@@ -333,16 +338,24 @@ export class HostPolicy {
   }
 
   #host(): HostView {
-    const sideAt: SideAt = (address) => {
+    const at: Sides["at"] = (address) => {
       const entry = this.#deps.directory.at(address);
       if (entry?.kind !== "container" || entry.cluster === this.#objects.cluster) return undefined;
       return entry.cluster ?? this.#shared;
     };
-    return { ...readHost(this.isOfKubernetes ? [] : this.#deps.endpoints.all()), sideAt };
+    return {
+      ...readHost(this.isOfKubernetes ? [] : this.#deps.endpoints.all()),
+      sides: { at, serving: this.services.clusterAt },
+    };
   }
 
   #endsMeant(from: string, to: string): ReturnType<typeof endsMeant> {
-    return endsMeant(this.#objects, from, to, this.isOfKubernetes ? "kubernetes" : "mesh");
+    const client = from === anonymousClient ? this.services.client() : from;
+    if (client === undefined)
+      throw apiError("POLICY_POD_NOT_FOUND", "this host has no anonymous client. Use a node that offers Services", {
+        pod: from,
+      });
+    return endsMeant(this.#objects, client, to, this.isOfKubernetes ? "kubernetes" : "mesh");
   }
 
   /** The part of `status` that needs no counters. */

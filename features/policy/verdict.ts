@@ -42,11 +42,15 @@ export interface DirectionRelation {
   /** Rules that match the other end, on some port, in the order in which they decide. */
   readonly rules: readonly Rule[];
   /** As in `PolicyEndView`. */
-  readonly otherSide?: { readonly cluster: string | null };
+  readonly otherSide?: { readonly cluster: string | null; readonly isService?: boolean };
 }
 
-/** The side whose policies apply at an address: its objects, or only the name of a cluster. Undefined: this host's side. */
-export type SideAt = (address: string) => Cluster | string | undefined;
+export interface Sides {
+  /** The side whose policies apply at an address: its objects, or only the name of a cluster. Undefined: this host's side. */
+  at(address: string): Cluster | string | undefined;
+  /** The cluster that offers the address as a Service's. */
+  serving(address: string): string | undefined;
+}
 
 /** Rules by which a connection passes each end; undefined where it needs none, and where nothing lets it through. */
 export interface Passes {
@@ -107,16 +111,22 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
 export function relationAcross(
   cluster: Cluster,
   ends: Ends,
-  { addresses, sideAt }: { readonly addresses: readonly string[]; readonly sideAt?: SideAt },
+  { addresses, sides }: { readonly addresses: readonly string[]; readonly sides?: Sides },
 ): Relation {
   const relation = relationOf(cluster, ends, addresses);
   const on = (direction: Direction, { text }: NumberedIp): DirectionRelation => {
-    const side = sideAt?.(text);
+    const side = sides?.at(text);
     if (side === undefined) return relation[direction];
     if (typeof side === "string") return { isolatedBy: [], rules: [byDefault], otherSide: { cluster: side } };
     return { ...relationOf(side, ends, [])[direction], otherSide: { cluster: null } };
   };
-  return { ...relation, egress: on("egress", ends.from), ingress: on("ingress", ends.to) };
+  const egress = on("egress", ends.from);
+  // Nodes and their pods do not use offers.
+  const usesOffers = egress.otherSide === undefined ? cluster.judgesHost : egress.otherSide.cluster === null;
+  const serving = usesOffers ? sides?.serving(ends.to.text) : undefined;
+  if (serving === undefined) return { ...relation, egress, ingress: on("ingress", ends.to) };
+  const ingress = { isolatedBy: [], rules: [byDefault], otherSide: { cluster: serving, isService: true } };
+  return { ...relation, exempt: undefined, egress, ingress };
 }
 
 /** The policies that apply at an address, all their rules, and the DNS servers to which these do not apply. */

@@ -1,7 +1,13 @@
 /** Two clusters and a plain host in one mesh, with the real feature, records and directories: who can pose, and what joining admits. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { ClusterPolicyObject, LabelSelector, Labels, PolicyObject } from "../../api/policy-types.ts";
+import {
+  anonymousClient,
+  type ClusterPolicyObject,
+  type LabelSelector,
+  type Labels,
+  type PolicyObject,
+} from "../../api/policy-types.ts";
 import { parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { EndpointRow } from "../../features/containers/endpoint-row.ts";
@@ -10,6 +16,7 @@ import { a, b, MemoryMesh, rowOf } from "../../features/containers/testing/memor
 import { type RuleSet, wholeOf } from "../../features/policy/compiler/rule-set.ts";
 import { HostPolicy, type PolicyDeps, type PolicyKernel } from "../../features/policy/host-policy.ts";
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
+import { isShareable } from "../../gossip/shared-values.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { lets } from "./interpret.ts";
 
@@ -60,6 +67,7 @@ async function hostOf(mesh: MemoryMesh, side: Side) {
   );
   host.features.push(policy);
   await policy.begin();
+  await host.record.begin();
 
   /** Runs `db`, and `web` with these claims, under these policies. */
   async function run(web: Claims, policies: readonly PolicyObject[] = [], guards: readonly ClusterPolicyObject[] = []) {
@@ -213,6 +221,10 @@ test("a host gains nothing by writing the other kind of entry, or an owner, into
   };
   await home.put(rowOf("forged", "10.32.0.9", forged));
   expect(await blue.open("10.32.0.9")).toBe("");
+  // Only an admin labels the namespaces of containers.
+  await blue.run(honest, [allowing({ ...ofHome, namespaceSelector: { matchLabels: honest.namespaceLabels } })]);
+  expect(await blue.open("10.32.0.9")).toBe("");
+  await blue.run(honest, [allowing(ofRed)]);
   // A container on a node is not a pod.
   await red.put(rowOf("container", "10.40.0.9", { labelled: honest }));
   expect(await blue.open("10.40.0.9")).toBe("");
@@ -252,6 +264,22 @@ test("a cluster publishes labels only when the mesh has another side", async () 
   await home.run(honest);
   await home.open(sides.red.web);
   expect(home.directory.at(sides.red.web)?.asPod).toMatchObject(honest);
+});
+
+test("a node's record has room for 250 pods with the most labels", async () => {
+  const { mesh, home, red } = await mixedMesh();
+  await home.run(honest);
+  const most = Object.fromEntries(Array.from({ length: 55 }, (_, at) => [`l${at}`, "v".repeat(63)]));
+  const pods = Array.from({ length: 250 }, (_, at) => {
+    return { namespace: "shop", name: `p${at}`, uid: `p${at}`, labels: most, addresses: [`10.40.1.${at}`], ports: [] };
+  });
+  for (const { name, addresses } of pods) red.table.put(rowOf(name, addresses[0]!, { pod: recordTag(name) }));
+  await red.policy.replace(readObjects({ namespaces: [{ name: "shop", labels: {} }], pods, policies: [] }));
+  await red.record.publish("p0");
+  expect(home.directory.of(b).filter(({ asPod }) => asPod)).toHaveLength(250);
+  const pages = [...mesh.values].filter(([name]) => name.startsWith(b));
+  expect(pages.filter(([name, value]) => !isShareable(name, value))).toEqual([]);
+  expect(pages.reduce((sum, [, value]) => sum + (value?.length ?? 0), 0)).toBeLessThan(1_100_000);
 });
 
 test("a container that got the address of a pod whose object lingers is not that pod", async () => {
@@ -295,6 +323,21 @@ test("hosts of another side are strangers to a Deny, and a host that becomes a n
   mesh.clusters.set(b, "blue");
   mesh.notify((feature) => feature.membersChanged?.());
   expect([await home.open(sides.red.web), await red.open(sides.red.web)]).toEqual(["", ""]);
+});
+
+test("a verdict on a Service leaves the decision to its cluster, which judges the anonymous client as a stranger", async () => {
+  const { home, red } = await mixedMesh();
+  await home.run(honest);
+  await red.run(honest, [], [guard(["Accept", ofHome], ["Deny", ofRed])]);
+  const clusterAt = (address: string) => (address === "10.96.0.5" ? "red" : undefined);
+  red.policy.services = { clusterAt, client: () => "10.40.0.8" };
+  home.policy.services = { clusterAt, client: () => undefined };
+  const undecided = { allowed: null, to: { otherSide: { cluster: "red", isService: true } } };
+  for (const { policy } of [home, red])
+    expect(policy.verdict(sides.home.web, "10.96.0.5", service)).toMatchObject(undecided);
+  expect(red.policy.verdict(sides.red.web, "10.96.0.5", service).to.otherSide).toBeUndefined();
+  expect(red.policy.verdict(anonymousClient, "shop/db", service).allowed).toBe(false);
+  expect(() => home.policy.verdict(anonymousClient, "shop/db", service)).toThrow("no anonymous client");
 });
 
 test("each side's policies protect only its own, and a verdict says which side decides", async () => {

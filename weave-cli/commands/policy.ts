@@ -18,7 +18,7 @@ export function addCommands(program: Command): void {
     usage: "apply <paths...>",
     summary: "Apply policies from files or folders to the whole mesh",
     details:
-      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. On a Kubernetes node use kubectl instead.",
+      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl.",
     examples: [
       ["policy apply policies/", "all manifests in a folder"],
       ["policy apply deny-all.yaml", ""],
@@ -58,7 +58,7 @@ export function addCommands(program: Command): void {
     usage: "explain <from> <to[:port]>",
     summary: "Check whether policies allow a connection",
     details:
-      "FROM and TO are addresses, or containers and pods on any host as namespace/name. Without a port: lists the open ports. Exit status 0: allowed; 1: refused. For a published port, run it on the host that publishes it.",
+      "FROM and TO are addresses, or containers and pods on any host as namespace/name. Without a port: lists the open ports. Exit status 0: allowed; 1: refused; 4: also if another cluster must decide. For a published port, run it on the host that publishes it.",
     examples: [
       ["policy explain shop/web shop/db", "all open ports"],
       ["policy explain shop/web shop/db:5432", ""],
