@@ -1,9 +1,23 @@
 /** Routes to networks behind hosts in the API: `weave route`. */
 import * as v from "valibot";
-import { about, done, type Json, word } from "./schema.ts";
+import { about, done, ipv4, type Json, subnet, word } from "./schema.ts";
 
 const network = about(word, "An IPv4 network such as `192.168.5.0/24`, or `default`.");
 
+export const serviceRangesMax = 8;
+/** A cluster needs no approval for its domain, so the domain must not be a public one. */
+export const clusterDomainPattern = /^[a-z0-9-]{1,63}\.local$/;
+export const clusterDomain = v.pipe(v.string(), v.regex(clusterDomainPattern));
+
+const OfferRequest = v.object({
+  offer: v.optional(
+    v.object({
+      ranges: v.pipe(v.array(subnet), v.maxLength(serviceRangesMax)),
+      domain: about(clusterDomain, "Such as `cluster.local`."),
+      resolver: about(ipv4, "The address of the cluster's DNS server, in one of the ranges."),
+    }),
+  ),
+});
 const RouteRequest = v.object({ network });
 const AnnounceRequest = v.object({
   network,
@@ -25,11 +39,18 @@ export const RouteView = v.object({
   network,
   host,
   state: about(
-    v.picklist(["active", "standby", "down", "unapproved", "closed"]),
-    "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`: an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the route.",
+    v.picklist(["active", "standby", "down", "unapproved", "closed", "refused"]),
+    "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`: an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the route. `refused`: see `services.refusal`.",
   ),
   twoWay: v.boolean(),
-  conflict: about(v.nullable(v.string()), "A network of this host that overlaps. Only containers use the route then."),
+  conflict: about(
+    v.nullable(v.string()),
+    "A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to Services.",
+  ),
+  services: about(
+    v.nullable(v.object({ cluster: v.string(), domain: v.string(), refusal: v.nullable(v.string()) })),
+    "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the domain.",
+  ),
 });
 
 export type RoutesView = Json<typeof RoutesView>;
@@ -60,6 +81,12 @@ export const announcedRoutes = {
     request: RouteRequest,
     answer: done,
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN"],
+  },
+  "PUT /v1/routes/services": {
+    summary: "Offer the Services of this node's cluster. A request without an offer withdraws it",
+    request: OfferRequest,
+    answer: v.object({ client: about(v.nullable(v.string()), "The address with which pods see other hosts.") }),
+    errors: ["ROUTE_INVALID", "ROUTE_REFUSED"],
   },
   "PUT /v1/routes/approvals": {
     summary: "Allow a host to be the gateway to a network, or to use its route",

@@ -115,6 +115,11 @@ const table = {
     unset: "none",
     help: "run the Kubernetes agent: primary (weave is the pod network) or secondary (weave adds interfaces beside another pod network)",
   },
+  "offer-services": {
+    value: "DOMAIN",
+    unset: "none",
+    help: "with --kubernetes primary: let other hosts reach the cluster's Services, and their names in this domain",
+  },
   "expect-policy": {
     isHidden: true,
     help: "connect a pod only after its network policies have arrived through the API",

@@ -885,6 +885,39 @@ paths:
         default:
           description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/routes/services:
+    put:
+      summary: Offer the Services of this node's cluster. A request without an offer withdraws it
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                offer:
+                  type: object
+                  properties:
+                    ranges: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 8}
+                    domain: {type: string, pattern: "^[a-z0-9-]{1,63}\\.local$", description: Such as `cluster.local`.}
+                    resolver: {type: string, minLength: 1, maxLength: 4096}
+                  required: [ranges, domain, resolver]
+              required: []
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  client:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The address with which pods see other hosts.
+                required: [client]
+        default:
+          description: Failure, ROUTE_INVALID, ROUTE_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes/approvals:
     put:
       summary: Allow a host to be the gateway to a network, or to use its route
@@ -3123,16 +3156,28 @@ components:
           properties: {id: {type: string}, name: {type: string}}
           required: [id, name]
         state:
-          enum: [active, standby, down, unapproved, closed]
+          enum: [active, standby, down, unapproved, closed, refused]
           type: string
           description: "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`:
             an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the
-            route."
+            route. `refused`: see `services.refusal`."
         twoWay: {type: boolean}
         conflict:
           anyOf: [{type: string}, {type: "null"}]
-          description: A network of this host that overlaps. Only containers use the route then.
-      required: [network, host, state, twoWay, conflict]
+          description: A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to
+            Services.
+        services:
+          anyOf:
+            - type: object
+              properties:
+                cluster: {type: string}
+                domain: {type: string}
+                refusal: {anyOf: [{type: string}, {type: "null"}]}
+              required: [cluster, domain, refusal]
+            - {type: "null"}
+          description: "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the
+            domain."
+      required: [network, host, state, twoWay, conflict, services]
     RouterView:
       type: object
       properties:

@@ -3,7 +3,7 @@
  * of that file, which differ for any two namespaces alive at the same time and stay while the namespace lives.
  */
 import { statSync } from "node:fs";
-import { stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { hostError } from "./error.ts";
 
 /** `DEVICE:INODE` of the namespace's file. */
@@ -36,6 +36,18 @@ export async function netnsIdentityIfAny(path: string): Promise<NetnsIdentity | 
   } catch {
     return undefined;
   }
+}
+
+/** A path for each other namespace that has a name or a process. O(processes). */
+export async function listNamespaces(): Promise<readonly string[]> {
+  const names = await readdir(namedNamespaces).catch(() => []);
+  const pids = (await readdir("/proc")).map(Number).filter(Number.isInteger);
+  const paths = new Map<NetnsIdentity, string>();
+  for (const path of [...names.map(netnsOfName), ...pids.map(netnsOfProcess)]) {
+    const identity = await netnsIdentityIfAny(path);
+    if (identity !== undefined && identity !== ownNetnsIdentity && !paths.has(identity)) paths.set(identity, path);
+  }
+  return [...paths.values()];
 }
 
 function identityOf({ dev, ino }: { readonly dev: bigint; readonly ino: bigint }): NetnsIdentity {

@@ -22,6 +22,9 @@ export const anyBridge = `${overlayBridge}*`;
 /** Docker gives the containers of all our networks a second interface on this bridge, as their way out. */
 export const wayOutBridge = "docker_gwbridge";
 
+/** On a node that offers Services: the interface of the client that stands for other hosts. Unlike the ports, it has an IP stack. */
+export const clientDevice = "weave-client";
+
 /** The tunnels of a routed mesh between segments. */
 export const tunnelDevices = { ipip: "weave-rt-ipip", vxlan: "weave-rt-vxlan" } as const;
 

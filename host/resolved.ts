@@ -23,13 +23,18 @@ export function resolvedSearches(domain: string): boolean | undefined {
 
 const resolvectl = (...words: string[]) => run("resolvectl", words, { timeoutMs: 5_000 });
 
-/** Makes `domain` a search domain, whose questions alone go to `server`. @throws HOST_COMMAND_FAILED */
-export async function routeDomain(device: string, domain: string, server: string): Promise<void> {
+/** Makes `domain` a search domain, whose questions go to `server`, like those for `zones`. @throws HOST_COMMAND_FAILED */
+export async function routeDomain(
+  device: string,
+  domain: string,
+  server: string,
+  zones: readonly string[] = [],
+): Promise<void> {
   // These come first: a server on a default route gets all questions, and Docker copies it into containers.
   for (const setting of ["default-route", "llmnr", "mdns", "dnssec", "dnsovertls"])
     await resolvectl(setting, device, "no");
   await resolvectl("dns", device, server);
-  await resolvectl("domain", device, domain);
+  await resolvectl("domain", device, domain, ...zones.map((zone) => `~${zone}`));
 }
 
 /** Undoes `routeDomain`. @throws HOST_COMMAND_FAILED */

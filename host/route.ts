@@ -8,7 +8,7 @@ import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix } from "../
 import { defaultPieceLength, isCatchAll } from "./kernel/routing-rules.ts";
 import { listRoutes, localTable, mainTable } from "./netlink/route.ts";
 import { listRoutingRules } from "./netlink/routing-rule.ts";
-import { networkOfBridge, tunnelDevices } from "./network-devices.ts";
+import { clientDevice, networkOfBridge, tunnelDevices } from "./network-devices.ts";
 import { overlayTap } from "./tap.ts";
 
 export interface OverlappingRoute {
@@ -40,8 +40,8 @@ export async function ownNetworks(): Promise<readonly Cidr[]> {
   return (await outsideRoutes(undefined)).map(({ to }) => to);
 }
 
-/** The TAP device and the tunnels have addresses in a mesh that routes. */
-const addressed: readonly string[] = [overlayTap, ...Object.values(tunnelDevices)];
+/** The TAP device and the tunnels have addresses in a mesh that routes, and the client on a node that offers Services. */
+const addressed: readonly string[] = [overlayTap, clientDevice, ...Object.values(tunnelDevices)];
 const isOurs = ({ device }: Route) => addressed.includes(device) || networkOfBridge(device) !== undefined;
 
 interface Route {

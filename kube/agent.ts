@@ -20,12 +20,15 @@ import type { Node } from "./objects.ts";
 import { Pods } from "./pods.ts";
 import { Policies } from "./policies.ts";
 import { repeat, Trigger } from "./repeat.ts";
+import { offerServices } from "./service-offer.ts";
 import { serviceRangesPath } from "./service-ranges.ts";
 import { placeStandardPlugins } from "./standard-plugins.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 
 export interface AgentOptions extends Omit<Parts, "nodes" | "now"> {
   readonly folders: CniFolders;
+  /** The cluster's domain, if it offers its Services. */
+  readonly offeredDomain?: string | undefined;
 }
 
 /** The router's events. */
@@ -42,6 +45,7 @@ const pausesMs = {
   network: 2_000,
   condition: 2_000,
   services: 2_000,
+  offer: 2_000,
   enrolment: 5_000,
   targets: 5_000,
   pods: 300_000,
@@ -84,18 +88,26 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
     const tell = start("condition", () => network.tell());
     const reconcile = start("network", () => network.reconcile().finally(tell));
     const readServices = start("services", () => network.reconcileServices().finally(reconcile));
+    const offer = start("offer", () => offerServices(parts, options.offeredDomain));
     nodes.onChange(tell);
     network.watchFiles(reconcile, signal);
     // A cluster before Kubernetes 1.33 gains ServiceCIDRs by an upgrade, which reaches kubelet after the API server.
     const upgraded = new Trigger();
     let version: string | undefined;
+    let client: string | undefined;
     nodes.onChange(() => {
       const before = version;
       version = nodes.get(options.node)?.kubeletVersion;
       if (version !== before) upgraded.fire();
+      if (nodes.get(options.node)?.serviceClient !== client || version !== before) offer();
+      client = nodes.get(options.node)?.serviceClient;
     });
+    const servicesChanged = () => {
+      readServices();
+      offer();
+    };
     const services = { paths: [serviceRangesPath], keep: () => {}, mayAppear: () => upgraded.wait(signal) };
-    void follow(server, services, onAnyChange(readServices), surroundings, signal);
+    void follow(server, services, onAnyChange(servicesChanged), surroundings, signal);
     void new Policies(parts, surroundings).run(signal);
     return reconcile;
   }

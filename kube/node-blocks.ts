@@ -10,6 +10,9 @@ import type { Listener } from "./collection.ts";
 import type { NodeAddresses } from "./nodes.ts";
 import type { Named } from "./policy-objects.ts";
 
+/** In an `ipBlock` it stands for the anonymous clients of all nodes (decision 0128). No packet has this address. */
+const anonymousClient = "169.254.67.84";
+
 /** Policies on their way to `next`, with their blocks extended. */
 export class NodeBlocks implements Listener<Named<PolicyObject>> {
   readonly #next: Listener<Named<PolicyObject>>;
@@ -58,7 +61,10 @@ function hasBlock({ spec: { ingress = [], egress = [] } }: PolicyObject): boolea
 
 /** The policy with the nodes' addresses on the mesh in each `ipBlock` that matches a node. */
 export function withNodes({ metadata, spec }: PolicyObject, nodes: readonly NodeAddresses[]): PolicyObject {
-  const extend = (peers: readonly PeerObject[]) => peers.flatMap((peer) => peersFor(peer, nodes));
+  const clients = nodes.flatMap(({ serviceClient }) =>
+    serviceClient ? { underlay: [anonymousClient], mesh: [serviceClient] } : [],
+  );
+  const extend = (peers: readonly PeerObject[]) => peers.flatMap((peer) => peersFor(peer, [...nodes, ...clients]));
   const { ingress, egress } = spec;
   return {
     metadata,

@@ -11,10 +11,14 @@ export interface NodeAddresses {
   readonly underlay: readonly string[];
   /** The addresses that its agent reported. */
   readonly mesh: readonly string[];
+  /** Of its anonymous client, which is not one of `mesh`. */
+  readonly serviceClient?: string | undefined;
 }
 
 /** On each Node object: the addresses that the node itself has on the mesh, with commas. Its own agent writes it. */
 export const meshAddresses = "weave/mesh-addresses";
+/** The address with which pods see the other hosts' connections to Services through this node. */
+export const serviceClientAnnotation = "weave/service-client";
 /** The public key of the node's router, which the controller admits. */
 export const routerKeyAnnotation = "weave/router-key";
 /** The id of the address ring that the node's router has; empty: none yet. */
@@ -129,6 +133,7 @@ export function factsOf(node: Node): NodeFacts {
     external: addressesOf("ExternalIP").slice(0, addressesMax),
     underlay: [...internal, ...addressesOf("ExternalIP")],
     mesh: (metadata.annotations?.[meshAddresses] ?? "").split(",", meshAddressesMax).filter(isIp),
+    serviceClient: [metadata.annotations?.[serviceClientAnnotation] ?? ""].find(isIp),
     isReady: condition("Ready")?.status === "True",
     kubeletVersion: status?.nodeInfo?.kubeletVersion,
     network: condition("NetworkUnavailable"),

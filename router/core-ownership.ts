@@ -4,6 +4,7 @@ import { declarations } from "../features/networks/declaration.ts";
 import { declaredNetworks } from "../features/networks/mesh-networks.ts";
 import { announcements } from "../features/subnet-routes/announcement.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../features/subnet-routes/approval.ts";
+import { grants } from "../features/subnet-routes/offers.ts";
 import { routeAccessOf } from "../features/subnet-routes/route-access.ts";
 import { type AddressUsers, withinTerms } from "../ipam-crdt/address-users.ts";
 import type { Machines } from "./core-machines.ts";
@@ -24,7 +25,9 @@ export type Rights = ReturnType<typeof rightsOf>;
 
 /** Whether `rightsOf` reads the shared value with this name. */
 export function affectsRights(name: string): boolean {
-  return [routeApprovals, useApprovals, announcements, declarations].some((kind) => kind.keyOf(name) !== undefined);
+  return [routeApprovals, useApprovals, grants, announcements, declarations].some(
+    (kind) => kind.keyOf(name) !== undefined,
+  );
 }
 
 export function ownershipOf(

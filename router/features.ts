@@ -70,8 +70,16 @@ export function featuresOf(
     names.servedDomain() !== undefined,
   );
   const hostAddress = new HostAddress({ ...context, networks, entrances }, !config.isNode);
-  const routes = routesFeature(context, { entrances, hostAddress, isNode });
   const exposure = new Exposure({ ...context, networks, entrances, hostAddress });
+  const routes = routesFeature(context, {
+    entrances,
+    // A second address could become the source of the node's own packets, and policies would not know it.
+    hostAddress: isNode ? { take: () => exposure.nodeAddress(), isNeededByRoutes: false } : hostAddress,
+    offered: containers.offered,
+    isNode,
+    hasServices: config.isNode,
+  });
+  names.server.resolvers = () => routes.resolvers();
   const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
       bridge: await bridgeTrouble(),
@@ -102,7 +110,10 @@ export function featuresOf(
     hostAddress,
     // A node gets no new pods without its cluster's server.
     ...(config.isNode ? [] : [addressReserveFeature(context, networks)]),
-    hostResolverFeature(context, () => (hostAddress.isInUse ? names.servedDomain() : undefined)),
+    hostResolverFeature(context, () => {
+      const domain = hostAddress.isInUse && !config.isNode ? names.servedDomain() : undefined;
+      return domain === undefined ? undefined : { domain, zones: [...routes.resolvers().keys()] };
+    }),
     exposure,
     record,
     // Answers the questions that have waited, so the directory must have this host's own entries.

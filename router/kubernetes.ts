@@ -26,6 +26,7 @@ export function kubernetesFeature(
     router,
     folders: { binDir: root + defaultCniFolders.binDir, confDir: root + defaultCniFolders.confDir },
     isSecondary: config.kubernetes === "secondary",
+    offeredDomain: config.offeredDomain,
     apiServiceAddress: env["KUBERNETES_SERVICE_HOST"],
     stateDirectory: config.stateDirectory,
     say: (level, name, facts = {}) => report(event(level, name, facts)),

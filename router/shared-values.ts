@@ -11,6 +11,7 @@ import { policyValues } from "../features/policy/objects/shared-values.ts";
 import type { SharedValue } from "../features/shared-value.ts";
 import { announcements } from "../features/subnet-routes/announcement.ts";
 import { routeApprovals, useApprovals } from "../features/subnet-routes/approval.ts";
+import { grants } from "../features/subnet-routes/offers.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 
 type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read">;
@@ -27,6 +28,7 @@ const kinds: readonly Kind[] = [
   announcements,
   routeApprovals,
   useApprovals,
+  grants,
 ];
 
 const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);

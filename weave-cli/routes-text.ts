@@ -21,7 +21,12 @@ export function routesText({ routes, uses, exported }: RoutesView, datapath: Dat
   ].join("\n");
 }
 
-function noteOf({ twoWay, conflict }: RouteView): string {
+function noteOf({ twoWay, conflict, services }: RouteView): string {
+  if (services !== null) {
+    const trouble =
+      services.refusal ?? (conflict && `not used here, because this host reaches ${conflict} outside the mesh`);
+    return `Services of ${services.cluster} (${services.domain})${trouble === null ? "" : `: ${trouble}`}`;
+  }
   const conflicts = conflict === null ? [] : [`only for containers: this host has its own route to ${conflict}`];
   return [...(twoWay ? ["two-way"] : []), ...conflicts].join("; ");
 }

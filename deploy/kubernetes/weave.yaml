@@ -234,7 +234,7 @@ spec:
         - name: router
           image: weave:latest
           imagePullPolicy: IfNotPresent
-          command: [weave, launch, --foreground, --log-file=-, --kubernetes=primary, --no-dns, --join=$(MESH)]
+          command: [weave, launch, --foreground, --log-file=-, --kubernetes=primary, --join=$(MESH)]
           env:
             - name: NODE_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
@@ -434,4 +434,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 2edea26c680755fca6238a24000a1e93d322530f9a58c7a3f83992d548373648
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 884f1d30db078f16a8065b9b3231084eb0469c10ded59b7b9efe3437a3c1d3d4

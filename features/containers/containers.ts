@@ -28,6 +28,7 @@ import type { EndpointRow } from "./endpoint-row.ts";
 import type { EndpointTable } from "./endpoint-table.ts";
 import { routingWarnings } from "./floating.ts";
 import type { HostRecord } from "./host-record.ts";
+import { OfferedRoutes } from "./offered-routes.ts";
 import { type AddressOwner, hostOwner, hostsPrefix, isHostExposed, ownerBy, portOf } from "./owners.ts";
 import { interfaceFor } from "./placement.ts";
 import { displayName, RowWriter, withLabels } from "./row-writer.ts";
@@ -60,6 +61,7 @@ export class Containers implements Feature {
   ];
   readonly names: ContainerNames;
   readonly stored: StoredContainers;
+  readonly offered: OfferedRoutes;
   readonly #deps: ContainersDeps;
   readonly #table: EndpointTable;
   readonly #writer: RowWriter;
@@ -79,7 +81,13 @@ export class Containers implements Feature {
     this.#adoption = new Adoption(deps);
     this.#attacher = new Attacher({ ...deps, writer: this.#writer, adoption: this.#adoption });
     this.stored = deps.stored;
-    this.#described = new DescribedInterfaces(deps, this.#writer, this.names, this.stored);
+    this.offered = new OfferedRoutes(deps.table);
+    this.#described = new DescribedInterfaces(
+      { ...deps, offered: this.offered },
+      this.#writer,
+      this.names,
+      this.stored,
+    );
     this.#vanished = new VanishedContainers({ ...deps, attacher: this.#attacher });
   }
 
@@ -165,7 +173,9 @@ export class Containers implements Feature {
     const own = facts && lesseeOf({ ...facts, ...withLabels(facts, joining.labelled) });
     const lessee = own === undefined ? joining.lessee : lesseeOn(this.#deps.networks.get(network).number, own);
     await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, lessee);
-    const row = await this.#attacher.join({ ...joining, lessee }, signal);
+    // A repeated attach may delete the container's routes.
+    const row = await this.#attacher.join({ ...joining, lessee, row: { ...joining.row, offered: undefined } }, signal);
+    await this.offered.reconcile(joining.netns);
     if (own !== undefined) await this.stored.keep(row).catch(() => ignoreError("lease-is-optional"));
     return row;
   }
@@ -307,6 +317,7 @@ export type RuntimeFacts = Partial<
     | "rank"
     | "priority"
     | "hasMulticast"
+    | "offered"
     | "awaitsWayOut"
     | "ownNetworks"
     | "resolvers"

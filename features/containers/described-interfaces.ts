@@ -15,6 +15,7 @@ import { type ContainerNames, withNames } from "./container-names.ts";
 import { destinationsOf, routesNeedDefaultNetwork } from "./container-routes.ts";
 import { labelledIn, type Reported, settingsIn } from "./descriptions.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import type { OfferedRoutes } from "./offered-routes.ts";
 import { type AddressOwner, isDockers, ownerBy, portOf } from "./owners.ts";
 import { placeOf } from "./placement.ts";
 import { displayName, type RowWriter, withLabels } from "./row-writer.ts";
@@ -30,13 +31,15 @@ export interface Described {
   readonly warnings: readonly string[];
 }
 
+type DescribedDeps = FeatureContext & { readonly offered: OfferedRoutes };
+
 export class DescribedInterfaces {
-  readonly #deps: FeatureContext;
+  readonly #deps: DescribedDeps;
   readonly #writer: RowWriter;
   readonly #names: ContainerNames;
   readonly #stored: StoredContainers;
 
-  constructor(deps: FeatureContext, writer: RowWriter, names: ContainerNames, stored: StoredContainers) {
+  constructor(deps: DescribedDeps, writer: RowWriter, names: ContainerNames, stored: StoredContainers) {
     this.#stored = stored;
     this.#deps = deps;
     this.#writer = writer;
@@ -129,8 +132,11 @@ export class DescribedInterfaces {
     // A Docker that starts gives every container a way out, because the labels are not known yet.
     const mayFallBack = !(before.isPending && isDockers(ownerBy(before)));
     // Other routes to the host are those of a CNI configuration.
-    if (destinations.length > 0 || before.usesRoutes)
-      await routeThroughHost({ netns, interface: name, gateway }, destinations, { mayFallBack });
+    if (destinations.length > 0 || before.usesRoutes) {
+      const offered = this.#deps.offered.wantedBy(before);
+      await routeThroughHost({ netns, interface: name, gateway }, [...destinations, ...offered], { mayFallBack });
+    }
+    await this.#deps.offered.reconcile(netns);
     return all.some(({ attachment }) => attachment.network === defaultNetwork);
   }
 

@@ -42,6 +42,8 @@ export interface EndpointRow extends Attachment, ContainerFacts {
   readonly nameInside?: string | undefined;
   /** Docker's container sends its multicast through this interface. */
   readonly hasMulticast?: boolean | undefined;
+  /** The Service ranges that its container sends to the host (offered-routes.ts). */
+  readonly offered?: readonly string[] | undefined;
   /** A sentence about settings that are not in force. */
   readonly trouble?: string | undefined;
   /** This and the next two are as the container's runtime last reported them. */
@@ -93,6 +95,7 @@ export const RowSchema: v.GenericSchema<unknown, EndpointRow> = v.object({
   names: v.array(RowNameSchema),
   nameInside: v.optional(v.string()),
   hasMulticast: v.optional(v.boolean()),
+  offered: v.optional(texts),
   trouble: v.optional(v.string()),
   ownNetworks: v.optional(v.array(v.object({ name: v.string(), isWayOut: v.boolean() }))),
   resolvers: v.optional(texts),

@@ -11,7 +11,15 @@ import type { AddressRequest } from "../../api/address-notation.ts";
 import type { ExposeRequest } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import type { Parsed } from "../../api/schema.ts";
-import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix, subnetOf } from "../../base/address.ts";
+import {
+  type Cidr,
+  cidrContains,
+  formatCidr,
+  type Ipv4,
+  parseAddressWithPrefix,
+  parseIpv4,
+  subnetOf,
+} from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { closeWithoutAddress } from "../../host/bridge.ts";
@@ -137,6 +145,13 @@ export class Exposure {
     // The next caller tries again.
     known.catch(() => this.#gateways.delete(key));
     return known;
+  }
+
+  /** The address at which a Kubernetes node is its pods' gateway. @throws as `gateway` */
+  async nodeAddress(): Promise<Cidr> {
+    const subnet = this.#deps.settings().defaultSubnet;
+    const { ipv4 = "" } = await this.gateway({ kind: "subnet", subnet }, false);
+    return { ...subnet, address: parseIpv4(ipv4) as Ipv4 };
   }
 
   /** The open addresses of the host on the default network, with prefix length. */

@@ -25,7 +25,7 @@ import { addressOwner, exposedOwner } from "./owners.ts";
 
 interface ContainersOperations extends FeatureContext {
   readonly containers: Pick<Containers, "attach" | "detach" | "list" | "names">;
-  readonly exposure: Pick<Exposure, "expose" | "hide" | "addresses" | "gateway">;
+  readonly exposure: Pick<Exposure, "expose" | "hide" | "addresses" | "nodeAddress">;
   readonly record: Pick<HostRecord, "publish">;
   /** The DNS server's verdicts. */
   readonly dns: {
@@ -107,13 +107,10 @@ async function hide(
   return { addresses: hidden.map(formatCidr) };
 }
 
-async function gateway(
-  { awaitRing, ipam, settings, exposure }: ContainersOperations,
-  signal: AbortSignal,
-): Promise<ExposedView> {
+async function gateway({ awaitRing, ipam, exposure }: ContainersOperations, signal: AbortSignal): Promise<ExposedView> {
   await awaitRing(signal);
   if (ipam().mode === "routed") return { addresses: [] };
-  await exposure.gateway({ kind: "subnet", subnet: settings().defaultSubnet }, false);
+  await exposure.nodeAddress();
   return { addresses: await exposure.addresses() };
 }
 

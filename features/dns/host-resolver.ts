@@ -10,21 +10,26 @@ import type { Feature, FeatureContext } from "../feature.ts";
 const checkEveryMs: Millis = 2_000;
 const pauseMaxMs: Millis = 3_600_000;
 
-/** `domainOf`: undefined while the host has no DNS server, or no address from which to reach containers. */
+/**
+ * `domainsOf`: the mesh's domain, and the zones that the server forwards to clusters. Undefined while the host has no DNS server, or no
+ * address from which to reach containers.
+ */
 export function hostResolverFeature(
   context: Pick<FeatureContext, "clock" | "event">,
-  domainOf: () => string | undefined,
+  domainsOf: () => { readonly domain: string; readonly zones: readonly string[] } | undefined,
 ): Feature {
   /** The instance of systemd-resolved at the last check. */
   let instance: string | undefined;
+  let routed = "";
   let isConfigured = false;
   /** Consecutive attempts. Each one starts programs, so the pauses between them grow. */
   let attempts = 0;
   let nextAttemptAt: Millis = 0;
 
   const reconcile = sharedTurns(async () => {
-    const domain = domainOf();
+    const { domain, zones = [] } = domainsOf() ?? {};
     if (domain === undefined) return withdraw();
+    if (zones.join() !== routed) [routed, instance] = [zones.join(), undefined];
     const running = resolvedInstance();
     if (running !== instance) [instance, isConfigured, attempts, nextAttemptAt] = [running, false, 0, 0];
     if (running === undefined || context.clock.now() < nextAttemptAt) return;
@@ -35,7 +40,7 @@ export function hostResolverFeature(
     }
     nextAttemptAt = context.clock.now() + Math.min(pauseMaxMs, checkEveryMs * 2 ** attempts++);
     try {
-      await routeDomain(overlayBridge, domain, linkLocalAddress);
+      await routeDomain(overlayBridge, domain, linkLocalAddress, zones);
       isConfigured = true;
     } catch (error) {
       context.event(event("warn", "resolved-not-configured", { reason: (error as Error).message }));

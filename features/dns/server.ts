@@ -7,8 +7,10 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { type Random, seededRandom, shuffled } from "../../base/random.ts";
+import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import { ClientQuota } from "./client-quota.ts";
@@ -19,7 +21,7 @@ import { FairQueue } from "./fair-queue.ts";
 import type { HeldSockets } from "./held-sockets.ts";
 import { LocalNames } from "./local-names.ts";
 import { type IndexDeps, NameIndex } from "./name-index.ts";
-import { isPlainQuery } from "./question.ts";
+import { isPlainQuery, nameAsked } from "./question.ts";
 import { failure, Responder } from "./responder.ts";
 import { heartbeatEveryMs, Sandbox } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
@@ -71,6 +73,8 @@ export class DnsServer {
   readonly localNames = new LocalNames();
   readonly index: NameIndex;
   listening: Listening = { addresses: [], failures: {} };
+  /** The DNS servers of clusters, by zone. Subnet routes set it. */
+  resolvers = (): ReadonlyMap<string, string> => new Map();
   readonly #zone: Zone;
   readonly #clients: () => Clients;
   readonly #responder: Responder;
@@ -257,7 +261,8 @@ export class DnsServer {
     const [sandbox, clients] = [this.#sandboxes.get(client), this.#clients()];
     // The container has left while its question waited.
     if (sandbox === undefined ? asked.isInSandbox : !clients.containers.has(client)) return;
-    let response = this.#responder.respond(query, isStream, networksOf(clients, client));
+    const networks = networksOf(clients, client);
+    let response = this.#responder.respond(query, isStream, networks);
     const sandboxId = sandbox ? client : clients.addresses.get(client)?.sandbox;
     if (sandboxId !== undefined && response.kind === "answer") {
       const lookUp = this.localNames.of(sandboxId);
@@ -271,10 +276,7 @@ export class DnsServer {
       send(response.bytes);
       return;
     }
-    // For a container without a way out, a forwarded question would be one.
-    const answer = clients.addresses.get(client)?.isInternal
-      ? undefined
-      : await this.#upstream.ask(query, isStream, this.#quotaKey(client), sandbox?.netns);
+    const answer = await this.#forward(asked, clients.addresses.get(client), networks);
     if (answer !== undefined && !isRefusal(answer)) {
       this.counts.forwarded++;
       send(answer);
@@ -282,6 +284,18 @@ export class DnsServer {
       this.counts[response.otherwise === undefined ? "failed" : "unknown"]++;
       send(response.otherwise ?? answer ?? failure(query));
     }
+  }
+
+  async #forward({ query, isStream, client }: Asked, row: Attachment | undefined, networks: readonly number[]) {
+    // For a container without a way out, a forwarded question would be one. So it would for a pod whose policies close the cluster's DNS.
+    if (row?.isInternal || row?.pod !== undefined) return undefined;
+    const name = `.${nameAsked(query)}`;
+    const zones = networks.includes(defaultNetwork) ? [...this.resolvers()] : [];
+    const server = zones.find(([zone]) => name.endsWith(`.${zone}`))?.[1];
+    return this.#upstream.ask(query, isStream, this.#quotaKey(client), {
+      server,
+      netns: this.#sandboxes.get(client)?.netns,
+    });
   }
 }
 

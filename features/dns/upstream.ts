@@ -27,6 +27,9 @@ const headerLength = 12;
 /** SERVFAIL, NOTIMP and REFUSED: the next server may answer. The C library asks it after the same codes. */
 const refusals = [2, 4, 5];
 
+/** In place of the host's servers: Docker's resolver in a namespace, or another server. */
+type Via = { readonly netns?: string | undefined; readonly server?: string | undefined };
+
 export class Upstream {
   readonly #isOwn: (address: string) => boolean;
   readonly #underWay = new Map<string, Promise<Buffer | undefined>>();
@@ -42,15 +45,15 @@ export class Upstream {
   }
 
   /**
-   * `client`: the key of its quota. `netns`: ask Docker's resolver in this namespace instead. Undefined: no server answered in time, or
+   * `client`: the key of its quota. Undefined: no server answered in time, or
    * the client waits for too many answers already.
    */
-  async ask(query: Buffer, isStream: boolean, client: string, netns?: string): Promise<Buffer | undefined> {
+  async ask(query: Buffer, isStream: boolean, client: string, via: Via = {}): Promise<Buffer | undefined> {
     const leave = this.#quota.take(client);
     if (leave === undefined) return undefined;
     try {
       const question = passedOn(query);
-      const answer = question && (await this.#askOnce(question, isStream, netns));
+      const answer = question && (await this.#askOnce(question, isStream, via));
       return answer && numberedAs(query, answer);
     } finally {
       leave();
@@ -67,18 +70,19 @@ export class Upstream {
   }
 
   /** A question that is under way already is not sent again. */
-  #askOnce(question: Buffer, isStream: boolean, netns: string | undefined): Promise<Buffer | undefined> {
-    const key = `${netns} ${isStream} ${question.toString("latin1", 2)}`;
+  #askOnce(question: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
+    const key = `${via.server ?? via.netns} ${isStream} ${question.toString("latin1", 2)}`;
     const asked =
-      this.#underWay.get(key) ?? this.#askAll(question, isStream, netns).finally(() => this.#underWay.delete(key));
+      this.#underWay.get(key) ?? this.#askAll(question, isStream, via).finally(() => this.#underWay.delete(key));
     this.#underWay.set(key, asked);
     return asked;
   }
 
   /** The first answer that is not a refusal, or else the last refusal. */
-  async #askAll(query: Buffer, isStream: boolean, netns: string | undefined): Promise<Buffer | undefined> {
+  async #askAll(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
     const ask = isStream ? askByTcp : askByUdp;
-    if (netns !== undefined) return ask(dockersResolver, query, netns).catch(() => undefined);
+    if (via.server !== undefined) return ask(via.server, query).catch(() => undefined);
+    if (via.netns !== undefined) return ask(dockersResolver, query, via.netns).catch(() => undefined);
     let refusal: Buffer | undefined;
     for (const server of this.servers.toSorted((a, b) => Number(b === this.#first) - Number(a === this.#first))) {
       // A failure to open a socket counts as no answer.

@@ -135,8 +135,9 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   overlay.containers.note(attachment.hostInterface, { hasMulticast, resolvers });
   const destinations = await openIfKnown(container, attachment, overlay);
   const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
+  const offered = overlay.containers.offered.wantedBy(attachment);
   // Docker may give the container its way out as soon as it has this answer.
-  overlay.containers.note(attachment.hostInterface, { awaitsWayOut: true });
+  overlay.containers.note(attachment.hostInterface, { awaitsWayOut: true, offered });
   const shared = siblings().find(({ wayOut }) => wayOut?.addresses.length)?.wayOut;
   if (shared !== undefined) await overlay.containers.noteWayOut(attachment, shared);
   await overlay.holdNewPorts();
@@ -151,7 +152,11 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
           RouteType: 1,
         }),
       ),
-      ...throughHost.map((Destination) => ({ Destination, RouteType: 0, NextHop: linkLocalAddress })),
+      ...[...new Set([...throughHost, ...offered])].map((Destination) => ({
+        Destination,
+        RouteType: 0,
+        NextHop: linkLocalAddress,
+      })),
     ],
   };
 }

@@ -4,9 +4,9 @@
  * The table exists only on hosts with a separate network.
  */
 
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { type ChainSpec, type KernelState, setOf } from "../../host/kernel/state.ts";
-import { anyBridge, bridgeOf, defaultNetwork, wayOutBridge } from "../../host/network-devices.ts";
+import { anyBridge, bridgeOf, clientDevice, defaultNetwork, wayOutBridge } from "../../host/network-devices.ts";
 import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 
@@ -29,6 +29,8 @@ export function isolationState(networks: readonly number[], hasDocker: boolean):
   const rules: readonly Rule[] = [
     // With br_netfilter, bridged frames pass this hook too.
     [match(["iifname", "oifname"], "==", set(same.name)), accept],
+    [...between(overlayBridge, clientDevice), accept],
+    [...between(clientDevice, overlayBridge), accept],
     [...between(anyBridge, anyBridge), drop],
     ...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []),
     [...between(anyBridge, wayOutBridge), drop],

@@ -1,5 +1,6 @@
 /** The networks to which a host forwards. */
 import * as v from "valibot";
+import { clusterDomain } from "../../api/announced-routes.ts";
 import { ipv4, type Parsed, subnet, wholeNumber } from "../../api/schema.ts";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
@@ -19,6 +20,8 @@ const AnnouncedRoute = v.object({
   twoWay: flag,
   /** The gateway with the highest term is preferred. A gateway raises its term when it takes over (election.ts). */
   term: wholeNumber(0, termMax),
+  /** The route is an offer (offers.ts): the network is a Service range of the host's cluster, which has this DNS server. */
+  services: v.optional(v.object({ domain: clusterDomain, resolver: ipv4 })),
 });
 
 export type Announcement = Parsed<typeof Announcement>;
@@ -35,7 +38,12 @@ export const announcements = new SharedValue({
     if (routes.length === 0) return undefined;
     return {
       address: address === undefined ? undefined : formatIpv4(address),
-      routes: routes.map(({ network, twoWay, term }) => ({ network: formatCidr(network), twoWay, term })),
+      routes: routes.map(({ network, twoWay, term, services }) => ({
+        network: formatCidr(network),
+        twoWay,
+        term,
+        services: services && { domain: services.domain, resolver: formatIpv4(services.resolver) },
+      })),
     };
   },
   isWithin: (_value, networks) => grantsDefaultNetwork(networks),

@@ -12,13 +12,26 @@ import { type AnnouncedRoute, type Announcement, announcements, routesPerHostMax
 import { type Approval, approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import type { Candidate } from "./election.ts";
+import {
+  type Grant,
+  grants,
+  hasRange,
+  isAccepted,
+  isUsual,
+  type JudgedOffer,
+  judgeOffers,
+  lacksGrant,
+  partsInUse,
+} from "./offers.ts";
 
-type AnnouncementsDeps = Pick<FeatureContext, "self" | "values" | "share">;
+type AnnouncementsDeps = Pick<FeatureContext, "self" | "values" | "share" | "clusterOf">;
 
 export interface HostRoute extends AnnouncedRoute {
   readonly host: PeerKey;
   readonly address: Ipv4 | undefined;
+  /** For an offer: hosts accept it. */
   readonly isApproved: boolean;
+  readonly offer?: JudgedOffer;
 }
 
 export class Announcements {
@@ -26,6 +39,7 @@ export class Announcements {
   readonly #announced: ReturnType<typeof announcements.on>;
   readonly #approvals: ReturnType<typeof routeApprovals.on>;
   readonly #uses: ReturnType<typeof useApprovals.on>;
+  readonly #grants: ReturnType<typeof grants.on>;
   /** Each change reads this host's value and writes it again. */
   readonly #inTurn = oneAtATime();
 
@@ -34,30 +48,100 @@ export class Announcements {
     this.#announced = announcements.on(deps);
     this.#approvals = routeApprovals.on(deps);
     this.#uses = useApprovals.on(deps);
+    this.#grants = grants.on(deps);
   }
 
   /** Reads changed values. False: none of them is about routes. */
   update(names: ReadonlySet<string>): boolean {
-    return [this.#announced, this.#approvals, this.#uses].filter((kind) => kind.update(names).length > 0).length > 0;
+    const kinds = [this.#announced, this.#approvals, this.#uses, this.#grants];
+    return kinds.filter((kind) => kind.update(names).length > 0).length > 0;
   }
 
   own(): Announcement {
     return this.#announced.get({ host: this.#deps.self }) ?? { address: undefined, routes: [] };
   }
 
+  /** With its offers: they open nothing but the Services. */
   ownApproved(): Announcement["routes"] {
-    return this.own().routes.filter(({ network }) => this.#isApproved(this.#deps.self, network));
+    return this.own().routes.filter(({ network, services }) => services || this.#isApproved(this.#deps.self, network));
   }
 
   /** Without routes that overlap the mesh's range. None while the range is unknown. */
   all(range: Cidr | undefined): readonly HostRoute[] {
     if (range === undefined) return [];
+    const offers = this.offers(range);
+    return this.#outside(range).flatMap((route): readonly HostRoute[] => {
+      const { host, network, services } = route;
+      if (services === undefined) return [{ ...route, isApproved: this.#isApproved(host, network) }];
+      const offer = offers.find((one) => one.cluster === this.#deps.clusterOf(host) && isTo(network)(one));
+      return offer === undefined ? [] : [{ ...route, twoWay: false, isApproved: isAccepted(offer), offer }];
+    });
+  }
+
+  /** The Service ranges that clusters offer, also refused ones. The offer of a host that is not a node does not count. */
+  offers(range: Cidr | undefined): readonly JudgedOffer[] {
+    const all = range === undefined ? [] : this.#outside(range).filter(({ network }) => !isDefault(network));
+    const offered = all
+      .toSorted((a, b) => Number(a.host > b.host) - Number(a.host < b.host))
+      .flatMap(({ host, network, services }) => {
+        const cluster = this.#deps.clusterOf(host);
+        return services && cluster !== undefined ? { cluster, network, domain: services.domain } : [];
+      });
+    const routes = all.filter(({ host, network, services }) => !services && this.#isApproved(host, network));
+    const granted = new Map(this.#grants.all().map(([{ id }, grant]) => [id, grant]));
+    return judgeOffers(
+      offered,
+      granted,
+      routes.map(({ network }) => network),
+    );
+  }
+
+  /** Replaces this host's offers. */
+  offer(ranges: readonly Cidr[], services: AnnouncedRoute["services"]): Promise<void> {
+    return this.#change(({ address, routes }) => {
+      const others = routes.filter((route) => !route.services && !ranges.some((one) => isTo(one)(route)));
+      const termOf = (network: Cidr) => routes.find(isTo(network))?.term ?? 0;
+      const offers = ranges.map((network) => ({ network, twoWay: false, term: termOf(network), services }));
+      return { address, routes: [...offers, ...others] };
+    });
+  }
+
+  /** On an admin: grants the offers in use, so that no later one displaces them. @throws NOT_AN_ADMIN */
+  async grantOffersInUse(range: Cidr): Promise<void> {
+    const offers = this.offers(range);
+    for (const offer of offers)
+      if (lacksGrant(offer, this.#grants.get({ id: offer.cluster })))
+        await this.#grant(offer.cluster, partsInUse(offers, offer.cluster));
+  }
+
+  /** Approves an offered range for all nodes of its cluster, also against another cluster's, or revokes that. @throws NOT_AN_ADMIN, ROUTE_UNKNOWN, ROUTE_REFUSED */
+  async approveOffer(offer: JudgedOffer, range: Cidr | undefined, isApproved: boolean): Promise<void> {
+    const { cluster, network } = offer;
+    const facts = { network: formatCidr(network) };
+    if (!isApproved && isUsual(network))
+      throw apiError(
+        "ROUTE_REFUSED",
+        `${facts.network} needs no approval. Set services.offer=false in the cluster's chart`,
+        facts,
+      );
+    if (!isApproved && !hasRange(this.#grants.get({ id: cluster }), offer)) throw notApproved(network);
+    const { ranges, domain } = partsInUse(this.offers(range), cluster);
+    const others = ranges.filter((one) => !isSameCidr(one, network));
+    await this.#grant(cluster, { ranges: isApproved ? [network, ...others] : others, domain });
+  }
+
+  async #grant(cluster: string, parts: Omit<Grant, "order">): Promise<void> {
+    const order = Math.max(0, ...this.#grants.all().map(([, grant]) => grant.order)) + 1;
+    await this.#grants.set({ id: cluster }, { ...parts, order });
+  }
+
+  #outside(range: Cidr): readonly Omit<HostRoute, "isApproved">[] {
     return this.#announced
       .all()
       .flatMap(([{ host }, { address, routes }]) =>
         routes
           .filter(({ network }) => isDefault(network) || !overlap(network, range))
-          .map((route) => ({ ...route, host, address, isApproved: this.#isApproved(host, route.network) })),
+          .map((route) => ({ ...route, host, address })),
       );
   }
 
@@ -118,10 +202,7 @@ export class Announcements {
   /** @throws NOT_AN_ADMIN, ROUTE_UNKNOWN */
   async revoke(host: PeerKey, network: Cidr, isForUse = false): Promise<void> {
     const [approvals, key] = [isForUse ? this.#uses : this.#approvals, { host, id: formatCidr(network) }];
-    if (approvals.get(key) === undefined) {
-      const text = `${destinationText(network)} is not approved for this host. See weave route ls`;
-      throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
-    }
+    if (approvals.get(key) === undefined) throw notApproved(network);
     await approvals.set(key, undefined);
   }
 
@@ -143,11 +224,17 @@ export class Announcements {
 
   #change(changed: (own: Announcement) => Announcement): Promise<void> {
     return this.#inTurn(async () => {
-      await this.#announced.set({ host: this.#deps.self }, changed(this.own()));
+      const [key, value] = [{ host: this.#deps.self }, changed(this.own())];
+      if (!this.#announced.has(key, value)) await this.#announced.set(key, value);
     });
   }
 }
 
-function isTo(network: Cidr): (route: AnnouncedRoute) => boolean {
+function notApproved(network: Cidr): Error {
+  const text = `${destinationText(network)} is not approved for this host. See weave route ls`;
+  return apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
+}
+
+function isTo(network: Cidr): (route: Pick<AnnouncedRoute, "network">) => boolean {
   return (route) => isSameCidr(route.network, network);
 }

@@ -6,11 +6,13 @@
 import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type AnnouncedRoute, termMax } from "./announcement.ts";
+import type { JudgedOffer } from "./offers.ts";
 
 /** An announced route that is approved. */
 export interface Candidate extends AnnouncedRoute {
   readonly host: PeerKey;
   readonly address: Ipv4;
+  readonly offer?: JudgedOffer;
 }
 
 export interface Election {
@@ -31,6 +33,19 @@ export function elect(all: readonly Candidate[], answers: (candidate: Candidate)
     const gateway = candidates.find(answers) ?? (candidates[0] as Candidate);
     return { network: gateway.network, candidates, gateway };
   });
+}
+
+/** Every node of a cluster is a gateway to its Services, and each costs probes. */
+const standbysMax = 3;
+
+/** The candidates that are worth probing. The best one stays while its router restarts, and then is not `isPresent`. */
+export function probedOf(
+  { candidates, gateway }: Election,
+  isPresent: (host: PeerKey) => boolean,
+): readonly Candidate[] {
+  if (gateway.offer === undefined) return candidates;
+  const standbys = candidates.filter(({ host }, at) => at > 0 && isPresent(host)).slice(0, standbysMax);
+  return [...new Set([...candidates.slice(0, candidates.indexOf(gateway) + 1), ...standbys])];
 }
 
 type Ranked = Pick<Candidate, "network" | "term" | "host">;

@@ -6,7 +6,10 @@ import { MeshRoutes, type MeshRoutesDeps, routesKernel } from "./mesh-routes.ts"
 
 export function routesFeature(
   context: FeatureContext,
-  others: { readonly entrances: Pick<Entrances, "apply" | "routes"> } & Pick<MeshRoutesDeps, "hostAddress" | "isNode">,
+  others: { readonly entrances: Pick<Entrances, "apply" | "routes"> } & Pick<
+    MeshRoutesDeps,
+    "hostAddress" | "offered" | "isNode" | "hasServices"
+  >,
   machine = routesKernel,
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, machine });

@@ -3,7 +3,15 @@
 import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
-import { type Cidr, formatCidr, isSameCidr, parseAddressWithPrefix, parseCidr, subnetOf } from "../../base/address.ts";
+import {
+  type Cidr,
+  formatCidr,
+  formatIpv4,
+  isSameCidr,
+  parseAddressWithPrefix,
+  parseCidr,
+  subnetOf,
+} from "../../base/address.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { familyOf } from "../../base/ip.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
@@ -11,10 +19,11 @@ import { alignedBlocks, joined } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRoute } from "./announcements.ts";
+import { clientAddress } from "./anonymous-client.ts";
 import { destinationText, everywhere, isDefault, overlap, whyNotRoutable } from "./destinations.ts";
 import { compareCandidates, type Election } from "./election.ts";
 import type { MeshRoutes } from "./mesh-routes.ts";
-import { conflictOf } from "./plan.ts";
+import { troubleOf } from "./offers.ts";
 
 type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
 
@@ -37,11 +46,39 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
       throw apiError("ROUTE_UNKNOWN", `another request removed the route to ${text}`, { network: text });
     },
     "DELETE /v1/routes": ({ network }) => routes.announcements.remove(parseDestination(network)).then(applied),
-    "PUT /v1/routes/approvals": ({ network, host, use }) =>
-      routes.announcements.approve(parts.peerKeyOf(host), parseDestination(network), use).then(applied),
-    "DELETE /v1/routes/approvals": ({ network, host, use }) =>
-      routes.announcements.revoke(parts.peerKeyOf(host), parseDestination(network), use).then(applied),
+    "PUT /v1/routes/services": async ({ offer }, signal) => {
+      const ranges = offer?.ranges ?? [];
+      if (offer !== undefined) await parts.awaitRing(signal);
+      for (const network of ranges) assertOffered(parts, network);
+      await routes.announcements.offer(ranges, offer && { domain: offer.domain, resolver: offer.resolver });
+      await routes.apply();
+      const client = clientAddress(parts);
+      return { client: client === undefined ? null : formatIpv4(client.address) };
+    },
+    "PUT /v1/routes/approvals": (request) => setApproval(parts, request, true).then(applied),
+    "DELETE /v1/routes/approvals": (request) => setApproval(parts, request, false).then(applied),
   };
+}
+
+function setApproval(
+  { routes: { announcements }, peerKeyOf, ipam }: RoutesParts,
+  request: { readonly network: string; readonly host: string; readonly use: boolean },
+  isApproved: boolean,
+): Promise<void> {
+  const [host, network, { range }] = [peerKeyOf(request.host), parseDestination(request.network), ipam()];
+  const offer = announcements.all(range).find((one) => one.host === host && isSameCidr(one.network, network))?.offer;
+  if (offer !== undefined && !request.use) return announcements.approveOffer(offer, range, isApproved);
+  return announcements[isApproved ? "approve" : "revoke"](host, network, request.use);
+}
+
+/** @throws ROUTE_INVALID, ROUTE_REFUSED */
+function assertOffered(parts: RoutesParts, range: Cidr): void {
+  const network = formatCidr(range);
+  const refuse = (reason: string) => apiError("ROUTE_REFUSED", `cannot offer ${network}: ${reason}`, { network });
+  if (isDefault(range)) throw refuse("it is not a valid Service range");
+  if (parts.clusterOf(parts.self) === undefined) throw refuse("no admin has admitted this host as a cluster's node");
+  if (parts.ipam().mode === "routed") throw refuse("a routed mesh has no gateways. Set services.offer=false");
+  assertPossible(parts, parseDestination(network), false);
 }
 
 /** @throws ROUTE_INVALID */
@@ -103,27 +140,32 @@ function approvedSubnets(parts: RoutesParts): readonly RouteView[] {
     state: "active",
     twoWay: true,
     conflict: null,
+    services: null,
   }));
 }
 
 function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView {
-  const { network, host, twoWay } = route;
+  const { network, host, twoWay, offer } = route;
   const state = stateOf(parts, route, elections);
   const isOwn = parts.routes.announcements.own().routes.some((one) => isSameCidr(one.network, network));
   const isForHost = state === "active" && !isOwn && parts.ipam().mode === "bridged";
-  const conflict = isForHost ? conflictOf(network, { networks: parts.routes.networks() }) : undefined;
+  const conflict = isForHost ? parts.routes.conflictOf(network, offer !== undefined) : undefined;
   return {
     network: destinationText(network),
     host: hostView(parts, host),
     state,
     twoWay,
     conflict: conflict === undefined ? null : formatCidr(conflict),
+    services: offer
+      ? { cluster: offer.cluster, domain: offer.domain, refusal: troubleOf(offer, hostView(parts, host).id) ?? null }
+      : null,
   };
 }
 
 function stateOf(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView["state"] {
   const isPresent = route.host === parts.self || parts.host(route.host)?.isAway === false;
   if (parts.ipam().mode === "routed") return isPresent ? "active" : "down";
+  if (route.offer?.refusal !== undefined) return "refused";
   if (!route.isApproved) return "unapproved";
   if (!parts.routes.mayUse(route.network)) return "closed";
   const election = elections.find(({ network }) => isSameCidr(network, route.network));

@@ -3,25 +3,39 @@
  * host whose mesh has no routes starts no program, and has no rule for them.
  */
 
-import { type Cidr, formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import {
+  type Cidr,
+  cidrContains,
+  formatCidr,
+  formatIpv4,
+  type Ipv4,
+  parseCidr,
+  parseIpv4,
+} from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
+import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
+import { resolvedConf } from "../../host/resolved.ts";
 import { ownNetworks } from "../../host/route.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 import type { Destinations } from "../containers/entrances.ts";
 import type { HostAddress } from "../containers/host-address.ts";
+import type { OfferedRoutes } from "../containers/offered-routes.ts";
 import type { FeatureContext } from "../feature.ts";
 import { Announcements } from "./announcements.ts";
+import { setAnonymousClient } from "./anonymous-client.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
-import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
+import { type Candidate, type Election, elect, probedOf, termToClaim } from "./election.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
-import { forwardedBy, planOf, type Surroundings } from "./plan.ts";
+import { troubleOf } from "./offers.ts";
+import { conflictOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
 import type { RoutedPod } from "./pod-routes.ts";
 import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
 import { hasRouteGuard, removeRouteGuard, setRoutedGuard } from "./route-guard.ts";
@@ -31,6 +45,7 @@ export const routesKernel = {
   hasRouteGuard,
   setGatewayRoutes,
   removeGatewayRoutes,
+  setAnonymousClient,
   ownNetworks,
   probe: probeByTcp,
 };
@@ -40,9 +55,12 @@ export interface MeshRoutesDeps extends FeatureContext {
   /** Its guard reads `destinations`. */
   readonly entrances: { apply(): Promise<void> };
   readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
+  readonly offered: Pick<OfferedRoutes, "set">;
   readonly machine: RoutesKernel;
   /** Weave is the pod network of this Kubernetes node. */
   readonly isNode: boolean;
+  /** The host is a Kubernetes node, also beside another pod network. */
+  readonly hasServices: boolean;
 }
 
 /** The plan avoids the underlay addresses of peers. */
@@ -83,6 +101,10 @@ export class MeshRoutes {
   /** By network, the consecutive rounds in which this host could have claimed it. */
   #claimRounds: ReadonlyMap<string, number> = new Map();
   #failure: string | undefined;
+  /** The offers that this host and its containers use. */
+  #offersUsed: readonly Candidate[] = [];
+  /** As last logged. */
+  #offerWarnings: readonly string[] = [];
 
   constructor(deps: MeshRoutesDeps) {
     this.#deps = deps;
@@ -138,9 +160,9 @@ export class MeshRoutes {
     void this.reconcile();
   }
 
-  /** An admin may have confined this host. */
+  /** An admin may have confined this host, or ejected a node. */
   membersChanged(): void {
-    if (this.announcements.all(this.#deps.ipam().range).length > 0) void this.reconcile();
+    if (this.#isUsed || this.announcements.all(this.#deps.ipam().range).length > 0) void this.reconcile();
   }
 
   /** No packet of the container may take another way. @throws as `apply` */
@@ -149,7 +171,19 @@ export class MeshRoutes {
   }
 
   warnings(): readonly string[] {
-    return this.#failure === undefined ? [] : [`cannot apply the routes of weave route: ${this.#failure}`];
+    const failures = this.#failure === undefined ? [] : [`cannot apply the routes of weave route: ${this.#failure}`];
+    return [...failures, ...this.#offerWarnings];
+  }
+
+  /** The addresses of the clusters' DNS servers, by zone. Only the zone of Services is forwarded: a node could name `printer.local`. */
+  resolvers(): ReadonlyMap<string, string> {
+    return new Map(
+      this.#offersUsed.flatMap(({ network, services, offer }) =>
+        services && offer && offer.domainRefusal === undefined && cidrContains(network, services.resolver)
+          ? [[`svc.${offer.domain}`, formatIpv4(services.resolver)]]
+          : [],
+      ),
+    );
   }
 
   close(): void {
@@ -191,9 +225,11 @@ export class MeshRoutes {
     };
   }
 
-  /** The host's own networks, as last read. */
-  networks(): readonly Cidr[] {
-    return this.#networks ?? [];
+  /** The host's own network, as last read, that keeps it from using a route. An offer must not draw its DNS questions either. */
+  conflictOf(network: Cidr, isOffer: boolean): Cidr | undefined {
+    const servers = isOffer ? [resolvConf, resolvedConf].flatMap(serversIn) : [];
+    const own = servers.flatMap((server) => parseCidr(`${server}/32`) ?? []);
+    return conflictOf(network, { networks: [...(this.#networks ?? []), ...own] });
   }
 
   /** The addresses of the containers that use routes, floating ones too. */
@@ -215,14 +251,17 @@ export class MeshRoutes {
 
   async #applyBridged(range: Cidr): Promise<void> {
     const own = this.announcements.own();
-    const isNeeded = own.routes.length + this.elections().length + this.#users().length + this.#pods().length > 0;
+    const isNeeded = own.routes.length + this.#electionsHere().length + this.#users().length + this.#pods().length > 0;
     const isAllowed = grantsDefaultNetwork(this.#deps.confinement());
     this.#deps.hostAddress.isNeededByRoutes = isNeeded;
+    await this.#reviewOffers(range);
     if (!isNeeded || !isAllowed) return this.#removeBridged();
     this.#isUsed = true;
     const { address } = await this.#deps.hostAddress.take();
     const surroundings = await this.#surroundings();
-    const elections = this.elections();
+    const elections = this.#electionsHere().filter(
+      ({ network, gateway }) => !(gateway.offer && this.conflictOf(network, true)),
+    );
     const plan = planOf({
       ...surroundings,
       self: this.#deps.self,
@@ -236,17 +275,49 @@ export class MeshRoutes {
     await this.#change([plan, this.announcements.ownApproved()], async () => {
       await this.#deps.entrances.apply();
       await this.#deps.machine.setGatewayRoutes(this.#deps.kernel, plan);
+      const offered = own.routes.flatMap(({ network, services }) => (services ? network : []));
+      await this.#deps.machine.setAnonymousClient(this.#deps, offered);
     });
+    await this.#useOffers(elections);
     if (address !== this.#address) await this.#deps.allowForwarding();
     this.#address = address;
-    this.#reportGateways(elections);
+    this.#reportGateways(this.elections());
     if (own.routes.length > 0 && own.address !== address) await this.announcements.setAddress(address);
     this.#probeLater();
   }
 
+  /** A node leaves all Service addresses to its kube-proxy: its own cluster's range may be the same as an offered one. */
+  #electionsHere(): readonly Election[] {
+    return this.elections().filter(({ gateway }) => !(gateway.offer && this.#deps.hasServices));
+  }
+
+  #useOffers(elections: readonly Election[]): Promise<void> {
+    this.#offersUsed = elections.flatMap(({ gateway }) => (gateway.offer ? gateway : []));
+    return this.#deps.offered.set(this.#offersUsed.map(({ network }) => formatCidr(network)));
+  }
+
+  /** A node reports the troubles of its cluster's offer. An admin reports those of all clusters, and grants the offers in use. */
+  async #reviewOffers(range: Cidr): Promise<void> {
+    const { self, isAdmin, host } = this.#deps;
+    const routes = this.announcements.all(range).filter((route) => route.host === self || isAdmin(self));
+    const warnings = [...Map.groupBy(routes, ({ offer }) => offer)].flatMap(([offer, nodes]) => {
+      const node = nodes.find((one) => host(one.host) !== undefined)?.host;
+      const trouble = offer && node && troubleOf(offer, host(node)?.id ?? node);
+      return offer && trouble
+        ? `the cluster ${offer.cluster} offers Services at ${formatCidr(offer.network)}, but ${trouble}`
+        : [];
+    });
+    for (const reason of warnings)
+      if (!this.#offerWarnings.includes(reason)) this.#deps.event(event("warn", "offer-refused", { reason }));
+    this.#offerWarnings = warnings;
+    if (isAdmin(self)) await this.announcements.grantOffersInUse(range).catch(() => ignoreError("grant-is-retried"));
+  }
+
   async #removeBridged(): Promise<void> {
+    await this.#useOffers([]);
     if (this.#isUsed !== true) return;
     this.#applied = undefined;
+    await this.#deps.machine.setAnonymousClient(this.#deps, []);
     await this.#deps.machine.removeGatewayRoutes(this.#deps.kernel);
     this.#address = undefined;
     await this.#deps.entrances.apply();
@@ -310,9 +381,10 @@ export class MeshRoutes {
     this.#cancelProbe = undefined;
     const contested = () => this.elections().filter(({ candidates }) => candidates.length > 1);
     const gateways = new Map<Ipv4, { isPresent: boolean }>();
-    for (const { host, address } of contested().flatMap(({ candidates }) => candidates)) {
+    const isHere = (host: PeerKey) => this.#deps.host(host)?.isAway === false;
+    for (const { host, address } of contested().flatMap((election) => probedOf(election, isHere))) {
       if (host === this.#deps.self || gateways.size >= probedMax) continue;
-      gateways.set(address, { isPresent: this.#deps.host(host)?.isAway === false });
+      gateways.set(address, { isPresent: isHere(host) });
     }
     this.#probes.send(gateways);
     if (gateways.size === 0) return;

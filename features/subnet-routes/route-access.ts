@@ -9,6 +9,7 @@ import type { Range } from "../../ipam-crdt/range.ts";
 import { announcements } from "./announcement.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
 import { addressesBehind, difference, isDefault } from "./destinations.ts";
+import { grants, isUsual } from "./offers.ts";
 
 export interface RouteAccess {
   /** The addresses behind approved routes, and behind this host's own. Sorted and apart. */
@@ -17,11 +18,20 @@ export interface RouteAccess {
   readonly permitted: readonly (Range & { readonly host: PeerKey })[];
 }
 
+/** All ranges whose offers may count. */
+function serviceRangesIn(values: SharedValuesView): readonly Cidr[] {
+  return [...values.all()].flatMap(([name, value]) => {
+    if (grants.keyOf(name)) return grants.read(value)?.ranges ?? [];
+    const routes = announcements.keyOf(name) && announcements.read(value)?.routes;
+    return (routes ?? []).flatMap(({ network, services }) => (services && isUsual(network) ? network : []));
+  });
+}
+
 /** O(values). */
 export function routeAccessOf(values: SharedValuesView, self: PeerKey, range: Cidr): RouteAccess {
   const gateways = approvalsIn(values, routeApprovals);
   const own = announcements.read(values.get(announcements.nameOf({ host: self })))?.routes ?? [];
-  const networks = [...gateways, ...own].map(({ network }) => network);
+  const networks = [...[...gateways, ...own].map(({ network }) => network), ...serviceRangesIn(values)];
   const sites = addressesBehind(
     networks.filter((network) => !isDefault(network)),
     [range],

@@ -69,7 +69,12 @@ test("a route counts only if it is approved, outside the range, and its next hop
   }));
   const addressOwners = new AddressOwners({ range: rangeOf(range), ipv6Prefix: new Uint8Array(12) }, claims);
   const view = { get: (name: string) => values.get(name), all: () => values };
-  const announcements = new Announcements({ self: keyOf(1), values: view, share: async () => {} });
+  const announcements = new Announcements({
+    self: keyOf(1),
+    values: view,
+    share: async () => {},
+    clusterOf: () => undefined,
+  });
   expect(announcements.candidates({ range, addressOwners })).toEqual([candidate(1, office)]);
 });
 

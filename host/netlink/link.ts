@@ -33,6 +33,7 @@ import { describeErrno } from "./socket.ts";
 
 const IFLA_INET6_ADDR_GEN_MODE = 8;
 const IN6_ADDR_GEN_MODE_NONE = 1;
+const VETH_INFO_PEER = 1;
 const ARPHRD_ETHER = 1;
 const nameBytesMax = 15;
 
@@ -71,6 +72,8 @@ export interface LinkSettings {
   readonly kind?: string;
   readonly options?: LinkOptions;
   readonly port?: PortOptions;
+  /** For a new veth: the name of its other end. */
+  readonly peer?: string;
 }
 
 /** Undefined when there is no such interface, or no such namespace. @throws HOST_NETLINK_REFUSED */
@@ -124,7 +127,7 @@ export async function indexesOf(
 /** Creates a link that is down. A `tun` is a persistent TAP device with several queues. @throws HOST_NETLINK_REFUSED */
 export async function addLink(
   name: string,
-  settings: Pick<LinkSettings, "mac" | "mtu" | "options"> & { readonly kind: string },
+  settings: Pick<LinkSettings, "mac" | "mtu" | "options" | "peer"> & { readonly kind: string },
   netns?: string,
 ): Promise<void> {
   const what = `create the interface ${name}`;
@@ -159,7 +162,8 @@ function change(name: string, settings: LinkSettings, masterIndex: number): Requ
   const changedFlags = (isUp === undefined ? 0 : IFF.UP) | (hasArp === undefined ? 0 : IFF.NOARP);
   const info = (to: MessageWriter) => {
     if (kind !== undefined) to.text(IFLA_INFO.KIND, kind);
-    if (kind !== undefined) to.nest(IFLA_INFO.DATA, () => writeOptions(to, kind, options));
+    if (settings.peer !== undefined) to.nest(IFLA_INFO.DATA, () => to.bytes(VETH_INFO_PEER, linkNamed(settings.peer)));
+    else if (kind !== undefined) to.nest(IFLA_INFO.DATA, () => writeOptions(to, kind, options));
     if (port !== undefined) to.nest(IFLA_INFO.SLAVE_DATA, () => writeOptions(to, "port", port));
   };
   return {
@@ -179,6 +183,12 @@ function change(name: string, settings: LinkSettings, masterIndex: number): Requ
       if (kind !== undefined || port !== undefined) to.nest(IFLA.LINKINFO, () => info(to));
     },
   };
+}
+
+/** An ifinfomsg, followed by the attribute IFLA_IFNAME. */
+function linkNamed(name = ""): Uint8Array {
+  const text = Buffer.from(`${name}\0`);
+  return Buffer.concat([struct(ifinfomsgBytes + 4, [], { 16: (4 + text.length) | (IFLA.IFNAME << 16) }), text]);
 }
 
 async function findMessage(name: string, netns: string | undefined): Promise<Message | undefined> {

@@ -7,6 +7,7 @@
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
+import { clusterDomainPattern } from "../../api/announced-routes.ts";
 import { type ConfigFile, invalidSetting, optionNamed, parseConfigFile, type Setting } from "../../api/config-file.ts";
 import { defaultPort } from "../../api/defaults.ts";
 import { configFile, launchOptions } from "../../api/launch-options.ts";
@@ -76,6 +77,8 @@ export interface RouterConfig {
   readonly identity: "keep" | "new" | undefined;
   /** Undefined: the Kubernetes agent does not run. */
   readonly kubernetes: "primary" | "secondary" | undefined;
+  /** The cluster's domain, if the agent offers its Services. */
+  readonly offeredDomain: string | undefined;
   /** Pods wait until the Kubernetes agent has sent their policies. */
   readonly expectPolicy: boolean;
   /** A Kubernetes node takes only its gateway address, and the CNI configuration alone chooses the families of its pods. */
@@ -186,6 +189,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     logFile: logFile.value === "-" ? undefined : checkPath(logFile),
     identity: identity && checkIdentity(identity),
     kubernetes: role && choice(role, ["primary", "secondary"]),
+    offeredDomain: checkOffer(settings.given("offer-services"), role?.value),
     expectPolicy: flag(settings.get("expect-policy")) || role?.value === "primary",
     mapsPort: flag(settings.get("port-mapping")),
     isNode: role !== undefined || flag(settings.get("expect-policy")),
@@ -207,6 +211,13 @@ function checkIdentity(setting: Setting): "keep" | "new" {
       "with --foreground each restart would make another identity. Run weave reset --force while no router runs, then launch without --identity",
     );
   return choice(setting, ["keep", "new"]);
+}
+
+function checkOffer(setting: Setting | undefined, role: string | undefined): string | undefined {
+  if (setting === undefined) return undefined;
+  if (role !== "primary") throw invalidSetting(setting.source, "it needs --kubernetes primary");
+  if (clusterDomainPattern.test(setting.value)) return setting.value;
+  throw invalidSetting(setting.source, `${setting.value} is not a valid domain. Use NAME.local, such as cluster.local`);
 }
 
 function checkDns(settings: Settings): NamesOptions {

@@ -1,4 +1,4 @@
-/** The cluster's DNS: CoreDNS, which knows the cluster's names and no others. */
+/** The cluster's DNS: CoreDNS, which knows the cluster's names and the mesh's. */
 const name = "coredns";
 const metadata = { name, namespace: "kube-system" };
 const labels = { "k8s-app": "kube-dns" };
@@ -10,6 +10,9 @@ const corefile = `.:53 {
   kubernetes cluster.local in-addr.arpa ip6.arpa {
     pods insecure
   }
+}
+weave.internal:53 {
+  forward . 169.254.67.83
 }`;
 
 /** `image` has the program /coredns. `clusterIP` is the address that kubelet gives to pods. */

@@ -69,7 +69,9 @@ export function exampleMesh(warnings: readonly string[] = []): MeshAnswers {
       ...networks,
       { name: "shop", number: 1, subnet: "10.47.0.0/24", ipv6: false, hosts: ["vps", "office"], warnings: [] },
     ],
-    routes: [{ network: "192.168.5.0/24", host: office, state: "active", twoWay: false, conflict: null }],
+    routes: [
+      { network: "192.168.5.0/24", host: office, state: "active", twoWay: false, conflict: null, services: null },
+    ],
   };
 }
 

@@ -17,6 +17,12 @@ secondary: false
 # `server: 203.0.113.1`. The controller then makes each node's address on the mesh its InternalIP.
 sites: {}
 
+services:
+  # true: the containers and programs of the mesh's other hosts reach all ClusterIPs, and find their names.
+  offer: false
+  # A domain that the cluster's DNS serves, of the form NAME.local. Each cluster of a mesh needs its own.
+  domain: cluster.local
+
 # For nodes whose network permits only HTTPS (docs/https.md).
 https:
   # A Secret in the release's namespace with the keys HTTPS_PROXY and NO_PROXY.

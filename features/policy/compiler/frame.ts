@@ -8,7 +8,7 @@
  */
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { linkLocalAddress } from "../../../host/bridge.ts";
-import { anyBridge, wayOutBridge } from "../../../host/network-devices.ts";
+import { anyBridge, clientDevice, wayOutBridge } from "../../../host/network-devices.ts";
 import {
   accept,
   counterNamed,
@@ -109,6 +109,8 @@ export function frameOf(isLogging: boolean, judgesHost: boolean): RuleGroup {
       start,
       [
         ...alwaysAccepted,
+        // The packet returns as one of the anonymous client, and is judged then.
+        ...(judgesHost ? [] : [[match("oifname", "==", clientDevice), accept]]),
         [match("iifname", "!=", anyBridge), jump("outside")],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
         // A pod may always reach itself, also by a Service.

@@ -93,7 +93,13 @@ export class FeatureRouter {
     const take = async () => hostAddressIn(context.ipam()) ?? (await context.request(allocation)).addresses[0]!;
     const routes = routesFeature(
       context,
-      { entrances, hostAddress: { take, isNeededByRoutes: false }, isNode: false },
+      {
+        entrances,
+        hostAddress: { take, isNeededByRoutes: false },
+        offered: { set: async () => {} },
+        isNode: false,
+        hasServices: false,
+      },
       this.#routesKernel(),
     );
     const containers = { name: "containers", begin: () => this.#claim() };
@@ -239,6 +245,7 @@ export class FeatureRouter {
       });
     return {
       hasRouteGuard: () => this.inKernel(() => machine.routes !== undefined),
+      setAnonymousClient: async () => {},
       setGatewayRoutes: (_kernel, routes) => set(routes),
       removeGatewayRoutes: () => set(undefined),
       ownNetworks: async () => [],

@@ -38,7 +38,7 @@ spec:
         - name: router
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: [weave, launch, --foreground, --log-file=-, --kubernetes={{ if .Values.secondary }}secondary{{ else }}primary{{ end }}, --no-dns, --join=$(MESH)]
+          command: [weave, launch, --foreground, --log-file=-, --kubernetes={{ if .Values.secondary }}secondary{{ else }}primary{{ end }}, --join=$(MESH)]
           env:
             - name: NODE_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }

@@ -1,0 +1,71 @@
+/**
+ * Keeps routes to the Services that clusters offer (features/subnet-routes/offers.ts) in the containers of the default network. With
+ * them a container's packets take its interface on the mesh, where its policies apply. A row notes the routes that its container has.
+ */
+
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { interfacesIn } from "../../host/attached-interface.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import { routesThrough } from "../../host/inside.ts";
+import { mainTable, replaceRoutes } from "../../host/netlink/route.ts";
+import { deleteListed } from "../../host/netlink/rtnetlink.ts";
+import { listNamespaces } from "../../host/netns.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { oneAtATime } from "../../host/turns.ts";
+import type { EndpointRow } from "./endpoint-row.ts";
+import type { EndpointTable } from "./endpoint-table.ts";
+
+/** A route of the container's own to the same network wins. */
+const metric = 6783;
+
+export class OfferedRoutes {
+  readonly #table: EndpointTable;
+  readonly #inTurn = oneAtATime();
+  /** Undefined: not known yet in this launch. */
+  #networks: readonly string[] | undefined;
+
+  constructor(table: EndpointTable) {
+    this.#table = table;
+  }
+
+  /** The networks that the container must send to its host through this interface. */
+  wantedBy({ network, offered = [] }: Pick<EndpointRow, "network" | "offered">): readonly string[] {
+    return network === defaultNetwork ? (this.#networks ?? offered) : [];
+  }
+
+  /** Changes the routes of running containers too. Rows do not name their namespaces, so it visits all. */
+  async set(networks: readonly string[]): Promise<void> {
+    if (networks.join() === this.#networks?.join()) return;
+    this.#networks = networks;
+    if (!this.#table.all().some((row) => this.#isOutdated(row))) return;
+    for (const netns of await listNamespaces())
+      await this.reconcile(netns).catch(() => ignoreError("namespace-may-have-ended"));
+  }
+
+  /** For the interfaces in one namespace. @throws HOST_NETLINK_REFUSED, HOST_NAMESPACE_INVALID */
+  reconcile(netns: string): Promise<void> {
+    return this.#inTurn(async () => {
+      const rows = this.#table.all().filter((row) => this.#isOutdated(row));
+      for (const { attachment: row, name: device } of rows.length > 0 ? await interfacesIn(netns, rows) : []) {
+        const offered = this.wantedBy(row);
+        const route = { table: mainTable, device, gateway: linkLocalAddress, isOnLink: true, metric };
+        await replaceRoutes(
+          offered.map((destination) => ({ ...route, destination })),
+          netns,
+        );
+        // The container's label may name the same network.
+        const withdrawn = row.usesRoutes ? [] : (row.offered ?? []).filter((one) => !offered.includes(one));
+        const present = await routesThrough(device, netns);
+        await deleteListed(
+          present.filter((one) => one.gateway === linkLocalAddress && withdrawn.includes(one.destination)),
+          netns,
+        );
+        this.#table.change(row.hostInterface, { offered });
+      }
+    });
+  }
+
+  #isOutdated(row: EndpointRow): boolean {
+    return !row.waits && !row.isNew && this.wantedBy(row).join() !== (row.offered ?? []).join();
+  }
+}

@@ -1,0 +1,150 @@
+/** Which offers of Services count, whatever nodes announce. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { announcements as kind } from "./announcement.ts";
+import { Announcements } from "./announcements.ts";
+import { overlap } from "./destinations.ts";
+import { type Election, elect, probedOf } from "./election.ts";
+import { isAccepted, isUsual, type JudgedOffer, judgeOffers } from "./offers.ts";
+import { routeAccessOf } from "./route-access.ts";
+
+const cidr = (text: string) => parseCidr(text) as Cidr;
+const range = cidr("10.32.0.0/13");
+const keyOf = (host: number) => String(host).repeat(64) as PeerKey;
+/** By the number of a host. Host 0 is the admin. */
+const clusters = [undefined, "c", "b", "a", "a"];
+
+/** The values of one mesh, and the admin's view of them. */
+function mesh() {
+  const values = new Map<string, Uint8Array | undefined>();
+  const view = { get: (name: string) => values.get(name), all: () => values };
+  const share = async (name: string, value: Uint8Array | undefined) => {
+    values.set(name, value);
+    admin.update(new Set([name]));
+  };
+  const clusterOf = (host: PeerKey) => clusters[Number(host[0])];
+  const admin = new Announcements({ self: keyOf(0), values: view, share, clusterOf });
+  const offer = (host: number, networks: readonly string[], domain = "cluster.local") => {
+    const routes = networks.map((text) => ({
+      network: cidr(text),
+      twoWay: true,
+      term: 9,
+      services: { domain, resolver: 1 },
+    }));
+    return share(kind.nameOf({ host: keyOf(host) }), kind.write({ address: range.address + host, routes }));
+  };
+  const accepted = () => admin.offers(range).filter(isAccepted);
+  return {
+    view,
+    admin,
+    offer,
+    accepted,
+    texts: () => accepted().map((one) => `${one.cluster} ${formatCidr(one.network)}`),
+  };
+}
+
+const anyRange = fc.constantFrom(
+  "10.96.0.0/12",
+  "10.96.0.0/16",
+  "10.100.0.0/16",
+  "10.43.0.0/16",
+  "10.0.0.0/11",
+  "8.0.0.0/8",
+  "192.168.1.0/24",
+  "0.0.0.0/0",
+);
+const anyDomain = fc.constantFrom("cluster.local", "shop.local");
+const anySteps = fc.array(fc.tuple(fc.nat(4), fc.uniqueArray(anyRange, { maxLength: 3 }), anyDomain), {
+  maxLength: 12,
+});
+const ownsDomain = ({ domainRefusal }: JudgedOffer) => domainRefusal === undefined;
+
+test("accepted offers are usual, of nodes, apart from each other, and never displaced by another cluster", async () => {
+  const property = fc.asyncProperty(anySteps, async (steps) => {
+    const { admin, offer, accepted } = mesh();
+    for (const [host, networks, domain] of steps) {
+      const ofOthers = () => accepted().filter(({ cluster }) => cluster !== clusters[host]);
+      const before = ofOthers();
+      await offer(host, networks, domain);
+      expect(ofOthers()).toEqual(expect.arrayContaining(before.filter(ownsDomain)));
+      expect(ofOthers().map(({ network }) => network)).toEqual(
+        expect.arrayContaining(before.map(({ network }) => network)),
+      );
+      const now = accepted();
+      expect(now.filter(({ network }) => !isUsual(network))).toEqual([]);
+      for (const a of now)
+        for (const b of now.filter(({ cluster }) => cluster !== a.cluster)) {
+          expect(overlap(a.network, b.network)).toBe(false);
+          expect(a.domain === b.domain && ownsDomain(a) && ownsDomain(b)).toBe(false);
+        }
+      await admin.grantOffersInUse(range);
+      expect(new Set(accepted())).toEqual(new Set(now));
+    }
+    expect(admin.all(range).filter(({ host, twoWay }) => host === keyOf(0) || twoWay)).toEqual([]);
+  });
+  await fc.assert(property, { numRuns: 500 });
+});
+
+test("without an admin all hosts accept the cluster whose name comes first", () => {
+  const offers = ["b", "a"].map((cluster) => ({ cluster, network: cidr("10.96.0.0/12"), domain: "cluster.local" }));
+  for (const order of [offers, offers.toReversed()])
+    expect(judgeOffers(order, new Map(), []).filter(isAccepted)).toMatchObject([{ cluster: "a" }]);
+});
+
+test("an approval holds for all nodes of a cluster, and chooses between two clusters", async () => {
+  const { admin, offer, texts } = mesh();
+  const approve = (cluster: string, isApproved = true) =>
+    admin.approveOffer(admin.offers(range).find((one) => one.cluster === cluster) as JudgedOffer, range, isApproved);
+  await offer(3, ["172.20.0.0/16"]);
+  await approve("a");
+  await offer(4, ["172.20.0.0/16"]);
+  await offer(3, []);
+  await offer(1, ["172.20.0.0/17"]);
+  expect(texts()).toEqual(["a 172.20.0.0/16"]);
+  await approve("c");
+  expect(texts()).toEqual(["c 172.20.0.0/17"]);
+  await approve("c", false);
+  expect(texts()).toEqual(["a 172.20.0.0/16"]);
+});
+
+test("an approved route wins, and a domain outside .local makes the offer invalid", async () => {
+  const { admin, offer, texts } = mesh();
+  await offer(1, ["10.96.0.0/12"]);
+  await admin.grantOffersInUse(range);
+  await admin.add(cidr("10.100.5.0/24"), false);
+  expect(admin.offers(range)[0]?.refusal).toContain("overlaps the route to 10.100.5.0/24");
+  for (const domain of ["com", "local", "shop.svc.cluster.local"]) {
+    await offer(2, ["10.43.0.0/16"], domain);
+    expect(texts()).toEqual([]);
+  }
+});
+
+test("offered ranges are closed to confined hosts before an admin has seen them", async () => {
+  const { view, offer } = mesh();
+  await offer(1, ["10.43.0.0/16"]);
+  const start = cidr("10.43.0.0/16").address;
+  expect(routeAccessOf(view, keyOf(0), range)).toEqual({
+    behindRoutes: [{ start, end: start + 65_536 }],
+    permitted: [],
+  });
+});
+
+test("a host probes few nodes of a large cluster, and further ones when those are silent", () => {
+  const offer = judgeOffers([{ cluster: "a", network: range, domain: "a.local" }], new Map(), [])[0] as JudgedOffer;
+  const nodes = Array.from({ length: 9 }, (_, at) => ({
+    host: keyOf(at),
+    address: at,
+    network: range,
+    twoWay: false,
+    term: 0,
+    offer,
+  }));
+  const probed = (silent: number) =>
+    probedOf(elect(nodes, ({ address }) => address >= silent)[0] as Election, () => true).map(({ address }) => address);
+  expect([probed(0), probed(5)]).toEqual([
+    [0, 1, 2, 3],
+    [0, 1, 2, 3, 4, 5],
+  ]);
+});
