@@ -15,6 +15,10 @@ export const defaultLogFile = "/var/log/weave/router.log";
 export const defaultCniFolders = { binDir: "/opt/cni/bin", confDir: "/etc/cni/net.d" } as const;
 /** An invitation admits one host within an hour. */
 export const defaultInvitation = { uses: 1, hours: 1 } as const;
+/** The most uses of an invitation: as many hosts as a mesh can have. */
+export const usesMax = 4_096;
+/** The expiry of an invitation that has none, in seconds since 1970. */
+export const neverExpires = 0xffff_ffff;
 
 /** Headers and seals around a frame on the underlay, relays included: the underlay's MTU less the containers'. */
 export const tunnelBytes = 124;

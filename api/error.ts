@@ -93,6 +93,10 @@ export type RouterErrorCode =
   | "HOST_IS_SELF"
   /** This admin has reached its limit of invitations or admissions. */
   | "ADMIN_FULL"
+  /** The admin that must sign is not reachable. */
+  | "ADMIN_UNREACHABLE"
+  /** Another cluster has this name. */
+  | "CLUSTER_NAME_TAKEN"
   /** Each admin undoes its own ejection. */
   | "EJECTED_BY_ANOTHER"
   /** No connected host has this recovery key. */

@@ -1,10 +1,11 @@
 /** The API's schemas for members of a mesh. */
 
 import * as v from "valibot";
-import { defaultInvitation } from "./defaults.ts";
+import { defaultInvitation, neverExpires, usesMax } from "./defaults.ts";
 import { about, integer, type Json, listOf, wholeNumber, word } from "./schema.ts";
 
 const time = about(integer, "Seconds since 1970.");
+const expiry = about(integer, `Seconds since 1970; ${neverExpires}: never.`);
 const peer = about(word, "A name, id or key of a host.");
 
 const terms = {
@@ -36,7 +37,7 @@ export const InvitationView = v.object({
   by: about(v.string(), "The admin that made it."),
   uses: about(integer, "The number of hosts that it admits."),
   used: integer,
-  expires: time,
+  expires: expiry,
   ...terms,
 });
 export type InvitationView = Json<typeof InvitationView>;
@@ -62,17 +63,25 @@ export type MembersView = Json<typeof MembersView>;
 
 const fewAddresses = "a list of at most 4 addresses";
 const yearSeconds = 31_622_400;
-/** As many hosts as a mesh can have. */
-export const usesMax = 4_096;
 
 export const InviteRequest = v.object({
-  uses: v.optional(about(wholeNumber(1, usesMax), "The number of hosts that it admits."), defaultInvitation.uses),
+  uses: v.optional(
+    about(
+      wholeNumber(1, usesMax),
+      `The number of hosts that it admits. Absent: ${defaultInvitation.uses}; for a cluster ${usesMax}.`,
+    ),
+  ),
   networks: v.optional(about(listOf(word), "Confines its hosts to these networks; empty: they may use all."), []),
   ephemeralSeconds: v.optional(
     about(wholeNumber(60, yearSeconds), "Its hosts are ejected after they have been gone for so long. Absent: never."),
   ),
   cluster: v.optional(about(word, "Its hosts are the nodes of the Kubernetes cluster with this name.")),
-  seconds: v.optional(about(wholeNumber(60, yearSeconds), "Until it expires."), defaultInvitation.hours * 3_600),
+  seconds: v.optional(
+    about(
+      wholeNumber(60, yearSeconds),
+      `Until it expires. Absent: ${defaultInvitation.hours * 3_600}; for a cluster never.`,
+    ),
+  ),
   addresses: v.optional(
     about(
       v.pipe(v.array(word, fewAddresses), v.maxLength(4, fewAddresses)),
@@ -90,7 +99,7 @@ export const InvitedView = v.object({
   addresses: about(v.array(v.string()), "The addresses in the token."),
   privateOnly: about(v.boolean(), "The router chose them, and hosts in other networks probably reach none."),
   id: v.string(),
-  expires: time,
+  expires: expiry,
   ...terms,
 });
 
@@ -122,11 +131,25 @@ export const ConfineRequest = v.object({
 });
 
 export const RecoverRequest = v.object({
-  phrase: v.optional(about(word, "The 12 words of the recovery phrase. A host with the password needs none.")),
+  phrase: v.optional(
+    about(
+      word,
+      "The 12 words of the recovery phrase, or the Secret of the cluster that founded the mesh. A host with the password needs none.",
+    ),
+  ),
   dismiss: v.optional(about(listOf(peer), "Admins to dismiss. Their admissions, ejections and policies stay."), []),
 });
 
 const hexDigits = "64 hexadecimal digits";
-export const RecoveryKey = v.object({
-  fingerprint: about(v.pipe(v.string(hexDigits), v.regex(/^[0-9a-f]{64}$/, hexDigits)), "The public half of the key."),
+const publicKey = v.pipe(v.string(hexDigits), v.regex(/^[0-9a-f]{64}$/, hexDigits));
+export const RecoveryKey = v.object({ fingerprint: about(publicKey, "The public half of the key.") });
+
+const node = { key: about(publicKey, "The key of the node's router."), name: about(word, "The name of its Node.") };
+
+export const NodeRequest = v.object({ ...node, cluster: word });
+
+export const VouchRequest = v.object({
+  ...node,
+  token: about(word, "From `weave invite --cluster`."),
+  ejects: v.optional(about(v.boolean(), "Ask for the node's ejection, and not for its admission."), false),
 });

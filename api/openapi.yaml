@@ -193,7 +193,7 @@ paths:
                         by: {type: string, description: The admin that made it.}
                         uses: {type: integer, description: The number of hosts that it admits.}
                         used: {type: integer}
-                        expires: {type: integer, description: Seconds since 1970.}
+                        expires: {type: integer, description: "Seconds since 1970; 4294967295: never."}
                         networks:
                           anyOf:
                             - type: array
@@ -230,8 +230,7 @@ paths:
                   type: integer
                   minimum: 1
                   maximum: 4096
-                  description: The number of hosts that it admits.
-                  default: 1
+                  description: "The number of hosts that it admits. Absent: 1; for a cluster 4096."
                 networks:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
@@ -248,7 +247,11 @@ paths:
                   minLength: 1
                   maxLength: 4096
                   description: Its hosts are the nodes of the Kubernetes cluster with this name.
-                seconds: {type: integer, minimum: 60, maximum: 31622400, description: Until it expires., default: 3600}
+                seconds:
+                  type: integer
+                  minimum: 60
+                  maximum: 31622400
+                  description: "Until it expires. Absent: 3600; for a cluster never."
                 addresses:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
@@ -276,7 +279,7 @@ paths:
                     type: boolean
                     description: The router chose them, and hosts in other networks probably reach none.
                   id: {type: string}
-                  expires: {type: integer, description: Seconds since 1970.}
+                  expires: {type: integer, description: "Seconds since 1970; 4294967295: never."}
                   networks:
                     anyOf:
                       - type: array
@@ -296,7 +299,7 @@ paths:
                     description: "The Kubernetes cluster of which a host is a node. Null: none."
                 required: [token, addresses, privateOnly, id, expires, networks, ephemeralSeconds, cluster]
         default:
-          description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN
+          description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN, CLUSTER_NAME_TAKEN, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/invitations/{id}:
     delete:
@@ -330,6 +333,54 @@ paths:
             application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, EJECTED_BY_ANOTHER, ADMIN_FULL
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/members/nodes:
+    post:
+      summary: Admit a new key as a node of a Kubernetes cluster, or make this admin one
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                key: {type: string, pattern: "^[0-9a-f]{64}$", description: The key of the node's router.}
+                name: {type: string, minLength: 1, maxLength: 4096, description: The name of its Node.}
+                cluster: {type: string, minLength: 1, maxLength: 4096}
+              required: [key, name, cluster]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, NOT_AN_ADMIN, ADMIN_FULL
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/members/vouch:
+    post:
+      summary: Ask the admin that invited a cluster to admit or eject a node. The list of members shows the result
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                key: {type: string, pattern: "^[0-9a-f]{64}$", description: The key of the node's router.}
+                name: {type: string, minLength: 1, maxLength: 4096, description: The name of its Node.}
+                token: {type: string, minLength: 1, maxLength: 4096, description: From `weave invite --cluster`.}
+                ejects:
+                  type: boolean
+                  description: Ask for the node's ejection, and not for its admission.
+                  default: false
+              required: [key, name, token]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, NOT_A_MEMBER, INVITATION_UNKNOWN, ADMIN_FULL, ADMIN_UNREACHABLE
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/rename:
     post:
@@ -422,7 +473,8 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The 12 words of the recovery phrase. A host with the password needs none.
+                  description: The 12 words of the recovery phrase, or the Secret of the cluster that founded the mesh. A host with the
+                    password needs none.
                 dismiss:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}

@@ -34,9 +34,11 @@ import {
   InvitedView,
   InviteRequest,
   MembersView,
+  NodeRequest,
   RecoverRequest,
   RecoveryKey,
   RenameRequest,
+  VouchRequest,
 } from "./members.ts";
 import { EventView, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
 import { MulticastView } from "./multicast.ts";
@@ -161,7 +163,14 @@ export const routes = {
     summary: "Invite a host",
     request: InviteRequest,
     answer: InvitedView,
-    errors: ["NOT_AN_ADMIN", "MESH_HAS_PASSWORD", "ADMIN_FULL", "NETWORK_UNKNOWN"],
+    errors: [
+      "NOT_AN_ADMIN",
+      "MESH_HAS_PASSWORD",
+      "ADMIN_FULL",
+      "NETWORK_UNKNOWN",
+      "CLUSTER_NAME_TAKEN",
+      "NOT_A_MEMBER",
+    ],
   },
   "DELETE /v1/members/invitations/{id}": {
     summary: "Cancel an invitation",
@@ -174,6 +183,18 @@ export const routes = {
     request: AdmitRequest,
     answer: done,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "EJECTED_BY_ANOTHER", "ADMIN_FULL"],
+  },
+  "POST /v1/members/nodes": {
+    summary: "Admit a new key as a node of a Kubernetes cluster, or make this admin one",
+    request: NodeRequest,
+    answer: done,
+    errors: ["NOT_AN_ADMIN", "ADMIN_FULL"],
+  },
+  "POST /v1/members/vouch": {
+    summary: "Ask the admin that invited a cluster to admit or eject a node. The list of members shows the result",
+    request: VouchRequest,
+    answer: done,
+    errors: ["NOT_A_MEMBER", "INVITATION_UNKNOWN", "ADMIN_FULL", "ADMIN_UNREACHABLE"],
   },
   "POST /v1/members/rename": {
     summary: "Give a host another name",

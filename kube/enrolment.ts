@@ -4,13 +4,13 @@
  */
 
 import { kubeError } from "./error.ts";
-import { meshIdAnnotation, routerKeyAnnotation } from "./nodes.ts";
+import { meshIdAnnotation, meshIdOf, routerKeyAnnotation } from "./nodes.ts";
 import { rangeRefusal, serviceRanges } from "./service-ranges.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 
 /** @throws KUBE_CONFIG_INVALID, and as `ApiServer` */
 export async function enrol(parts: Parts): Promise<Progress> {
-  const { server, router, node, nodes, say } = parts;
+  const { server, router, node, nodes, membership, say } = parts;
   const known = nodes.get(node);
   if (known === undefined) return "settled";
   const status = await router.call("GET /v1/status");
@@ -22,14 +22,20 @@ export async function enrol(parts: Parts): Promise<Progress> {
     await router.call("POST /v1/leave", { force: true });
     return "settled";
   }
-  const { meshId } = status.ipam;
-  const progress = excluded === null && meshId !== null ? "settled" : "waiting";
-  if (known.key === key && known.hasRing === (meshId !== null)) return progress;
-  // The controller founds the mesh when it sees the first key. After that the range cannot change.
-  const refusal = meshId === null ? rangeRefusal(parts, await serviceRanges(server), status) : "";
+  const recoveryKey = status.ipam.meshId === null ? undefined : membership?.recoveryKey();
+  const meshId = recoveryKey && meshIdOf(recoveryKey);
+  if (meshId === undefined && membership?.hasNewToken()) {
+    say("info", "router-restarts", { reason: "the cluster has a new token" });
+    await router.call("POST /v1/stop");
+    return "settled";
+  }
+  const progress = excluded === null && meshId !== undefined ? "settled" : "waiting";
+  if (known.key === key && known.meshId === meshId) return progress;
+  // The controller founds or joins the mesh when it sees the first key. After that the range cannot change.
+  const refusal = meshId === undefined ? rangeRefusal(parts, await serviceRanges(server), status) : "";
   if (refusal !== "") throw kubeError("KUBE_CONFIG_INVALID", refusal);
   const annotations = { [routerKeyAnnotation]: key, [meshIdAnnotation]: meshId ?? "" };
   await server.call("PATCH", `/api/v1/nodes/${node}/status`, { metadata: { annotations } });
-  say("info", meshId === null ? "waiting-for-controller" : "router-admitted", { key });
+  say("info", meshId === undefined ? "waiting-for-controller" : "router-admitted", { key });
   return progress;
 }

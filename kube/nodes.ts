@@ -1,8 +1,10 @@
 /** The cluster's nodes as the agent and the controller need them, kept by a watch. */
 
+import { createHash } from "node:crypto";
 import type { Labels } from "../api/policy-types.ts";
 import { type PeerKey, parsePeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
+import { abridged } from "../base/lists.ts";
 import type { Listener } from "./collection.ts";
 import type { Condition, Node } from "./objects.ts";
 
@@ -21,7 +23,7 @@ export const meshAddresses = "weave/mesh-addresses";
 export const serviceClientAnnotation = "weave/service-client";
 /** The public key of the node's router, which the controller admits. */
 export const routerKeyAnnotation = "weave/router-key";
-/** The id of the address ring that the node's router has; empty: none yet. */
+/** The mesh of the node's router (`meshIdOf`); empty until the router has the address ring. */
 export const meshIdAnnotation = "weave/mesh-id";
 
 /** The InternalIPs that are on the mesh, with commas. The controller writes both in one request. */
@@ -45,7 +47,8 @@ export interface NodeFacts extends NodeAddresses {
   readonly labels: Labels;
   /** Its router's key; undefined until its agent has written a valid one. */
   readonly key: PeerKey | undefined;
-  readonly hasRing: boolean;
+  /** Undefined: its router has no address ring. */
+  readonly meshId: string | undefined;
   /** Its first addresses in its site and its first ExternalIPs, where its router is dialled. */
   readonly internal: readonly string[];
   readonly external: readonly string[];
@@ -60,6 +63,19 @@ export interface NodeFacts extends NodeAddresses {
 const addressesMax = 4;
 /** Enough for a gateway and some exposed addresses, in both families. */
 export const meshAddressesMax = 32;
+
+/** A hash, because the recovery key's public half opens a handshake. */
+export function meshIdOf(recoveryKey: PeerKey): string {
+  return createHash("sha256").update(`weave mesh id\0${recoveryKey}`).digest("hex").slice(0, 16);
+}
+
+const namedMax = 10;
+
+/** For a message. */
+export function namesOf(nodes: readonly { readonly name: string }[]): string {
+  const names = nodes.map(({ name }) => name);
+  return abridged(names, namedMax);
+}
 
 export class Nodes implements Listener<Node> {
   /** By name; undefined before the first list. */
@@ -128,7 +144,7 @@ export function factsOf(node: Node): NodeFacts {
     name: metadata.name,
     labels: metadata.labels ?? {},
     key: parsePeerKey(metadata.annotations?.[routerKeyAnnotation] ?? ""),
-    hasRing: Boolean(metadata.annotations?.[meshIdAnnotation]),
+    meshId: metadata.annotations?.[meshIdAnnotation] || undefined,
     internal: internal.slice(0, addressesMax),
     external: addressesOf("ExternalIP").slice(0, addressesMax),
     underlay: [...internal, ...addressesOf("ExternalIP")],

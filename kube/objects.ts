@@ -46,6 +46,7 @@ export interface Condition {
   readonly type: string;
   readonly status: string;
   readonly reason?: string;
+  readonly message?: string;
 }
 
 export interface Pod extends NamespacedObject {

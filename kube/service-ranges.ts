@@ -11,6 +11,7 @@ import type { Parts } from "./surroundings.ts";
 export const serviceRangesPath = "/apis/networking.k8s.io/v1/servicecidrs";
 /** The range that kube-proxy expects in k3s and RKE2, then the usual one with kubeadm. */
 const podRanges = ["10.42.0.0/16", "10.244.0.0/16"];
+const spareServiceRanges = ["10.96.0.0/16", "10.43.0.0/16", "172.28.0.0/16"];
 const spareRanges = ["10.48.0.0/12", "10.208.0.0/12", "172.24.0.0/14", "198.18.0.0/15"];
 
 /** Empty before Kubernetes 1.33, which has no ServiceCIDRs. Throws as `ApiServer`. */
@@ -32,18 +33,31 @@ export function onlyFamily(ranges: readonly string[]): IpFamily | undefined {
 
 /** Why the router's range cannot be used beside these Service ranges, with the remedy. Empty: it can. */
 export function rangeRefusal(
-  { nodes, apiServiceAddress, isSecondary }: Parts,
+  { nodes, apiServiceAddress, isSecondary, membership }: Parts,
   ranges: readonly string[],
   { router, ipam }: StatusView,
 ): string {
-  const range = ipam.range ?? router.configuredRange;
+  const invited = membership?.invitedRange;
+  const range = ipam.range ?? invited ?? router.configuredRange;
   const services = prefixes([...ranges, apiServiceAddress ?? ""]);
   const hit = services.find((one) => overlap(one, range as Prefix));
+  const underlay = prefixes(nodes.all().flatMap(({ underlay }) => underlay));
+  // With another range than the pods', kube-proxy hides the clients of Services from policies.
+  if (hit === undefined && invited !== undefined && ipam.range === null && router.configuredRange !== invited)
+    return `the chart's range ${router.configuredRange} is not the mesh's range ${invited}. Run helm upgrade with --set options.ipalloc-range=${invited}, and give kube-proxy the same (k3s: --cluster-cidr=${invited}; kubeadm: --pod-network-cidr=${invited})`;
   if (hit === undefined) return "";
-  const taken = [...services, ...prefixes(nodes.all().flatMap(({ underlay }) => underlay))];
+  const taken = [...services, ...underlay];
   // Another pod network probably has one of the usual ranges.
   const candidates = prefixes(isSecondary ? spareRanges : [...podRanges, ...spareRanges]);
   const free = candidates.find((one) => !taken.some((other) => overlap(one, other))) ?? "ANOTHER-RANGE";
+  if (invited !== undefined && ipam.range === null) {
+    const spare = prefixes(spareServiceRanges).find(
+      (one) => ![range as Prefix, ...underlay].some((other) => overlap(one, other)),
+    );
+    const flags = (pods: string) =>
+      `${isSecondary ? "" : `--${pods}=${range} `}--service-cidr=${spare ?? "ANOTHER-RANGE"}`;
+    return `the mesh's range ${range} overlaps the cluster's Services at ${hit}. Neither can change. Create the cluster again (k3s server ${flags("cluster-cidr")}; kubeadm init ${flags("pod-network-cidr")}), or the mesh (weave launch --ipalloc-range ${free})`;
+  }
   const remedy =
     ipam.range === null
       ? "Run helm upgrade"

@@ -1,5 +1,6 @@
 /** Dependencies of every part of the agent: API clients, the node's name, clocks and the log. */
 import type { WeaveClient } from "../api/client.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { EventOutput } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import type { ApiServer } from "./api-server.ts";
@@ -18,6 +19,14 @@ export interface Parts {
   readonly isSecondary?: boolean;
   /** The address of the Service `kubernetes`. It reveals the Service range of a cluster without ServiceCIDRs. */
   readonly apiServiceAddress?: string | undefined;
+  /** Absent: the router has no token and no mesh. */
+  readonly membership?: {
+    recoveryKey(): PeerKey | undefined;
+    /** The range of the mesh that the cluster joins; undefined: it founds one. */
+    readonly invitedRange: string | undefined;
+    /** Whether the controller has replaced the token with which the router was launched. */
+    hasNewToken(): boolean;
+  };
   readonly stateDirectory: string;
   readonly now: () => Millis;
   readonly say: Say;

@@ -52,6 +52,8 @@ export function isAboutMembers(body: RouterRequest): body is MembersRequest {
     "cancel-invitation",
     "eject",
     "admit",
+    "admit-node",
+    "vouch",
     "rename",
     "confine",
     "recover",

@@ -173,7 +173,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       crypto: context.crypto,
       random: context.random,
       self: context.self,
-      hasRing: () => context.ipam().range !== undefined,
+      range: () => context.ipam().range,
       status: context.members,
       request: drive.request.bind(drive),
       isReachable: (peer) => isConnected(drive.status(), peer),

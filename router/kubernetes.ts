@@ -1,12 +1,15 @@
 /** Runs the Kubernetes agent in this process (decision 0102). Only a router with `--kubernetes` loads this file. */
 import { hostname } from "node:os";
 import { defaultCniFolders } from "../api/defaults.ts";
+import { formatCidr } from "../base/address.ts";
 import { event } from "../base/machine.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { type Agent, type AgentOptions, startAgent } from "../kube/agent.ts";
 import { ApiServer } from "../kube/api-server.ts";
 import { accessOfPod } from "../kube/service-account.ts";
+import { formatToken } from "../mesh/members/invitation.ts";
 import type { RouterConfig } from "./config/config.ts";
+import { readToken } from "./config/settings.ts";
 import type { Drive } from "./drive.ts";
 import type { Servers } from "./servers.ts";
 
@@ -17,7 +20,7 @@ export function kubernetesFeature(
   config: RouterConfig,
   driver: Drive<unknown>,
   router: Pick<Servers, "call" | "onNotReady">,
-  { kernel, event: report }: Pick<FeatureContext, "kernel" | "event">,
+  { kernel, members, event: report }: Pick<FeatureContext, "kernel" | "members" | "event">,
 ): Feature {
   const root = env["WEAVE_CNI_ROOT"] ?? "";
   const options: AgentOptions = {
@@ -28,6 +31,14 @@ export function kubernetesFeature(
     isSecondary: config.kubernetes === "secondary",
     offeredDomain: config.offeredDomain,
     apiServiceAddress: env["KUBERNETES_SERVICE_HOST"],
+    membership: {
+      recoveryKey: () => members().recoveryKey,
+      invitedRange: config.join?.range && formatCidr(config.join.range),
+      hasNewToken() {
+        const text = config.joinSetting && readToken(config.joinSetting)?.trim();
+        return Boolean(text) && text !== (config.join && formatToken(config.join));
+      },
+    },
     stateDirectory: config.stateDirectory,
     say: (level, name, facts = {}) => report(event(level, name, facts)),
   };

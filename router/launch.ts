@@ -250,7 +250,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     addresses,
     disk,
     new TokenFile({ config, paths, isMember: () => core.isMember(key), request, report }),
-    ...(kube ? [kube.kubernetesFeature(config, driver, servers, { kernel, event: report })] : []),
+    ...(kube ? [kube.kubernetesFeature(config, driver, servers, context)] : []),
     servers,
   );
 

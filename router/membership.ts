@@ -23,16 +23,22 @@ export function membershipOf(config: RouterConfig, store: DurableState): RouterO
   if (wanted !== undefined) {
     // The token or password with which the host joined may stay in its options after the recovery key was replaced.
     if (wasReplaced(store, wanted) && wanted !== stored) return {};
-    if (stored !== undefined && stored !== wanted && hasJoined(store)) throw otherMesh(stored, store, !join);
+    const isOther = stored !== undefined && stored !== wanted;
+    if (isOther && config.kubernetes && store.get(genesisKey) !== undefined)
+      throw invalid(
+        "this node is in another mesh than the cluster's Secret. If the Secret was replaced by mistake, restore it. Otherwise delete /var/lib/weave on this node: it then joins with a new key, and its pods need a restart",
+      );
+    if (isOther && !config.kubernetes && hasJoined(store)) throw otherMesh(stored, store, !join);
     return password ? { password, unixMs: Date.now() } : { join };
   }
   if (stored !== undefined) {
     if (hasPasswordKey(store)) throw otherMesh(stored, store, true);
     return {};
   }
+  if (joinSetting && config.kubernetes) throw invalid("the cluster has no token yet: read the log of weave-controller");
   if (joinSetting)
     throw invalid(
-      `${joinSetting.source}: the token file ${joinSetting.value} does not exist. Write a token from \`weave invite\` into it`,
+      `${joinSetting.source}: the token file ${joinSetting.value} does not exist or is empty. Write a token from \`weave invite\` into it`,
     );
   if (targets.length > 0)
     throw invalid(

@@ -49,6 +49,7 @@ const kindOfCode: Readonly<Record<OtherCode, ExitKind> & Partial<Record<KnownCod
   HOST_IS_ADMIN: "refused",
   HOST_IS_SELF: "refused",
   ADMIN_FULL: "refused",
+  ADMIN_UNREACHABLE: "unavailable",
   SHARED_VALUES_FULL: "refused",
   EJECTED_BY_ANOTHER: "refused",
   RECOVERY_PHRASE_WRONG: "refused",

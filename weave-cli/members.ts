@@ -4,9 +4,10 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { WeaveClient } from "../api/client.ts";
 import { parseConfigFile } from "../api/config-file.ts";
+import { defaultInvitation, neverExpires, usesMax } from "../api/defaults.ts";
 import { apiError, invalidField } from "../api/error.ts";
 import { configFile } from "../api/launch-options.ts";
-import { type MembersView, type MemberView, usesMax } from "../api/members.ts";
+import type { MembersView, MemberView } from "../api/members.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
 import type { StatusView } from "../api/status.ts";
@@ -17,12 +18,12 @@ import { duration, table } from "./render.ts";
 import { readSettings, storeSettings, withChanges } from "./stored-settings.ts";
 
 export interface InviteOptions extends OutputOptions {
-  readonly uses: string;
+  readonly uses?: string;
   readonly network?: readonly string[];
   /** A duration. */
   readonly ephemeral?: string;
   readonly cluster?: string;
-  readonly expires: string;
+  readonly expires?: string;
   readonly address?: readonly string[];
   readonly connect?: string;
   readonly cancel?: string;
@@ -35,10 +36,10 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
     print({ json }, answer, () => `invitation ${options.cancel} is cancelled`);
     return;
   }
-  const uses = usesOf(options.uses);
+  const uses = options.uses === undefined ? undefined : usesOf(options.uses);
   const invited = await client.call("POST /v1/members/invitations", {
-    uses,
-    seconds: secondsOf(options.expires, "expires"),
+    ...(uses !== undefined && { uses }),
+    ...(options.expires !== undefined && { seconds: secondsOf(options.expires, "expires") }),
     addresses: options.address ?? [],
     networks: options.network ?? [],
     ...(options.cluster !== undefined && { cluster: options.cluster }),
@@ -46,10 +47,18 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
     ...(options.ephemeral !== undefined && { ephemeralSeconds: secondsOf(options.ephemeral, "ephemeral") }),
   });
   await warnOfClocks(client);
-  print({ json }, invited, ({ token, id, networks, ephemeralSeconds }) =>
+  const { router, ipam } = await client.call("GET /v1/status");
+  print({ json }, invited, ({ token, id, networks, ephemeralSeconds, cluster }) =>
     [
-      `on the new host, run within ${options.expires}:\n\n  weave join ${token}\n`,
-      `invitation ${id}, for ${uses === 1 ? "one host" : `${uses} hosts`}${ephemeralSeconds === null ? "" : " at a time"}`,
+      ...(cluster === null
+        ? [
+            `on the new host, run within ${options.expires ?? `${defaultInvitation.hours}h`}:\n\n  weave join ${token}\n`,
+            `invitation ${id}, for ${(uses ?? 1) === 1 ? "one host" : `${uses} hosts`}${ephemeralSeconds === null ? "" : " at a time"}`,
+          ]
+        : [
+            clusterSteps(token, ipam),
+            `invitation ${id}, for the cluster ${cluster}. This host must be running to add and remove its nodes`,
+          ]),
       ...(networks === null
         ? []
         : [`confined to ${networks.map(({ name, subnet }) => (subnet ? `${name} (${subnet})` : name)).join(", ")}`]),
@@ -57,7 +66,6 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
     ].join("\n"),
   );
   if (options.connect !== undefined && invited.addresses.length === 0) await noteUnreached(client, options.connect);
-  const { router } = await client.call("GET /v1/status");
   const unmapped = router.warnings.find((text) => text.startsWith(portMappingTexts.failed));
   if (unmapped !== undefined) note(`weave: warning: ${unmapped}`);
   const mapping = unmapped === undefined ? "run weave set port-mapping=true" : "repair the port mapping";
@@ -67,6 +75,16 @@ weave: warning: the token has no public IPv4 address, only ${invited.addresses.j
   - if a member has a public address, make another token: weave invite --address ADDRESS
   - if only the new host has one, make another token: weave invite --connect ADDRESS
   - if no host has one, ${mapping}, then invite again`);
+}
+
+function clusterSteps(token: string, { range, mode }: StatusView["ipam"]): string {
+  return `the cluster's pod range must be ${range} (k3s: --cluster-cidr; kubeadm: --pod-network-cidr), and its Services must lie
+outside it (--service-cidr). Put the chart of your release in place of oci://CHART, and run:
+
+  kubectl create namespace weave
+  kubectl label namespace weave pod-security.kubernetes.io/enforce=privileged
+  helm upgrade --install weave oci://CHART --namespace weave --reset-then-reuse-values ${mode === "routed" ? "--set options.mode=routed " : ""}--set join=${token}
+`;
 }
 
 /** Members learn the new host's address only from this host. */
@@ -143,12 +161,18 @@ function tokenNotes(before: MembersView, after: MembersView): readonly string[] 
   const open = new Set(after.invitations.map(({ id }) => id));
   const earlier = new Set(before.members.flatMap(({ key, state }) => (state === "ejected" ? [key] : [])));
   const ejected = after.members.filter(({ key, state }) => state === "ejected" && !earlier.has(key));
-  return before.invitations.flatMap(({ id }) => {
-    if (!ejected.some(({ invitation }) => invitation === id)) return [];
+  const nodes = ejected.flatMap(({ name, cluster }) =>
+    cluster === null
+      ? []
+      : `weave: warning: ${name} is a node of the cluster ${cluster}, and returns with a new key while its Node exists. Run kubectl delete node there. To lock an invited cluster out, cancel its invitation`,
+  );
+  const invitations = before.invitations.flatMap(({ id, cluster }) => {
+    if (cluster !== null || !ejected.some(({ invitation }) => invitation === id)) return [];
     return open.has(id)
       ? `weave: warning: invitation ${id} stays valid. Its token admits anyone who has it, also an ejected host with a new key. To end this: weave invite --cancel ${id}`
       : `weave: invitation ${id} is cancelled too. New hosts need a new token`;
   });
+  return [...nodes, ...invitations];
 }
 
 export interface RecoverOptions extends PhraseOptions {
@@ -164,6 +188,7 @@ const reviewAdvice = `All admissions, ejections and policies stay. If an attacke
 
 export async function recover({ json = false, dismiss = [], ...options }: RecoverOptions): Promise<void> {
   const client = new WeaveClient();
+  const before = await client.call("GET /v1/members");
   if (options.new === true) {
     const key = await client.call("POST /v1/members/recovery-key");
     forgetPassword();
@@ -180,7 +205,7 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
     forgetPassword();
     print({ json }, answer, () => "this host uses the new recovery key");
   } else {
-    const hasPhrase = (await client.call("GET /v1/members")).admission === "invitation";
+    const hasPhrase = before.admission === "invitation";
     await client.call("POST /v1/members/recover", { ...(hasPhrase && { phrase: await readPhrase(options) }), dismiss });
     print({ json }, await client.call("GET /v1/members"), (members) =>
       dismiss.length === 0
@@ -188,6 +213,12 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
         : `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}`,
     );
   }
+  const open = new Set((await client.call("GET /v1/members")).invitations.map(({ id }) => id));
+  for (const { id, cluster } of before.invitations)
+    if (cluster !== null && !open.has(id))
+      note(
+        `weave: the cluster ${cluster} needs a new token to add and remove nodes: weave invite --cluster ${cluster}`,
+      );
 }
 
 /** The recovery phrase has replaced the password, so the next launch must not need its file. @throws SETUP_NOT_POSSIBLE */
@@ -255,7 +286,7 @@ export function membersText({
       id,
       by,
       `${used} of ${uses}`,
-      `in ${duration(1_000 * expires - Date.now())}`,
+      expires === neverExpires ? "never" : `in ${duration(1_000 * expires - Date.now())}`,
       ...termsCells(terms),
     ]);
     parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES", ...termsHeadings], ...open]));

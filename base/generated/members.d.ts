@@ -235,6 +235,7 @@ export namespace members {
         name: string;
         invitation: Uint8Array;
         signature: Uint8Array;
+        ejects: boolean;
         static encode(message: members.AdmissionRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.AdmissionRequest & members.AdmissionRequest.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -246,6 +247,7 @@ export namespace members {
             name?: (string|null);
             invitation?: (Uint8Array|null);
             signature?: (Uint8Array|null);
+            ejects?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.AdmissionRequest.$Properties;
@@ -260,6 +262,8 @@ export namespace members {
         recoveryKey: Uint8Array;
         secret: Uint8Array;
         addresses: string[];
+        address: number;
+        prefixLength: number;
         static encode(message: members.Token.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Token & members.Token.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -270,6 +274,8 @@ export namespace members {
             recoveryKey?: (Uint8Array|null);
             secret?: (Uint8Array|null);
             addresses?: (string[]|null);
+            address?: (number|null);
+            prefixLength?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Token.$Properties;

@@ -1038,6 +1038,7 @@ export const members = $root.members = (() => {
         AdmissionRequest.prototype.name = "";
         AdmissionRequest.prototype.invitation = $util.newBuffer([]);
         AdmissionRequest.prototype.signature = $util.newBuffer([]);
+        AdmissionRequest.prototype.ejects = false;
 
         AdmissionRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1054,6 +1055,8 @@ export const members = $root.members = (() => {
                 writer.uint32(26).bytes(message.invitation);
             if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
                 writer.uint32(34).bytes(message.signature);
+            if (message.ejects != null && $Object.hasOwnProperty.call(message, "ejects") && message.ejects !== false)
+                writer.uint32(40).bool(message.ejects);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1123,6 +1126,15 @@ export const members = $root.members = (() => {
                             delete message.signature;
                         continue;
                     }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.ejects = value;
+                        else
+                            delete message.ejects;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1162,6 +1174,8 @@ export const members = $root.members = (() => {
         Token.prototype.recoveryKey = $util.newBuffer([]);
         Token.prototype.secret = $util.newBuffer([]);
         Token.prototype.addresses = $util.emptyArray;
+        Token.prototype.address = 0;
+        Token.prototype.prefixLength = 0;
 
         Token.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1177,6 +1191,10 @@ export const members = $root.members = (() => {
             if (message.addresses != null && message.addresses.length)
                 for (let i = 0; i < message.addresses.length; ++i)
                     writer.uint32(26).string(message.addresses[i]);
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== 0)
+                writer.uint32(37).fixed32(message.address);
+            if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
+                writer.uint32(40).uint32(message.prefixLength);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1234,6 +1252,24 @@ export const members = $root.members = (() => {
                         if (!(message.addresses && message.addresses.length))
                             message.addresses = [];
                         message.addresses.push(reader.stringVerify());
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.address = value;
+                        else
+                            delete message.address;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.prefixLength = value;
+                        else
+                            delete message.prefixLength;
                         continue;
                     }
                 }

@@ -234,15 +234,12 @@ spec:
         - name: router
           image: weave:latest
           imagePullPolicy: IfNotPresent
-          command: [weave, launch, --foreground, --log-file=-, --kubernetes=primary, --join=$(MESH)]
+          command: [weave, launch, --foreground, --log-file=-, --kubernetes=primary, --join=/etc/weave-mesh/join]
           env:
             - name: NODE_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             # Empty: the other DaemonSet starts the datapath process.
             - { name: WEAVE_DATAPATH_UNIT, value: "" }
-            # Not a secret: it names the mesh and admits no host. The router starts after the controller has written it.
-            - name: MESH
-              valueFrom: { configMapKeyRef: { name: weave-mesh, key: join }}
           securityContext: { privileged: true }
           # `kubectl describe` then shows why it ended, also where `kubectl logs` needs the mesh.
           terminationMessagePolicy: FallbackToLogsOnError
@@ -267,6 +264,7 @@ spec:
             - { name: run, mountPath: /run/weave }
             - { name: state, mountPath: /var/lib/weave }
             - { name: config, mountPath: /etc/weave, readOnly: true }
+            - { name: mesh, mountPath: /etc/weave-mesh, readOnly: true }
             - { name: machine-id, mountPath: /etc/machine-id, readOnly: true }
             - { name: xtables-lock, mountPath: /run/xtables.lock }
             - { name: cni-bin, mountPath: /opt/cni/bin }
@@ -290,9 +288,13 @@ spec:
           hostPath: { path: /run/xtables.lock, type: FileOrCreate }
         - name: config
           configMap: { name: weave-config }
+        # Not a secret: it names the mesh and admits no host. The pod starts after the controller has written it. A file, because
+        # kubelet needs the API server to start a container with a variable from a ConfigMap.
+        - name: mesh
+          configMap: { name: weave-mesh, items: [{ key: join, path: join }] }
 ---
 # Source: weave/templates/controller.yaml
-# The mesh's admin. It admits the routers of Nodes, and ejects those of deleted Nodes.
+# It has the routers of Nodes admitted, and those of deleted Nodes ejected.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -314,7 +316,7 @@ spec:
       # It runs before there is a pod network. It listens on no port.
       hostNetwork: true
       terminationGracePeriodSeconds: 5
-      # Root on its node can read the admin secret, so the scheduler never chooses an arbitrary worker.
+      # Root on its node can read the Secret, so the scheduler never chooses an arbitrary worker. The node must have a router.
       nodeSelector:
         kubernetes.io/os: linux
       # In a managed cluster, which has no control-plane nodes, give a node that you trust the second label.
@@ -341,8 +343,8 @@ spec:
           args:
             - --routers=app.kubernetes.io/name=weave
           securityContext:
-            runAsUser: 65534
-            runAsGroup: 65534
+            # Only root may use the router's socket.
+            runAsUser: 0
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
@@ -353,11 +355,15 @@ spec:
           volumeMounts:
             - { name: config, mountPath: /etc/weave, readOnly: true }
             - { name: admin, mountPath: /etc/weave-admin, readOnly: true }
+            - { name: run, mountPath: /run/weave, readOnly: true }
       volumes:
+        - name: run
+          hostPath: { path: /run/weave, type: DirectoryOrCreate }
         - name: config
           configMap: { name: weave-config }
         - name: admin
-          secret: { secretName: weave-admin }
+          # Optional, so that the controller starts without it and logs what to do.
+          secret: { secretName: weave-admin, optional: true }
 ---
 # Source: weave/templates/controller.yaml
 # Only the controller that holds it acts.
@@ -434,4 +440,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 884f1d30db078f16a8065b9b3231084eb0469c10ded59b7b9efe3437a3c1d3d4
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum d7794faa02cbfffa94264f313dfabcbabb1228af7c4d20803e32ab0115825411

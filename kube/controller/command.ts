@@ -1,5 +1,5 @@
-/** `weave kube-controller`. It reads the routers' configuration file for their port and address range. */
-import { readFileSync } from "node:fs";
+/** `weave kube-controller`. It reads the routers' configuration file for the log level. */
+import { WeaveClient } from "../../api/client.ts";
 import { invalidSetting } from "../../api/config-file.ts";
 import { parseIp } from "../../base/ip.ts";
 import { readConfig } from "../../router/config/config.ts";
@@ -7,7 +7,7 @@ import { openLog } from "../../router/log.ts";
 import { ApiServer } from "../api-server.ts";
 import { accessOfPod, namespaceOfPod } from "../service-account.ts";
 import { Controller } from "./controller.ts";
-import { keysOf } from "./keys.ts";
+import { readSecret } from "./secret.ts";
 
 export interface KubeControllerOptions {
   readonly server?: string;
@@ -27,8 +27,8 @@ export async function kubeController(options: KubeControllerOptions): Promise<vo
   const config = readConfig({ arguments: [], environment: {} });
   const log = openLog({ file: undefined, level: config.logLevel, echo: true });
   const controller = new Controller({
-    keys: keysOf(readSecret(secretFile)),
-    config,
+    secret: () => readSecret(secretFile),
+    router: new WeaveClient(),
     server: new ApiServer(accessOfPod(process.env, server)),
     namespace: namespaceOfPod() ?? "weave",
     reclaimAfterMs: 1_000 * Number(reclaimAfter),
@@ -50,12 +50,4 @@ function parseSite(text: string): readonly [node: string, address: string] {
       `${JSON.stringify(text)} is not a node's name and an IP address, such as server=203.0.113.1`,
     );
   return [node, ip];
-}
-
-function readSecret(file: string): string {
-  try {
-    return readFileSync(file, "utf8");
-  } catch (error) {
-    throw invalidSetting("--secret-file", `cannot read the admin secret: ${(error as Error).message}`);
-  }
 }

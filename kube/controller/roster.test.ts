@@ -1,42 +1,43 @@
 /** Which keys the controller admits and ejects, also when a node lies. */
 import { expect, test } from "vitest";
+import type { MemberView } from "../../api/members.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { HostStatus } from "../../mesh/members/members-types.ts";
 import { Departures, newcomers } from "./roster.ts";
 
 const node = (name: string, key?: string) => ({ name, key: key as PeerKey | undefined });
-const host = (name: string, peer: string, state: HostStatus["state"] = "member") => ({
+const host = (name: string, key: string, state: MemberView["state"] = "member", cluster = "shop") => ({
   name,
-  peer: peer as PeerKey,
+  key,
+  cluster,
   state,
 });
 
-test("only new keys are admitted: not an ejected one, and not the admin's", () => {
-  const hosts = [host("a", "1"), host("b", "2", "ejected"), host("controller", "0", "admin")];
+test("only new keys are admitted: not an ejected one, and not that of a host outside the cluster", () => {
+  const hosts = [host("a", "1"), host("b", "2", "ejected"), host("laptop", "0", "member", "other")];
   const nodes = [node("a", "1"), node("b", "2"), node("c", "0"), node("d"), node("e", "5")];
-  expect(newcomers(nodes, hosts)).toEqual([{ name: "e", peer: "5" }]);
+  expect(newcomers(nodes, hosts, "shop")).toEqual([{ name: "e", key: "5" }]);
 });
 
 test.each(["a", "a".repeat(200)])("a node that keeps changing its key waits until former ones are ejected", (name) => {
   const short = name.slice(0, 63);
   const nodes = [node(name, "3")];
-  expect(newcomers(nodes, [host(short, "1"), host(short, "2")])).toEqual([]);
-  expect(newcomers(nodes, [host(short, "1", "ejected"), host(short, "2")])).toHaveLength(1);
+  expect(newcomers(nodes, [host(short, "1"), host(short, "2")], "shop")).toEqual([]);
+  expect(newcomers(nodes, [host(short, "1", "ejected"), host(short, "2")], "shop")).toHaveLength(1);
 });
 
 test("a member departs when its Node was gone at every look for long enough", () => {
   const departures = new Departures(100);
-  const hosts = [host("a", "1"), host("controller", "0", "admin"), host("b", "2", "ejected")];
+  const hosts = [host("a", "1"), host("b", "2", "ejected")];
   expect(departures.update(0, [], hosts)).toEqual([]);
   expect(departures.update(50, [node("a", "1")], hosts)).toEqual([]);
   expect(departures.update(100, [], hosts)).toEqual([]);
   expect(departures.update(199, [], hosts)).toEqual([]);
-  expect(departures.update(200, [], hosts)).toEqual([{ name: "a", peer: "1" }]);
+  expect(departures.update(200, [], hosts)).toEqual([host("a", "1")]);
 });
 
 test("a Node with another key loses its former one, and a Node without a key keeps it", () => {
   const hosts = [host("a", "1"), host("b", "2")];
-  expect(new Departures(0).update(0, [node("a", "3"), node("b")], hosts)).toEqual([{ name: "a", peer: "1" }]);
+  expect(new Departures(0).update(0, [node("a", "3"), node("b")], hosts)).toEqual([host("a", "1")]);
 });
 
 test("a node that named the key of another one first cannot have it ejected", () => {
@@ -47,7 +48,7 @@ test("routers that still run depart one at a time, the earliest first, and the o
   const departures = new Departures(100);
   const [a, b, c] = [host("a", "1"), host("b", "2"), host("c", "3")];
   const departed = (now: number, ...hosts: (typeof a)[]) =>
-    departures.update(now, [], hosts, (peer) => peer !== c.peer).map(({ name }) => name);
+    departures.update(now, [], hosts, ({ key }) => key !== c.key).map(({ name }) => name);
   departed(0, b);
   departed(10, a, b, c);
   expect(departed(110, a, b, c)).toEqual(["b", "c"]);

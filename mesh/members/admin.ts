@@ -1,9 +1,11 @@
 /** The actions of an admin, and of a user with the recovery phrase. Each one checks its request and signs statements. */
 
+import { neverExpires } from "../../api/defaults.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
+import { clusterNameRefusal } from "./clusters.ts";
 import type { AdmissionRequest } from "./credentials.ts";
 import { isHostName } from "./host-name.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
@@ -38,8 +40,6 @@ export interface AdminContext {
   /** The recovery key, if it follows from the password of this host. */
   readonly password: Identity | undefined;
   readonly present: ReadonlySet<PeerKey>;
-  /** This host has no invitation, as on a Kubernetes node. */
-  readonly joinsByKey: boolean;
   /** The current Unix time. */
   readonly seconds: number;
   /** Signs the statements, and adds all of them or none. */
@@ -71,6 +71,8 @@ export class Admin {
         return this.#eject(request);
       case "admit":
         return this.#admit(request);
+      case "admit-node":
+        return this.#admitNode(request);
       case "rename":
         return this.#rename(request);
       case "confine":
@@ -79,12 +81,6 @@ export class Admin {
   }
 
   #refusalOfOrdinaryHost(request: AdminRequest): MembersReply {
-    if (request.kind === "eject" && this.#context.joinsByKey) {
-      return refused(
-        "NOT_AN_ADMIN",
-        "this host is not an admin. In Kubernetes, run `kubectl delete node NAME` to eject a host",
-      );
-    }
     const names = this.#membership.admins().map(({ value }) => this.#membership.nameOf(value.peer));
     const text = `this host is not an admin: run the command on ${names.join(" or ") || "one"}`;
     const hasAdmin = this.#membership.presentAdmins(this.#context.present).length > 0;
@@ -118,7 +114,9 @@ export class Admin {
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment(before)]);
     const dismissed = new Set(others.map(({ peer }) => peer));
     const succession = successionOf(before, { self: this.#self, dismissed, present, seconds });
-    this.#sign([...formerMembersOf(before, seconds), ...succession].filter(({ peer }) => peer !== this.#self));
+    // An appointment does not name the cluster of an admin.
+    const isNeeded = ({ peer, terms }: HostStatement) => peer !== this.#self || terms.cluster !== undefined;
+    this.#sign([...formerMembersOf(before, seconds), ...succession].filter(isNeeded));
   }
 
   /** Admits a host that proves that it has a token. Only the issuer does, so no partition can make it admit too many. */
@@ -129,10 +127,26 @@ export class Admin {
     if (invitation.issuer !== this.#self || invitation.expires <= seconds) return;
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
+    const { cluster } = invitation.terms;
+    // A cluster's token vouches for any key, so it must not take a host that lost its admission with a dismissal.
+    if (cluster !== undefined && this.#membership.wasMember(request.peer)) {
+      if (this.#membership.originOf(request.peer).terms.cluster !== cluster) return;
+    }
     // In one write: after a crash between two, the invitation would admit another host.
     const used = endsWithUse(invitation) ? [this.#invitationsWith(without(invitation.key))] : [];
-    const host = { peer: request.peer, name: this.#membership.freeNameFor(request.peer, request.name) };
+    const host = { peer: request.peer, name: this.#membership.freeNameFor(request.peer, request.name, cluster) };
     this.#sign([{ ...admissionOf(host, seconds), invitation: invitation.key, terms: invitation.terms }, ...used]);
+  }
+
+  /** Ejects a node for the holder of its cluster's token. The token has no power over any other host, or over an admin. */
+  ejectNode(request: AdmissionRequest): void {
+    const { crypto, mesh, seconds } = this.#context;
+    const invitation = this.#membership.invitations().find(({ key }) => key === request.invitation);
+    if (invitation?.issuer !== this.#self || invitation.expires <= seconds) return;
+    const { state, terms } = this.#membership.standingOf(request.peer);
+    if (state !== "member" || terms.cluster === undefined || terms.cluster !== invitation.terms.cluster) return;
+    // The addresses need no rest: a node that returns gets a new key.
+    if (isInvited(crypto, mesh.recoveryKey, request.peer, request)) this.#sign([this.#ejectionOf(request, 0, true)]);
   }
 
   /** Ejects ephemeral hosts that are gone. Their invitations stay valid. */
@@ -149,8 +163,11 @@ export class Admin {
   }: Extract<AdminRequest, { readonly kind: "invite" }>): MembersReply {
     if (this.#isFull()) return full;
     if (!fitsRecord(terms)) return tooManyNetworks;
+    const taken =
+      terms.cluster !== undefined && clusterNameRefusal(this.#membership, terms.cluster, this.#context.seconds);
+    if (taken) return taken;
     const { key } = invitationKeys(this.#context.crypto, secret);
-    const expires = this.#context.seconds + seconds;
+    const expires = Math.min(this.#context.seconds + seconds, neverExpires);
     const statement = this.#invitationsWith((open) => [...open, { key, uses, expires, terms }]);
     // Half of a record stays free for cancellations.
     if (
@@ -178,18 +195,22 @@ export class Admin {
     return done;
   }
 
-  #admit(host: Extract<AdminRequest, { readonly kind: "admit" }>): MembersReply {
+  #admitNode({ peer, name, cluster }: Extract<AdminRequest, { readonly kind: "admit-node" }>): MembersReply {
+    // A Node can name any key. That must not turn another member into a node, which the cluster could then eject.
+    if (peer !== this.#self && this.#membership.wasMember(peer)) return done;
+    if (this.#isFull()) return full;
+    const before = this.#statementOf({ peer, name: this.#membership.freeNameFor(peer, name, cluster) });
+    this.#sign([{ ...before, terms: { ...before.terms, cluster } }]);
+    return done;
+  }
+
+  #admit(host: NamedPeer): MembersReply {
     if (this.#membership.isMember(host.peer)) return done;
     if (this.#isFull() && this.#membership.standingOf(host.peer).state === "unknown") return full;
-    // A host that returns may have lost its name. A new key belongs to a Node of Kubernetes, which must have the Node's name
-    // even while its former key is a member.
+    // A host that returns may have lost its name.
     const statement = this.#statementOf(host);
     const isKnown = this.#membership.wasMember(host.peer);
-    this.#sign([
-      isKnown
-        ? renamed(statement, this.#membership.freeNameFor(host.peer, statement.name))
-        : { ...statement, terms: { ...noTerms, cluster: host.cluster } },
-    ]);
+    this.#sign([isKnown ? renamed(statement, this.#membership.freeNameFor(host.peer, statement.name)) : statement]);
     const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
     if (!ejection || this.#membership.isMember(host.peer)) return done;
     const admin = this.#membership.nameOf(ejection.author);
@@ -235,7 +256,8 @@ export class Admin {
   }
 
   #eject(host: Extract<AdminRequest, { readonly kind: "eject" }>): MembersReply {
-    const { keepsToken = false } = host;
+    // The cluster's other nodes depend on its invitation.
+    const keepsToken = host.keepsToken === true || this.#membership.standingOf(host.peer).terms.cluster !== undefined;
     if (host.peer === this.#self)
       return refused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
     if (this.#membership.isAdmin(host.peer)) return mustBeDismissed(host);

@@ -20,10 +20,11 @@ export interface Credentials {
   readonly invitation: ShownInvitation | undefined;
 }
 
-/** A member asks an admin to admit a host. */
+/** A member asks an admin to admit a host, or to eject a node of the invitation's cluster. */
 export interface AdmissionRequest extends ShownInvitation {
   readonly peer: PeerKey;
   readonly name: string;
+  readonly ejects?: boolean;
 }
 
 export function encodeCredentials({ records, invitation }: Credentials): Uint8Array {
@@ -39,8 +40,8 @@ export function decodeCredentials(bytes: Uint8Array): Credentials {
   return { records: plain(records), invitation: shownIn(invitation, signature) };
 }
 
-export function encodeAdmissionRequest({ peer, name, invitation, signature }: AdmissionRequest): Uint8Array {
-  const fields = { key: keyBytes(peer), name, invitation: keyBytes(invitation), signature };
+export function encodeAdmissionRequest({ peer, name, invitation, signature, ejects }: AdmissionRequest): Uint8Array {
+  const fields = { key: keyBytes(peer), name, invitation: keyBytes(invitation), signature, ...(ejects && { ejects }) };
   return plain(wire.AdmissionRequest.encode(fields).finish());
 }
 
@@ -48,10 +49,10 @@ export function encodeAdmissionRequest({ peer, name, invitation, signature }: Ad
 export function decodeAdmissionRequest(bytes: Uint8Array): AdmissionRequest | undefined {
   const decoded = decodeSafely(bytes, (input) => wire.AdmissionRequest.decode(input));
   if (!decoded.ok) return undefined;
-  const { key, name, invitation, signature } = decoded.value;
+  const { key, name, invitation, signature, ejects } = decoded.value;
   const shown = shownIn(invitation, signature);
   if (shown === undefined || key.length !== 32 || !isPrintable(name, hostNameBytesMax)) return undefined;
-  return { peer: peerKeyOf(key), name, ...shown };
+  return { peer: peerKeyOf(key), name, ...shown, ...(ejects && { ejects }) };
 }
 
 function shownIn(invitation: Uint8Array, signature: Uint8Array): ShownInvitation | undefined {

@@ -1,15 +1,17 @@
 /** The API's handlers for members. */
 
+import { defaultInvitation, neverExpires, usesMax } from "../../api/defaults.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import { hostLabels } from "../../api/host-label.ts";
 import type { MembersView, MemberView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
-import { formatCidr } from "../../base/address.ts";
+import { type Cidr, formatCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { formatToken, invitationKeys, tokenSecretBytes } from "./invitation.ts";
+import { asHostName } from "./host-name.ts";
+import { formatToken, invitationKeys, parseToken, shortId, tokenSecretBytes } from "./invitation.ts";
 import type { MembersRequest, MembersStatus, NamedPeer } from "./members-types.ts";
 import { newRecoveryPhrase, recoveryKeyOf } from "./recovery-phrase.ts";
 import { type GrantedNetwork, isClusterName, type Terms } from "./terms.ts";
@@ -25,8 +27,8 @@ export interface MembersOperations {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly self: PeerKey;
-  /** Whether the mesh is founded. */
-  hasRing(): boolean;
+  /** Undefined: the mesh is not founded, or this host has not joined it. */
+  range(): Cidr | undefined;
   status(): MembersStatus;
   request(body: MembersRequest): Promise<unknown>;
   isReachable(peer: PeerKey): boolean;
@@ -50,25 +52,25 @@ export interface MembersOperations {
 type MembersRoute = Extract<keyof Handlers, `${string} /v1/members${string}`>;
 
 const done = { done: true } as const;
+const hostInvitation = { uses: defaultInvitation.uses, seconds: 3_600 * defaultInvitation.hours };
+/** A cluster gains and loses nodes for as long as it exists. */
+const clusterInvitation = { uses: usesMax, seconds: Infinity };
 
 export function membersHandlers(parts: MembersOperations): Pick<Handlers, MembersRoute> {
   const { crypto, random } = parts;
   return {
     "GET /v1/members": () => membersView(parts),
-    "POST /v1/members/invitations": async ({
-      uses,
-      seconds,
-      addresses,
-      connect,
-      networks,
-      ephemeralSeconds,
-      cluster,
-    }) => {
+    "POST /v1/members/invitations": async (asked) => {
+      const { addresses, connect, networks, ephemeralSeconds, cluster } = asked;
+      const usual = cluster === undefined ? hostInvitation : clusterInvitation;
+      const { uses = usual.uses, seconds = usual.seconds } = asked;
       const wrong = addresses.find((address) => parseTarget(address, 1) === undefined);
       if (wrong !== undefined)
         throw invalidField("addresses", `${wrong} is not a valid address. Use HOST, HOST:PORT or tls://NAME:PORT`);
-      if (cluster !== undefined && !isClusterName(cluster))
-        throw invalidField("cluster", `${cluster} is not a valid name. Use 1 to 63 lower-case letters, digits and -`);
+      if (cluster !== undefined) {
+        assertClusterName(cluster);
+        assertHasRing(parts);
+      }
       const terms = {
         networks: networks.length > 0 ? grantsOf(parts, networks) : undefined,
         ephemeralSeconds,
@@ -86,12 +88,13 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
         recoveryKey: parts.status().recoveryKey as PeerKey,
         secret,
         addresses: places.addresses,
+        range: cluster === undefined ? undefined : parts.range(),
       });
       return {
         token,
         ...places,
         id: shortId(invitationKeys(crypto, secret).key),
-        expires: parts.seconds() + seconds,
+        expires: Math.min(parts.seconds() + seconds, neverExpires),
         ...termsView(terms),
       };
     },
@@ -103,6 +106,24 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     },
     "POST /v1/members/admit": async ({ peer }) => {
       await parts.request({ kind: "admit", ...hostCalled(parts, peer, true) });
+      return done;
+    },
+    "POST /v1/members/nodes": async ({ key, name, cluster }) => {
+      assertClusterName(cluster);
+      await parts.request({ kind: "admit-node", peer: key as PeerKey, name, cluster });
+      return done;
+    },
+    "POST /v1/members/vouch": async ({ token: text, key, name, ejects }) => {
+      const token = parseToken(text);
+      if (!token || token.recoveryKey !== parts.status().recoveryKey)
+        throw invalidField("token", "not a token of this mesh");
+      await parts.request({
+        kind: "vouch",
+        secret: token.secret,
+        peer: key as PeerKey,
+        name: asHostName(name),
+        ejects,
+      });
       return done;
     },
     "POST /v1/members/rename": async ({ peer, name }) => {
@@ -155,8 +176,13 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
   };
 }
 
+function assertClusterName(cluster: string): void {
+  if (!isClusterName(cluster))
+    throw invalidField("cluster", `${cluster} is not a valid name. Use 1 to 63 lower-case letters, digits and -`);
+}
+
 function assertHasRing(parts: MembersOperations): void {
-  if (!parts.hasRing())
+  if (!parts.range())
     throw apiError("NOT_A_MEMBER", "this host is not a part of a mesh yet. weave status shows what it waits for");
 }
 
@@ -218,9 +244,4 @@ const states = ["admin", "member", "ejected"];
 function hostCalled(parts: MembersOperations, text: string, isEjected = false): NamedPeer {
   const peer = parts.peerKeyOf(text, isEjected);
   return { peer, name: parts.status().hosts.find((host) => host.peer === peer)?.name ?? "" };
-}
-
-/** For display: 12 digits are enough to distinguish invitations. */
-function shortId(invitation: PeerKey): string {
-  return invitation.slice(0, 12);
 }

@@ -3,12 +3,14 @@
  * The new host proves that it has the token by a signature over its own key, so the proof is useless to any other host.
  */
 import { base64urlnopad } from "@scure/base";
+import { type Cidr, networkOf } from "../../base/address.ts";
 import { concatBytes, decodeSafely, plain, utf8Encode } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
+import type { AdmissionRequest } from "./credentials.ts";
 
 export interface Token {
   /** The public half of the mesh's recovery key, by which the new host recognizes members. */
@@ -17,33 +19,42 @@ export interface Token {
   readonly secret: Uint8Array;
   /** Where members can be reached: `host:port`. */
   readonly addresses: readonly string[];
+  /** The mesh's range. Only the token of a cluster has it. */
+  readonly range?: Cidr | undefined;
 }
 
 export const tokenSecretBytes = 16;
 const addressesMax = 4;
 const addressBytesMax = 255;
-const prefix = "weave-";
+export const tokenPrefix = "weave-";
 const textLengthMax = 2_048;
-const signedFor = utf8Encode("weave invitation\0");
+const signedFor = { admission: utf8Encode("weave invitation\0"), ejection: utf8Encode("weave node ejection\0") };
 
-export function formatToken({ recoveryKey, secret, addresses }: Token): string {
-  const bytes = wire.Token.encode({ recoveryKey: keyBytes(recoveryKey), secret, addresses: [...addresses] }).finish();
-  return prefix + base64urlnopad.encode(bytes);
+export function formatToken({ recoveryKey, secret, addresses, range }: Token): string {
+  const bytes = wire.Token.encode({
+    recoveryKey: keyBytes(recoveryKey),
+    secret,
+    addresses: [...addresses],
+    ...range,
+  }).finish();
+  return tokenPrefix + base64urlnopad.encode(bytes);
 }
 
 /** Undefined: not a token. */
 export function parseToken(text: string): Token | undefined {
   const trimmed = text.trim();
-  if (!trimmed.startsWith(prefix) || trimmed.length > textLengthMax) return undefined;
-  const decoded = decodeSafely(utf8Encode(trimmed.slice(prefix.length)), (encoded) =>
+  if (!trimmed.startsWith(tokenPrefix) || trimmed.length > textLengthMax) return undefined;
+  const decoded = decodeSafely(utf8Encode(trimmed.slice(tokenPrefix.length)), (encoded) =>
     wire.Token.decode(base64urlnopad.decode(String.fromCharCode(...encoded))),
   );
   if (!decoded.ok) return undefined;
-  const { recoveryKey, secret, addresses } = decoded.value;
+  const { recoveryKey, secret, addresses, address, prefixLength } = decoded.value;
   if (recoveryKey.length !== 32 || ![0, tokenSecretBytes].includes(secret.length)) return undefined;
   if (addresses.length > addressesMax || !addresses.every((at) => at !== "" && isPrintable(at, addressBytesMax)))
     return undefined;
-  return { recoveryKey: peerKeyOf(recoveryKey), secret: plain(secret), addresses };
+  const range = prefixLength === 0 ? undefined : { address, prefixLength };
+  if (range && (prefixLength < 8 || prefixLength > 29 || networkOf(range) !== address)) return undefined;
+  return { recoveryKey: peerKeyOf(recoveryKey), secret: plain(secret), addresses, ...(range && { range }) };
 }
 
 /** The key pair of an invitation. */
@@ -55,19 +66,25 @@ export function signInvitation(
   crypto: Crypto,
   { recoveryKey, secret }: Pick<Token, "recoveryKey" | "secret">,
   host: PeerKey,
+  ejects = false,
 ): Uint8Array {
-  return crypto.sign(invitationKeys(crypto, secret).seed, signedBytes(recoveryKey, host));
+  return crypto.sign(invitationKeys(crypto, secret).seed, signedBytes(recoveryKey, host, ejects));
 }
 
 export function isInvited(
   crypto: Crypto,
   recoveryKey: PeerKey,
   host: PeerKey,
-  { invitation, signature }: { readonly invitation: PeerKey; readonly signature: Uint8Array },
+  { invitation, signature, ejects = false }: Omit<AdmissionRequest, "peer" | "name">,
 ): boolean {
-  return crypto.verify(keyBytes(invitation), signedBytes(recoveryKey, host), signature);
+  return crypto.verify(keyBytes(invitation), signedBytes(recoveryKey, host, ejects), signature);
 }
 
-function signedBytes(recoveryKey: PeerKey, host: PeerKey): Uint8Array {
-  return concatBytes(signedFor, keyBytes(recoveryKey), keyBytes(host));
+function signedBytes(recoveryKey: PeerKey, host: PeerKey, ejects: boolean): Uint8Array {
+  return concatBytes(signedFor[ejects ? "ejection" : "admission"], keyBytes(recoveryKey), keyBytes(host));
+}
+
+/** For display: 12 digits are enough to distinguish invitations. */
+export function shortId(invitation: PeerKey): string {
+  return invitation.slice(0, 12);
 }

@@ -29,10 +29,18 @@ export interface NamedPeer {
 
 export type MembersRequest =
   | AdminRequest
+  | Vouch
   /** Replaces the recovery key on this host, which becomes the only admin. */
   | { readonly kind: "replace-key"; readonly recoveryKey: Identity }
   /** Changes to the recovery key that another host made. The reply takes up to 28 s. */
   | { readonly kind: "accept-key"; readonly recoveryKey: PeerKey };
+
+/** Asks the admin that invited a cluster to admit or eject one of its nodes. `secret`: of the cluster's token. */
+export interface Vouch extends NamedPeer {
+  readonly kind: "vouch";
+  readonly secret: Uint8Array;
+  readonly ejects: boolean;
+}
 
 export type AdminRequest =
   /** `secret`: 16 random bytes. */
@@ -40,14 +48,17 @@ export type AdminRequest =
       readonly kind: "invite";
       readonly secret: Uint8Array;
       readonly uses: number;
+      /** Infinity: it never expires. */
       readonly seconds: number;
       readonly terms?: Terms;
     }
   | { readonly kind: "cancel-invitation"; readonly invitation: PeerKey }
   /** Its addresses are reclaimed after `releaseSeconds`. Without `keepsToken` its invitation is cancelled. */
   | ({ readonly kind: "eject"; readonly releaseSeconds: number; readonly keepsToken?: boolean } & NamedPeer)
-  /** Takes back an ejection by this host, or admits a host without an invitation, as a node of `cluster`. */
-  | ({ readonly kind: "admit"; readonly cluster?: string } & NamedPeer)
+  /** Takes back an ejection by this host, or admits a host without an invitation. */
+  | ({ readonly kind: "admit" } & NamedPeer)
+  /** Admits a new key as a node of the cluster, or makes this admin one. */
+  | ({ readonly kind: "admit-node"; readonly cluster: string } & NamedPeer)
   /** Gives a member another name. */
   | ({ readonly kind: "rename" } & NamedPeer)
   /** Replaces the networks that a member may use; undefined: all. */
@@ -71,7 +82,7 @@ export type MembersInput =
   | { readonly kind: "merge"; readonly payload: Uint8Array }
   /** The credentials that a peer presented in a handshake. */
   | ({ readonly kind: "credentials"; readonly credentials: Uint8Array } & NamedPeer)
-  /** A member asks this host to admit another one. */
+  /** A member asks this host to admit or eject another one. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** Reachable or stale peers, this host included. */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }

@@ -4,6 +4,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { never } from "../../base/time.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { decodeAdmissionRequest, encodeAdmissionRequest } from "./credentials.ts";
 import { formatToken, parseToken, type Token } from "./invitation.ts";
 import { Members } from "./members.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "./members-types.ts";
@@ -468,12 +469,6 @@ test("a token stays cancelled when a host that has not heard of this dismisses t
   expect(successor.members.status().invitations).toEqual([]);
 });
 
-test("a host that joined by its key, as a Kubernetes node does, advises to delete the Node", () => {
-  const node = new Host(2, { join: { recoveryKey: recoveryKey.key, secret: new Uint8Array(0), addresses: [] } });
-  expect(node.request({ kind: "eject", peer: new Host(3).key, name: "h3", releaseSeconds: 0 })).toBe("NOT_AN_ADMIN");
-  expect(JSON.stringify(node.sent)).toContain("kubectl delete node");
-});
-
 const robots = { name: "robots", number: 7, subnet: { address: 0x0a280000, prefixLength: 20 } };
 const cameras = { name: "cameras", number: 8, subnet: { address: 0x0a290000, prefixLength: 20 } };
 
@@ -528,6 +523,88 @@ test("a host never stores the secret of its token, and joins after a restart wit
   host.launch();
   host.meet(admin);
   expect(admin.members.isMember(host.key)).toBe(true);
+});
+
+/** A mesh with an admin, an ordinary host h2, and the first node h3 of the cluster shop. */
+function withCluster() {
+  const admin = new Host(1, { found: recoveryKey });
+  const laptop = joined(2, invite(admin), admin);
+  const inviteCluster = (cluster: string, secret: Uint8Array, on = admin) =>
+    on.request({ kind: "invite", secret, uses: 100, seconds: Infinity, terms: { ...noTerms, cluster } });
+  const secret = new Uint8Array(16).fill(40);
+  inviteCluster("shop", secret);
+  const node = new Host(3, { join: { recoveryKey: recoveryKey.key, secret: new Uint8Array(0), addresses: [] } });
+  /** Through `node`. The admin gets what it sends. */
+  const vouch = (host: Pick<Host, "key" | "name">, ejects = false, by = secret) => {
+    node.sent = [];
+    const reply = node.request({ kind: "vouch", secret: by, peer: host.key, name: host.name, ejects });
+    for (const output of node.sent)
+      if (output.kind === "unicast") admin.members.step(0, { ...output, source: node.key });
+    return reply;
+  };
+  vouch(node);
+  for (const _ of [1, 2]) node.meet(admin);
+  node.exchange(admin);
+  node.members.step(0, { kind: "peers", present: new Set([admin.key, node.key]) });
+  return { admin, laptop, node, secret, vouch, inviteCluster };
+}
+
+test("a cluster's token admits and ejects its own nodes, and has no power over other hosts or their names", () => {
+  const { admin, laptop, node, vouch, inviteCluster } = withCluster();
+  const otherSecret = new Uint8Array(16).fill(41);
+  expect(inviteCluster("shop", otherSecret)).toBe("CLUSTER_NAME_TAKEN");
+  inviteCluster("blog", otherSecret);
+  node.exchange(admin);
+  const [second, foreign] = [new Host(4), new Host(5)];
+  vouch({ key: second.key, name: "h2" });
+  vouch(foreign, false, otherSecret);
+  for (const host of [admin, laptop, foreign]) for (const ejects of [false, true]) vouch(host, ejects);
+  const clusters = [admin, laptop, node, second, foreign].map(({ key }) => admin.members.clusterOf(key));
+  expect(clusters).toEqual([undefined, undefined, "shop", "shop", "blog"]);
+  expect(admin.states()).toEqual(["h1 admin", "h2 member", "h2-2 member", "h3 member", "h5 member"]);
+  vouch(second, true);
+  expect(admin.states()).toContain("h2-2 ejected");
+});
+
+test("a node without the token cannot turn an admission that it relays into an ejection", () => {
+  const { admin, node, vouch } = withCluster();
+  const second = new Host(4);
+  vouch(second);
+  const [request] = node.sent.flatMap((one) =>
+    one.kind === "unicast" ? (decodeAdmissionRequest(one.payload) ?? []) : [],
+  );
+  const payload = encodeAdmissionRequest({ ...request!, ejects: true });
+  admin.members.step(0, { kind: "unicast", source: node.key, payload });
+  expect(admin.members.isMember(second.key)).toBe(true);
+});
+
+test("a cluster's invitation outlasts the ejection of a node, but not the dismissal of its admin", () => {
+  const { admin, laptop, node, vouch, inviteCluster } = withCluster();
+  const [second, third] = [new Host(4), new Host(5)];
+  vouch(second);
+  admin.request({ kind: "eject", peer: second.key, name: "h4", releaseSeconds: 0 });
+  vouch(third);
+  expect(admin.members.clusterOf(third.key)).toBe("shop");
+  laptop.exchange(admin);
+  laptop.request({ kind: "recover", recoveryKey, dismiss: [admin.key] });
+  node.exchange(laptop);
+  node.wait();
+  expect(vouch(new Host(6))).toBe("INVITATION_UNKNOWN");
+  expect(node.members.clusterOf(third.key)).toBe("shop");
+  expect(inviteCluster("shop", new Uint8Array(16).fill(41), laptop)).toBe("done");
+});
+
+test("a node that is an admin keeps its cluster, also under a new recovery key, and makes no member a node", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const laptop = joined(2, invite(admin), admin);
+  for (const { key: peer, name } of [admin, laptop])
+    admin.request({ kind: "admit-node", peer, name, cluster: "kubernetes" });
+  const terms = { ...noTerms, cluster: "kubernetes" };
+  expect(admin.request({ kind: "invite", secret: new Uint8Array(16), uses: 9, seconds: 60, terms })).toBe(
+    "CLUSTER_NAME_TAKEN",
+  );
+  admin.request({ kind: "replace-key", recoveryKey: identityOf(crypto, new Uint8Array(32).fill(98)) });
+  expect([admin, laptop].map(({ key }) => admin.members.clusterOf(key))).toEqual(["kubernetes", undefined]);
 });
 
 test("an ephemeral host is ejected after it has been gone for its time, and another one takes its place", () => {

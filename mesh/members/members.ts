@@ -17,6 +17,7 @@ import { authorOf, decodeRecords, encodeRecords, payloadsOf } from "../../gossip
 import { Absences } from "./absences.ts";
 import { Admin, type AdminContext } from "./admin.ts";
 import { membersChannel } from "./channel.ts";
+import { issuerFor } from "./clusters.ts";
 import {
   type AdmissionRequest,
   decodeAdmissionRequest,
@@ -45,6 +46,7 @@ import {
   type MembersStatus,
   type NamedPeer,
   refused,
+  type Vouch,
 } from "./members-types.ts";
 import { NameClaim } from "./name-claim.ts";
 import { NextKey } from "./next-key.ts";
@@ -231,7 +233,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         break;
       case "unicast": {
         const request = decodeAdmissionRequest(input.payload);
-        if (request && this.#mesh && this.isMember(input.source)) this.#adminOf(this.#mesh).admitInvited(request);
+        if (request && this.#mesh && this.isMember(input.source)) this.#carryOut(this.#mesh, request);
         break;
       }
       case "peers":
@@ -270,7 +272,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   status(): MembersStatus {
     const adminHeardMs = this.#adminHeardAt === undefined ? undefined : this.#now - this.#adminHeardAt;
     const otherKeySeen = this.#now - this.#otherKeySeenAt < otherKeyShownMs;
-    const joinsByKey = this.#joinsByKey;
+    const joinsByKey = this.#options.join?.secret.length === 0;
     const admission = this.#admission;
     return {
       admission,
@@ -366,9 +368,34 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #askForAdmission(mesh: MemberRecords, request: AdmissionRequest): void {
     const invitation = mesh.membership.invitation(request.invitation);
     if (!invitation || invitation.expires <= this.#secondsOn(invitation.issuer) || !this.isMember(this.#self)) return;
-    const to = invitation.issuer;
-    if (to === this.#self) this.#adminOf(mesh).admitInvited(request);
-    else this.#outputs.push({ kind: "unicast", to, payload: encodeAdmissionRequest(request) });
+    this.#ask(mesh, invitation.issuer, request);
+  }
+
+  #ask(mesh: MemberRecords, admin: PeerKey, request: AdmissionRequest): void {
+    if (admin === this.#self) this.#carryOut(mesh, request);
+    else this.#outputs.push({ kind: "unicast", to: admin, payload: encodeAdmissionRequest(request) });
+  }
+
+  #carryOut(mesh: MemberRecords, request: AdmissionRequest): void {
+    if (request.ejects) this.#adminOf(mesh).ejectNode(request);
+    else this.#adminOf(mesh).admitInvited(request);
+  }
+
+  /** The admin does not answer: its record shows the result. */
+  #vouch(mesh: MemberRecords, { secret, peer, name, ejects }: Vouch): MembersReply {
+    const { crypto } = this.#deps;
+    const signature = signInvitation(crypto, { recoveryKey: mesh.recoveryKey, secret }, peer, ejects);
+    const shown = { invitation: invitationKeys(crypto, secret).key, signature };
+    if (this.isMember(this.#self)) {
+      const issuer = issuerFor(mesh.membership, shown.invitation, ejects, this.#present);
+      if (typeof issuer !== "string") return issuer;
+      this.#ask(mesh, issuer, { ...shown, peer, name, ejects });
+      return done;
+    }
+    if (peer !== this.#self || ejects) return refused("NOT_A_MEMBER", "only a member can vouch for another host");
+    // As with a token at the launch, the next handshake shows it.
+    if (this.#invitation?.invitation !== shown.invitation) this.#setInvitation(shown);
+    return done;
   }
 
   /** Undefined: the reply follows later. */
@@ -379,6 +406,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (admission === "open" && ["invite", "confine", "accept-key", "replace-key"].includes(body.kind))
       return meshIsOpen;
     if (admission === "password" && ["invite", "confine"].includes(body.kind)) return meshHasPassword;
+    if (body.kind === "vouch") return this.#vouch(mesh, body);
     if (body.kind === "accept-key") return this.#acceptKey(request, body.recoveryKey);
     if (body.kind === "replace-key") {
       this.#create(body.recoveryKey.key, (admin) => admin.replaceRecoveryKey(body.recoveryKey, mesh.membership));
@@ -433,10 +461,6 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return MemberRecords.empty(this.#deps.crypto, this.#options.identity, recoveryKey);
   }
 
-  get #joinsByKey(): boolean {
-    return this.#options.join?.secret.length === 0;
-  }
-
   #adminOf(mesh: MemberRecords, write?: AdminContext["write"]): Admin {
     const { identity, name } = this.#options;
     return new Admin({
@@ -446,7 +470,6 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       name,
       password: this.#passwordKey,
       present: this.#present,
-      joinsByKey: this.#joinsByKey,
       seconds: this.#seconds(),
       write: write ?? ((signer, statements) => this.#publish(mesh.write(this.#unixMs, signer, statements))),
     });

@@ -12,6 +12,7 @@ import type { SignedRecord } from "../../gossip/record-set.ts";
 import { freeName } from "./host-name.ts";
 import {
   type AdminStatement,
+  clusterKeysMax,
   endsWithUse,
   type HostStatement,
   type Invitation,
@@ -173,9 +174,13 @@ export class Membership {
     return { name: newest?.value.name ?? "", renames: newest ? renamesIn(newest) : 0 };
   }
 
-  /** `wanted`, or a similar name if another member has it. O(hosts). */
-  freeNameFor(peer: PeerKey, wanted: string): string {
-    const others = [...this.hosts()].filter((other) => other !== peer && this.isMember(other));
+  /**
+   * `wanted`, or a similar name if another member has it. Nodes of `cluster` do not count: a Node's new key needs the name
+   * while its former key is still a member. O(hosts).
+   */
+  freeNameFor(peer: PeerKey, wanted: string, cluster?: string): string {
+    const counts = (other: PeerKey) => cluster === undefined || this.standingOf(other).terms.cluster !== cluster;
+    const others = [...this.hosts()].filter((other) => other !== peer && this.isMember(other) && counts(other));
     const taken = new Set(others.map((other) => this.nameOf(other).toLowerCase()));
     return freeName(wanted, (name) => taken.has(name));
   }
@@ -254,7 +259,8 @@ export class Membership {
 
   /** Returns the invitation unless it is unknown, used up or cancelled. The caller checks its expiry. */
   invitation(key: PeerKey): OpenInvitation | undefined {
-    return this.invitations().find((one) => one.key === key && one.used < one.uses);
+    const open = this.invitations().find((one) => one.key === key && one.used < one.uses);
+    return open?.terms.cluster !== undefined && (this.#uses.get(key)?.size ?? 0) >= clusterKeysMax ? undefined : open;
   }
 
   /** Whether an admin lists the invitation as open, although another one may have cancelled it. */

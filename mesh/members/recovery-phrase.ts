@@ -17,8 +17,13 @@ export function newRecoveryPhrase(
   return { phrase, recoveryKey: recoveryKeyOf(crypto, phrase) as Identity };
 }
 
-/** Undefined: a word is not in the list, or the words are not in their order. */
+/** The Secret with which a cluster founds a mesh. The public key is not secret, so an attacker can try guesses offline. */
+const randomText = /^\S{32,}$/;
+
+/** `phrase`: 12 words, or a cluster's Secret. Undefined: a word is not in the list, or the words are not in their order. */
 export function recoveryKeyOf(crypto: Crypto, phrase: string): Identity | undefined {
+  if (randomText.test(phrase.trim()))
+    return identityOf(crypto, crypto.sha256(utf8Encode(`weave cluster recovery key\0${phrase.trim()}`)));
   const words = phrase.trim().toLowerCase().split(/\s+/).join(" ");
   try {
     return identityOf(crypto, crypto.sha256(utf8Encode("weave recovery key\0"), mnemonicToEntropy(words, wordlist)));

@@ -72,6 +72,8 @@ const adminsLimit = { group: "admins", records: adminsMax, bytes: 65_536 };
 /** The limit per admin. Beyond it the oldest statements are lost, so an admin stops admitting at half and can always eject. */
 const statementsMax = 131_072;
 export const admissionsMax = statementsMax / 2;
+/** Keys that one invitation of a cluster admits in its life, so that a stolen token cannot use up its admin's admissions. */
+export const clusterKeysMax = admissionsMax / 4;
 const authorBytesMax = 67_108_864;
 const clocksDifferSeconds = 86_400;
 
@@ -122,7 +124,7 @@ export function admissionOf({ peer, name }: Pick<HostStatement, "peer" | "name">
 
 /** Whether the invitation ends with its first host. Others stay open, because an ejection may free one of their uses. */
 export function endsWithUse({ uses, terms }: Invitation): boolean {
-  return uses === 1 && terms.ephemeralSeconds === undefined;
+  return uses === 1 && terms.ephemeralSeconds === undefined && terms.cluster === undefined;
 }
 
 /** An admin's next statement about invitations, without those that expired. `seconds`: since 1970. */

@@ -42,7 +42,7 @@ export interface RouterConfig {
   readonly open: boolean;
   /** The invitation with which this host joins, unless it is in a mesh already. */
   readonly join: Token | undefined;
-  /** A token, or the path of a file. Without `join` the file does not exist; only a host without a mesh needs it. */
+  /** A token, or the path of a file. Without `join` the file is missing or empty; only a host without a mesh needs it. */
   readonly joinSetting: Setting | undefined;
   readonly cipher: Cipher;
   readonly range: Cidr;
@@ -146,7 +146,6 @@ function parseArguments(args: readonly string[]): ConfigFile {
 }
 
 function checked(settings: Settings, targets: readonly string[], sources: ConfigSources): RouterConfig {
-  const range = checkRange(settings.get("ipalloc-range"));
   const role = settings.given("kubernetes");
   const tlsPort = settings.given("tls-port");
   const [mode, identity, logFile] = [settings.given("mode"), settings.given("identity"), settings.get("log-file")];
@@ -160,6 +159,8 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   if (ipv6 && (mode?.value === "routed" || (mtu !== "auto" && !carriesIpv6(mtu))))
     throw invalidSetting("ipv6", "IPv6 needs a bridged mesh, an MTU of at least 1280 and a kernel with IPv6");
   const rangeExplicit = settings.given("ipalloc-range") !== undefined;
+  const range = (role && !rangeExplicit && join?.range) || checkRange(settings.get("ipalloc-range"));
+  const nodeName = role && sources.environment["NODE_NAME"];
   const learnsRange = !rangeExplicit && (settings.given("join") !== undefined || targets.length > 0);
   return {
     targets: checkTargets([...targets, ...(join?.addresses ?? [])]),
@@ -172,7 +173,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     rangeExplicit,
     mode: mode && choice(mode, meshModes),
     defaultSubnet: checkDefaultSubnet(settings.given("ipalloc-default-subnet"), learnsRange ? undefined : range),
-    name: checkName(settings.given("name"), sources.hostName ?? hostname()),
+    name: checkName(settings.given("name"), nodeName ?? sources.hostName ?? hostname()),
     isNameGiven: settings.given("name") !== undefined,
     // Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
     restartWindowMs,
@@ -266,7 +267,8 @@ export function checkTarget(target: string): void {
 function checkToken(setting: Setting | undefined): Token | undefined {
   if (setting === undefined) return undefined;
   const text = readToken(setting);
-  if (text === undefined) return undefined;
+  // The controller writes an empty token while its Secret is lost.
+  if (text === undefined || (text === "" && setting.value !== "")) return undefined;
   const token = parseToken(text);
   if (token) return token;
   throw invalidSetting(setting.source, "not a valid token: copy all that `weave invite` printed");

@@ -16,6 +16,8 @@ export function exclusionOf({ members, mesh }: Pick<RouterStatus, "members" | "m
   }
   // Only signed records count against a member: any host can send a refusal.
   if (own !== undefined || mesh.refusedAs === undefined) return undefined;
+  if (members.joinsByKey && mesh.refusedAs.code !== "not-a-member")
+    return "the mesh refuses the cluster's token: it has expired or was cancelled, or its admin was dismissed. Run `weave invite --cluster NAME` on an admin host, and `helm upgrade` with the value join that it prints";
   if (members.joinsByKey)
     return "this host waits for an admin to admit its key. In Kubernetes, check that its Node exists, and read the log of weave-controller";
   if (mesh.refusedAs.code === "invitation-expired")

@@ -18,6 +18,11 @@ const { lab, kubectl, startKubectl, get, node, apply, restartApiServer } = runni
 const { install, addressOf, conditionOf, routerPodOf, statusOf } = running;
 const { webPods, ask, askAll } = webClient(running);
 
+async function controllerLogs(text: string): Promise<void> {
+  const log = () => kubectl("--namespace=weave", "logs", "deployment/weave-controller").catch(() => "");
+  await expect.poll(log, { timeout: 180_000, interval: 2_000 }).toContain(text);
+}
+
 test("without a control-plane node the controller runs nowhere, and Helm says what to do", async () => {
   const label = "node-restriction.kubernetes.io/weave-controller";
   const chart = [`${root}build/kubernetes-clients/helm`, "template", "weave", `${root}deploy/helm/weave`];
@@ -42,11 +47,11 @@ test("nodes become ready by the manifests and the Secret, and no router runs wit
 }, async () => {
   expect(await conditionOf("Ready")).toEqual(nodes.map(() => "False"));
   await kubectl("apply", `--filename=${manifests}`);
+  await controllerLogs("kubectl -n weave create secret generic weave-admin");
   const waiting = "--output=jsonpath={.items[*].status.containerStatuses[?(@.name=='router')].state.waiting.reason}";
-  const areStopped = async () =>
-    (await kubectl("--namespace=weave", "get", "pods", waiting)).match(/CreateContainerConfigError/g)?.length ===
-    nodes.length;
-  await until(areStopped, { what: "all routers to wait", timeoutMs: 120_000, everyMs: 1_000 });
+  expect((await kubectl("--namespace=weave", "get", "pods", waiting)).split(" ")).toEqual(
+    nodes.map(() => "ContainerCreating"),
+  );
   await install();
   for (const name of nodes)
     expect(await kubectl("--namespace=weave", "logs", await routerPodOf(name)), name).not.toContain("forbidden");

@@ -86,7 +86,7 @@ export interface Cluster {
   readonly get: <Answer>(...words: string[]) => Promise<Answer>;
   readonly node: (name: string) => Node;
   readonly restartApiServer: () => Promise<void>;
-  /** Applies the manifests (ours when absent), creates the admin's Secret, and waits until the nodes are ready. */
+  /** Creates the Secret, applies the manifests (ours when absent), and waits until the nodes are ready. */
   readonly install: (file?: string) => Promise<void>;
   /** Each node's status of this condition. */
   readonly conditionOf: (type: string) => Promise<(string | undefined)[]>;
@@ -206,9 +206,11 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     node: (name) => running.get(name) as Node,
     restartApiServer: () => controlPlane.restartApiServer(),
     async install(file = manifests) {
-      await kubectl("apply", `--filename=${file}`);
+      // The Secret first: kubelet takes a minute to show a new one to a controller that runs.
+      await kubectl("apply", `--filename=${join(root, "deploy/kubernetes/namespace.yaml")}`);
       const secret = `--from-literal=secret=${"x".repeat(32)}`;
       await kubectl("--namespace=weave", "create", "secret", "generic", "weave-admin", secret);
+      await kubectl("apply", `--filename=${file}`);
       await kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=600s");
       await kubectl("wait", "--for=condition=NetworkUnavailable=False", "nodes", "--all", "--timeout=120s");
     },

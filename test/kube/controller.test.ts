@@ -1,18 +1,22 @@
-/** The controller with an API server and without routers: its Secret, first boot, and outages. No Node has an address to dial. */
+/** The controller with an API server and without a router: its Secret, the routers' token, and the Lease. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { WeaveClient } from "../../api/client.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { ApiServer } from "../../kube/api-server.ts";
 import { Controller } from "../../kube/controller/controller.ts";
-import { keysOf, publishMesh } from "../../kube/controller/keys.ts";
 import { ControllerLease } from "../../kube/controller/lease.ts";
-import { readConfig } from "../../router/config/config.ts";
+import { readSecret } from "../../kube/controller/secret.ts";
+import { meshIdOf } from "../../kube/nodes.ts";
+import { formatToken, parseToken } from "../../mesh/members/invitation.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
-import { Refusal } from "./store.ts";
 
-vi.mock("../../mesh/members/statement.ts", async (original) => ({ ...(await original<object>()), admissionsMax: 3 }));
-
-const keys = keysOf("x".repeat(32));
+const configMap = "/api/v1/namespaces/weave/configmaps/weave-mesh";
 let api: TestApiServer;
 let server: ApiServer;
+let folder: string;
 let controller: Controller;
 let running: Promise<void> | undefined;
 /** As JSON. */
@@ -21,16 +25,16 @@ let now: number;
 
 beforeEach(async () => {
   api = await startApiServer();
+  folder = mkdtempSync(join(tmpdir(), "weave-controller-"));
   api.store.create("/api/v1/namespaces/weave/configmaps", { metadata: { name: "weave-mesh" } });
   server = new ApiServer({ url: api.url, authority: undefined, token: () => undefined });
   api.store.create("/apis/coordination.k8s.io/v1/namespaces/weave/leases", { metadata: { name: "weave-controller" } });
   events = [];
   now = 0;
-  const config = readConfig({ arguments: [], environment: {}, file: "/dev/null" });
   controller = new Controller({
     server,
-    keys,
-    config,
+    secret: () => readSecret(join(folder, "secret")),
+    router: new WeaveClient({ socket: join(folder, "no-router") }),
     namespace: "weave",
     reclaimAfterMs: 0,
     now: () => now,
@@ -42,86 +46,64 @@ afterEach(async () => {
   controller.end();
   await running;
   await api.close();
+  rmSync(folder, { recursive: true });
 });
 
-function createNode(name: string, meshId = ""): void {
-  const metadata = { name, annotations: { "weave/router-key": name.repeat(64), "weave/mesh-id": meshId } };
-  api.store.create("/api/v1/nodes", { metadata });
+function storeSecret(text: string) {
+  writeFileSync(join(folder, "secret"), text);
+  return readSecret(join(folder, "secret"));
 }
 
 const reported = (text: string, times = 1) =>
   vi.waitUntil(() => events.filter((one) => one.includes(text)).length >= times, { timeout: 20_000 });
+const published = () => (api.store.get(configMap)["data"] as { readonly join?: string } | undefined)?.join;
+const patient = { timeout: 20_000 };
 
-test("a short secret is refused, and so is another one than the mesh has", async () => {
-  expect(() => keysOf(`short${" ".repeat(32)}`)).toThrow("fewer than 32");
-  await publishMesh(server, "weave", keysOf("y".repeat(32)));
-  await expect(controller.run()).rejects.toThrow("another admin secret");
+test("routers get a token without its secret, and neither a short Secret nor a damaged token founds a mesh", () => {
+  const forHost = {
+    recoveryKey: "a".repeat(64) as PeerKey,
+    secret: new Uint8Array(16).fill(1),
+    addresses: ["h1:6783"],
+  };
+  const token = { ...forHost, range: { address: 0x0a200000, prefixLength: 12 } };
+  expect(parseToken(storeSecret(formatToken(token)).forRouters)).toEqual({ ...token, secret: new Uint8Array(0) });
+  expect(() => storeSecret(`short${" ".repeat(32)}`)).toThrow("at least 32 random characters");
+  for (const text of [formatToken(token).slice(0, 60), formatToken(forHost)])
+    expect(() => storeSecret(text)).toThrow("weave invite --cluster");
 });
 
-test("it founds no ring and admits no key while a Node has a ring that is out of reach", async () => {
-  createNode("a", "a ring");
-  createNode("b");
+test("while the Secret is lost or another one, routers keep their mesh and the log says what to do", async () => {
+  const { recoveryKey, forRouters } = storeSecret("x".repeat(32));
+  const annotations = { "weave/mesh-id": meshIdOf(recoveryKey) };
+  api.store.create("/api/v1/nodes", { metadata: { name: "a", annotations } });
+  rmSync(join(folder, "secret"));
   running = controller.run();
-  await reported("a router on a. ");
-  expect(events.join()).not.toContain("ring-known");
-  expect(events.join()).not.toContain("node-admitted");
-  api.store.delete("/api/v1/nodes/a");
-  await reported("node-admitted");
+  await reported("Restore the Secret");
+  storeSecret("y".repeat(32));
+  await reported("the routers of a are in another mesh than the Secret's. Restore the Secret");
+  expect(published()).toBe("");
+  storeSecret("x".repeat(32));
+  await expect.poll(published, patient).toBe(forRouters);
 });
 
-test("it ejects only after the API server confirmed that the Node is gone", async () => {
-  createNode("a");
+test("it fills the ConfigMap again, and corrects it while no Node has a mesh", async () => {
+  const { forRouters } = storeSecret("x".repeat(32));
   running = controller.run();
-  await reported("node-admitted");
-  api.onRequest((line) => {
-    if (line.includes("/nodes")) throw new Refusal(503, "overloaded");
-  });
-  api.store.delete("/api/v1/nodes/a");
-  await reported("request-failed");
-  expect(events.join()).not.toContain("node-ejected");
-  api.onRequest(() => {});
-  await reported("node-ejected");
+  await expect.poll(published, patient).toBe(forRouters);
+  api.store.replace(configMap, { metadata: { name: "weave-mesh" } });
+  await expect.poll(published, patient).toBe(forRouters);
+  const corrected = storeSecret("y".repeat(32));
+  await expect.poll(published, patient).toBe(corrected.forRouters);
 });
 
-test("it founds no ring before all agents had time to report theirs", async () => {
-  api.store.create("/api/v1/nodes", { metadata: { name: "recreated" } });
-  createNode("b");
+test("it stops acting while it cannot renew the Lease", async () => {
   running = controller.run();
-  await reported("the agents of recreated");
-  now += 15_000;
-  const before = api.requests.length;
-  await vi.waitUntil(() => api.requests.length > before + 4, { timeout: 20_000 });
-  expect(events.join()).not.toContain("admin-started");
-  now += 15_000;
-  await reported("admin-started");
-});
-
-test("it fills the ConfigMap again", async () => {
-  const path = "/api/v1/namespaces/weave/configmaps/weave-mesh";
-  const published = () => vi.waitUntil(() => api.store.get(path)["data"], { timeout: 20_000 });
-  running = controller.run();
-  const data = await published();
-  api.store.replace(path, { metadata: { name: "weave-mesh" } });
-  expect(await published()).toEqual(data);
-});
-
-test("it still ejects when it can admit no more keys", async () => {
-  for (const name of "abcde") createNode(name);
-  running = controller.run();
-  await reported("mesh-full");
-  api.store.delete("/api/v1/nodes/a");
-  await reported("node-ejected");
-});
-
-test("it leaves the mesh while it cannot renew the Lease", async () => {
-  createNode("a");
-  running = controller.run();
-  await reported("admin-started");
+  await reported("lease-taken");
   api.setAway(true);
   now += 20_000;
   await reported("lease-lost");
   api.setAway(false);
-  await reported("admin-started", 2);
+  await reported("lease-taken", 2);
 });
 
 test("the Lease has one holder, and passes on when it expired or was released", async () => {

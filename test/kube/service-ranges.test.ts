@@ -129,3 +129,16 @@ test("a ServiceCIDR that is added inside the range keeps new pods away until it 
   server.store.delete("/apis/networking.k8s.io/v1/servicecidrs/second");
   expect(await condition()).toContain("WeaveWorks");
 });
+
+test.each([
+  ["10.43.0.0/16", "10.32.0.0/12", "k3s server --cluster-cidr=10.32.0.0/12 --service-cidr=10.96.0.0/16"],
+  ["10.96.0.0/16", "10.200.0.0/16", "--set options.ipalloc-range=10.200.0.0/16"],
+])(
+  "with Services at %s a node does not join a mesh at %s, and names the flags that fit",
+  async (services, invitedRange, flags) => {
+    addRange("kubernetes", services);
+    parts.nodes.replace([{ metadata: { name: "n1" } }]);
+    const membership = { invitedRange, recoveryKey: () => undefined, hasNewToken: () => false };
+    await expect(enrol({ ...parts, membership })).rejects.toThrow(flags);
+  },
+);

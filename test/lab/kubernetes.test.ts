@@ -121,10 +121,10 @@ test("a single node becomes ready, and a host without a Node is refused although
 }, async () => {
   await createNode("h1");
   await networkWorks("h1");
-  expect((await lab.json<MembersView>("h1", "host", "ls")).admin).toBe(false);
+  const { members } = await lab.json<MembersView>("h1", "host", "ls");
+  expect(members).toMatchObject([{ name: "h1", state: "admin", cluster: "kubernetes" }]);
   const doctor = await lab.exec("h1", "weave", "doctor", "--verbose");
   expect(doctor.stdout).toMatch(/ok +peers/);
-  expect(doctor.stdout).not.toContain("weave-controller");
   await soon("h1 to refuse h3", async () => {
     const { router } = await lab.json<StatusView>("h3", "status");
     return router.excluded?.includes("waits for an admin") === true;
@@ -229,10 +229,10 @@ test("a controller on another host ejects a node that was deleted meanwhile, and
     const { connections } = await lab.json<StatusView>("h1", "status");
     return connections.some(({ name, path }) => name === "h3" && path === "fast");
   });
-  const owned = (await ownedBy("h3", "h1")) + (await ownedBy("weave-controller", "h1"));
+  const owned = (await ownedBy("h3", "h1")) + (await ownedBy("h2", "h1"));
   await ask("DELETE", "/api/v1/nodes/h3");
   controller = startController("h2");
-  await soon("the addresses of h3", async () => (await ownedBy("weave-controller", "h1")) === owned);
+  await soon("the addresses of h3", async () => (await ownedBy("h2", "h1")) === owned);
   expect(await statesOf("h3")).toEqual(["ejected"]);
   expect(await reaches("h1", pod)).toBe(false);
   await soon("its target to go", async () => (await lab.json<StatusView>("h1", "status")).targets.length === 1);
@@ -248,7 +248,7 @@ test("a node that returns joins with a new key", { timeout: 2 * patienceMs }, as
   await soon("h1 to reach its pod", () => reaches("h1", pod));
 });
 
-test("the controller's host is cut off: its successor takes that host's addresses", {
+test("the controller's host is cut off: its successor dismisses that admin, and takes its addresses", {
   timeout: 2 * patienceMs,
 }, async () => {
   expect(await ownedBy("h2", "h1")).toBeGreaterThan(0);
@@ -256,7 +256,7 @@ test("the controller's host is cut off: its successor takes that host's addresse
   await ask("DELETE", "/api/v1/nodes/h2");
   const former = controller;
   controller = startController("h3");
-  await soon("the successor", async () => controller.stderr().includes("admin-started"));
+  await soon("the successor", async () => controller.stderr().includes("lease-taken"));
   expect(former.stderr()).toMatch(/lease-lost.*waiting.*the Lease/s);
   await soon("the addresses of h2", async () => (await ownedBy("h2", "h1")) === 0);
   const { owners } = await lab.json<IpamView>("h1", "status", "ipam");

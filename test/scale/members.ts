@@ -1,5 +1,5 @@
 /** The members of a large mesh: its first host is the admin, and all others join with one token. */
-import { usesMax } from "../../api/members.ts";
+import { usesMax } from "../../api/defaults.ts";
 import { assert } from "../../base/assert.ts";
 import { seededRandom } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";

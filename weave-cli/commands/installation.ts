@@ -25,15 +25,15 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "kube-controller",
-    summary: "Run the admin of a Kubernetes cluster's mesh",
+    summary: "Keep a Kubernetes cluster's nodes in the mesh",
     details:
-      "The controller admits the router of each Node, ejects the routers of deleted Nodes, and takes their addresses back. The manifests in deploy/kubernetes run one for the cluster.",
+      "The controller has the router of each Node admitted, and those of deleted Nodes ejected. It acts through the router of its own node. The manifests in deploy/kubernetes run one for the cluster.",
     examples: [["kube-controller --reclaim-after 60", ""]],
   })
     .option("--server <URL>", "the API server (default: the pod's)")
     .option(
       "--secret-file <FILE>",
-      "derive the admin's keys from this file of at least 32 random characters",
+      "a token from weave invite --cluster, or at least 32 random characters to found a mesh",
       "/etc/weave-admin/secret",
     )
     .option("--reclaim-after <SECONDS>", "eject a router SECONDS after its Node object was deleted", "300")

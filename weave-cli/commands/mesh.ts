@@ -1,7 +1,7 @@
 /** Commands that start and stop the router, and change which hosts belong to the mesh. */
 
 import { type Command, Option } from "commander";
-import { defaultInvitation } from "../../api/defaults.ts";
+import { defaultInvitation, usesMax } from "../../api/defaults.ts";
 import { command, lazily, repeated } from "./command.ts";
 import { addLaunchFlags } from "./launch-flags.ts";
 
@@ -46,11 +46,15 @@ export function addCommands(program: Command): void {
       ["invite --uses 20 --expires 30d", "for hosts that are started automatically"],
       ["invite --uses 20 --ephemeral --expires 90d", "for up to 20 short-lived hosts at a time"],
       ["invite --network robots", "for a host that may use only the network robots"],
+      ["invite --cluster shop", "for all nodes of a Kubernetes cluster"],
       ["invite --connect 203.0.113.10", "for a public host, if all members are behind NATs"],
       ["invite --cancel 3f2a9c0b11de", "weave host ls shows the ID"],
     ],
   })
-    .option("--uses <COUNT>", "number of hosts that the token admits", String(defaultInvitation.uses))
+    .option(
+      "--uses <COUNT>",
+      `number of hosts that the token admits (default: ${defaultInvitation.uses}; for a cluster ${usesMax})`,
+    )
     .option("--network <NAME>", "confine the hosts to this network; weave is the default network; repeatable", repeated)
     .addOption(
       new Option("--ephemeral [TIME]", "eject a host that is gone for TIME; the token then admits another one").preset(
@@ -58,7 +62,10 @@ export function addCommands(program: Command): void {
       ),
     )
     .option("--cluster <NAME>", "invite the nodes of a Kubernetes cluster, which gets this name in the mesh")
-    .option("--expires <TIME>", "validity, such as 30m, 12h or 7d", `${defaultInvitation.hours}h`)
+    .option(
+      "--expires <TIME>",
+      `validity, such as 30m, 12h or 7d (default: ${defaultInvitation.hours}h; for a cluster no end)`,
+    )
     .option(
       "--address <HOST:PORT>",
       "address of any member that the new host can reach, or tls://NAME:443 (default: this host's addresses and, behind a NAT, those of public members); repeatable",

@@ -9,7 +9,7 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
-import { usesMax } from "../../api/members.ts";
+import { usesMax } from "../../api/defaults.ts";
 import { installation, isProgram } from "../../host/program.ts";
 import { runInBackground } from "../../host/run.ts";
 import { labError } from "./error.ts";

@@ -3,6 +3,9 @@ image: weave:latest
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# The token that `weave invite --cluster NAME` prints. Empty: the cluster founds a mesh with the Secret `controller.secret`.
+join: ""
+
 # Options of `weave launch` for all nodes; see `weave launch --help-all`.
 options:
   # The range of pod addresses. It must not overlap nodes or Services. For k3s: 10.42.0.0/16.
@@ -30,9 +33,9 @@ https:
   # A file on each node with further trusted CAs, for an https:// proxy.
   caFile: ""
 
-# The mesh's admin, which admits and ejects the nodes' routers.
+# The controller has the nodes' routers admitted and ejected.
 controller:
-  # A Secret in the release's namespace, with at least 32 random characters under the key `secret`.
+  # A Secret in the release's namespace, for use without `join`. Its key `secret` holds at least 32 random characters, or a token.
   secret: weave-admin
   # How long a Node must be gone before its router is ejected and its addresses return.
   reclaimAfterSeconds: 300

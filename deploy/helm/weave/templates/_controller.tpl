@@ -14,6 +14,6 @@ node-role.kubernetes.io/control-plane node-restriction.kubernetes.io/weave-contr
 {{- end -}}
 {{- end -}}
 {{- if and $nodes (not $isFound) -}}
-{{- fail (printf "the cluster has no control-plane node for weave's controller. Root on the controller's node can read the admin key, so choose a node that you trust: run `kubectl label node NODE %s=true`, or set controller.nodeSelector" (last $labels)) -}}
+{{- fail (printf "the cluster has no control-plane node for weave's controller. Root on the controller's node can read its Secret, so choose a node that you trust: run `kubectl label node NODE %s=true`, or set controller.nodeSelector" (last $labels)) -}}
 {{- end -}}
 {{- end -}}

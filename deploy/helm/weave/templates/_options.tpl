@@ -8,6 +8,10 @@
 {{- if .Values.secondary -}}{{- fail "services.offer needs weave as the pod network: set secondary=false" -}}{{- end -}}
 {{- $options = merge (dict) $options (dict "offer-services" .Values.services.domain) -}}
 {{- end -}}
+{{- /* A cluster that joins has the mesh's range. Only another range than the default is a choice of the user. */ -}}
+{{- if and .Values.join (eq (get $options "ipalloc-range") "10.32.0.0/12") -}}
+{{- $options = omit $options "ipalloc-range" -}}
+{{- end -}}
 {{- range $name, $value := $options -}}
 {{ $name }} = {{ $value }}{{ "\n" }}
 {{- end -}}

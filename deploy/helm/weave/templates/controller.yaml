@@ -12,7 +12,17 @@ metadata:
   name: weave-controller
   namespace: {{ .Release.Namespace }}
 ---
-# The mesh's admin. It admits the routers of Nodes, and ejects those of deleted Nodes.
+{{- with .Values.join }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: weave-join
+  namespace: {{ $.Release.Namespace }}
+stringData:
+  secret: {{ quote . }}
+---
+{{- end }}
+# It has the routers of Nodes admitted, and those of deleted Nodes ejected.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -27,7 +37,7 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: weave-controller }
-      annotations: { checksum/options: {{ include "weave.options" . | sha256sum }} }
+      annotations: { checksum/options: {{ print (include "weave.options" .) .Values.join | sha256sum }} }
     spec:
       serviceAccountName: weave-controller
       {{- with .Values.imagePullSecrets }}
@@ -38,9 +48,9 @@ spec:
       # It runs before there is a pod network. It listens on no port.
       hostNetwork: true
       terminationGracePeriodSeconds: 5
-      # Root on its node can read the admin secret, so the scheduler never chooses an arbitrary worker.
+      # Root on its node can read the Secret, so the scheduler never chooses an arbitrary worker. The node must have a router.
       nodeSelector:
-        {{- toYaml (merge (dict) .Values.controller.nodeSelector (dict "kubernetes.io/os" "linux")) | nindent 8 }}
+        {{- toYaml (merge (dict) .Values.controller.nodeSelector .Values.nodeSelector (dict "kubernetes.io/os" "linux")) | nindent 8 }}
       {{- if not .Values.controller.nodeSelector }}
       {{- include "weave.assertControllerNode" . }}
       # In a managed cluster, which has no control-plane nodes, give a node that you trust the second label.
@@ -79,8 +89,8 @@ spec:
             {{- end }}
           {{- end }}
           securityContext:
-            runAsUser: 65534
-            runAsGroup: 65534
+            # Only root may use the router's socket.
+            runAsUser: 0
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
@@ -89,8 +99,12 @@ spec:
           volumeMounts:
             - { name: config, mountPath: /etc/weave, readOnly: true }
             - { name: admin, mountPath: /etc/weave-admin, readOnly: true }
+            - { name: run, mountPath: /run/weave, readOnly: true }
       volumes:
+        - name: run
+          hostPath: { path: /run/weave, type: DirectoryOrCreate }
         - name: config
           configMap: { name: weave-config }
         - name: admin
-          secret: { secretName: {{ .Values.controller.secret }} }
+          # Optional, so that the controller starts without it and logs what to do.
+          secret: { secretName: {{ if .Values.join }}weave-join{{ else }}{{ .Values.controller.secret }}{{ end }}, optional: true }

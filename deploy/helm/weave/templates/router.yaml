@@ -38,15 +38,12 @@ spec:
         - name: router
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: [weave, launch, --foreground, --log-file=-, --kubernetes={{ if .Values.secondary }}secondary{{ else }}primary{{ end }}, --join=$(MESH)]
+          command: [weave, launch, --foreground, --log-file=-, --kubernetes={{ if .Values.secondary }}secondary{{ else }}primary{{ end }}, --join=/etc/weave-mesh/join]
           env:
             - name: NODE_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             # Empty: the other DaemonSet starts the datapath process.
             - { name: WEAVE_DATAPATH_UNIT, value: "" }
-            # Not a secret: it names the mesh and admits no host. The router starts after the controller has written it.
-            - name: MESH
-              valueFrom: { configMapKeyRef: { name: weave-mesh, key: join }}
             {{- if .Values.https.caFile }}
             - { name: NODE_EXTRA_CA_CERTS, value: /etc/weave-ca.pem }
             {{- end }}
@@ -76,6 +73,7 @@ spec:
             - { name: run, mountPath: /run/weave }
             - { name: state, mountPath: /var/lib/weave }
             - { name: config, mountPath: /etc/weave, readOnly: true }
+            - { name: mesh, mountPath: /etc/weave-mesh, readOnly: true }
             - { name: machine-id, mountPath: /etc/machine-id, readOnly: true }
             - { name: xtables-lock, mountPath: /run/xtables.lock }
             - { name: cni-bin, mountPath: /opt/cni/bin }
@@ -106,3 +104,7 @@ spec:
         {{- end }}
         - name: config
           configMap: { name: weave-config }
+        # Not a secret: it names the mesh and admits no host. The pod starts after the controller has written it. A file, because
+        # kubelet needs the API server to start a container with a variable from a ConfigMap.
+        - name: mesh
+          configMap: { name: weave-mesh, items: [{ key: join, path: join }] }

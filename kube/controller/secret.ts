@@ -1,0 +1,60 @@
+/** The controller's Secret: a token with which the cluster joins a mesh, or the recovery phrase of the mesh that it founds. */
+import { readFileSync } from "node:fs";
+import type { PeerKey } from "../../base/host-id.ts";
+import { realCrypto } from "../../crypto/primitives.ts";
+import { formatToken, invitationKeys, parseToken, shortId, tokenPrefix } from "../../mesh/members/invitation.ts";
+import { recoveryKeyOf } from "../../mesh/members/recovery-phrase.ts";
+import { kubeError } from "../error.ts";
+
+export interface Secret {
+  readonly text: string;
+  readonly recoveryKey: PeerKey;
+  /** The id of the token's invitation. Undefined: the text is the recovery phrase. */
+  readonly invitation: string | undefined;
+  /** The routers' value of `--join`. It names the mesh and its addresses, and admits no host. */
+  readonly forRouters: string;
+}
+
+export const newTokenAdvice =
+  "run `weave invite --cluster NAME` on an admin host, and `helm upgrade` with the value join that it prints";
+
+export const lostSecretAdvice = `Restore the Secret from your backup. To replace it: if the cluster joined its mesh, ${newTokenAdvice}. If it founded the mesh, run \`weave recover --new\` in one router's pod, run the command that it prints on all other hosts, and put the new recovery phrase into the Secret`;
+
+/** @throws KUBE_CONFIG_INVALID */
+export function readSecret(file: string): Secret {
+  let text: string;
+  try {
+    text = readFileSync(file, "utf8").trim();
+  } catch (error) {
+    throw invalid(
+      `cannot read the Secret (${(error as Error).message}). For a new mesh, create it: kubectl -n weave create secret generic weave-admin --from-literal=secret="$(head -c 32 /dev/urandom | base64)". Was it deleted? ${lostSecretAdvice}`,
+    );
+  }
+  return text.startsWith(tokenPrefix) ? tokenIn(text) : phraseIn(text);
+}
+
+function tokenIn(text: string): Secret {
+  const token = parseToken(text);
+  if (!token?.range || token.secret.length === 0)
+    throw invalid(`the token is incomplete, or is not for a cluster: ${newTokenAdvice}`);
+  return {
+    text,
+    recoveryKey: token.recoveryKey,
+    invitation: shortId(invitationKeys(realCrypto, token.secret).key),
+    forRouters: formatToken({ ...token, secret: new Uint8Array(0) }),
+  };
+}
+
+function phraseIn(text: string): Secret {
+  const recoveryKey = recoveryKeyOf(realCrypto, text)?.key;
+  if (recoveryKey === undefined)
+    throw invalid(
+      "the Secret is not a token, a recovery phrase, or at least 32 random characters. Create one with: head -c 32 /dev/urandom | base64",
+    );
+  const forRouters = formatToken({ recoveryKey, secret: new Uint8Array(0), addresses: [] });
+  return { text, recoveryKey, invitation: undefined, forRouters };
+}
+
+function invalid(message: string): Error {
+  return kubeError("KUBE_CONFIG_INVALID", message);
+}
