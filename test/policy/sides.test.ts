@@ -359,6 +359,9 @@ test("each side's policies protect only its own, and a verdict says which side d
   expect(home.policy.judge()?.(sides.home.web, sides.red.db, service)).toBe("unjudged");
   const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
   expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
+  const ofPods = { ...manifest, spec: ofRed };
+  expect((await home.policy.apply([ofPods])).applied).toMatchObject([{ selected: 0 }]);
+  expect(await red.open(sides.blue.web)).toBe("in,out");
   expect(await red.policy.status()).toMatchObject({
     policies: [],
     meshPolicies: [{ name: "closed" }],
