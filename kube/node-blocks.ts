@@ -4,14 +4,11 @@
  * node's addresses on the mesh are added to the rule; where `except` matches it, they are excepted, too. Pure.
  */
 
-import type { PeerObject, PolicyObject } from "../api/policy-types.ts";
+import { anonymousClient, type PeerObject, type PolicyObject } from "../api/policy-types.ts";
 import { parseIpOrPrefix, parsePrefix, prefixContains } from "../base/ip.ts";
 import type { Listener } from "./collection.ts";
 import type { NodeAddresses } from "./nodes.ts";
 import type { Named } from "./policy-objects.ts";
-
-/** In an `ipBlock` it stands for the anonymous clients of all nodes (decision 0128). No packet has this address. */
-const anonymousClient = "169.254.67.84";
 
 /** Policies on their way to `next`, with their blocks extended. */
 export class NodeBlocks implements Listener<Named<PolicyObject>> {

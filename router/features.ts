@@ -80,6 +80,7 @@ export function featuresOf(
     hasServices: config.isNode,
   });
   names.server.resolvers = () => routes.resolvers();
+  policy.services = () => routes.services();
   const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
       bridge: await bridgeTrouble(),

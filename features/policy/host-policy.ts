@@ -13,6 +13,7 @@ import type {
   PolicyVerdictView,
 } from "../../api/policy.ts";
 import { anonymousClient, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
+import { type Cidr, cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -68,6 +69,11 @@ export interface PolicyOptions {
   readonly rest: () => void;
 }
 
+interface Services {
+  readonly offers: readonly { readonly cluster: string; readonly network: Cidr }[];
+  readonly client: Cidr | undefined;
+}
+
 /** The policies' access to the kernel, beside `FeatureContext.kernel`. A simulator has its own. */
 const realKernel = () => ({
   enforcement: new Enforcement() as Pick<Enforcement, "enforce" | "align" | "doubt" | "counts">,
@@ -88,11 +94,8 @@ const restAfterMs: Millis = 2_000;
 export class HostPolicy {
   readonly name = "policy";
   readonly tasks: readonly Task[] = [{ everyMs: reportEveryMs, run: () => this.#reportAndRetry() }];
-  /** For verdicts: the cluster that offers a Service's address, and this node's anonymous client. Subnet routes set it. */
-  services: Readonly<{ clusterAt: Sides["serving"]; client(): string | undefined }> = {
-    clusterAt: () => undefined,
-    client: () => undefined,
-  };
+  /** For verdicts: the Service ranges that clusters offer, and this node's anonymous client. Subnet routes know them. */
+  services = (): Services => ({ offers: [], client: undefined });
   readonly #options: PolicyOptions;
   readonly #deps: PolicyDeps;
   /** From the Kubernetes agent, and from the mesh. A node enforces the first, and only explains the second. */
@@ -343,19 +346,26 @@ export class HostPolicy {
       if (entry?.kind !== "container" || entry.cluster === this.#objects.cluster) return undefined;
       return entry.cluster ?? this.#shared;
     };
-    return {
-      ...readHost(this.isOfKubernetes ? [] : this.#deps.endpoints.all()),
-      sides: { at, serving: this.services.clusterAt },
+    const { offers, client } = this.services();
+    const serving = (text: string) => {
+      const address = parseIpv4(text);
+      return offers.find(({ network }) => address !== undefined && cidrContains(network, address))?.cluster;
     };
+    const host = readHost(this.isOfKubernetes ? [] : this.#deps.endpoints.all());
+    // The client's address is on a device of the node, but has no exemption.
+    const addresses = host.addresses.filter((text) => client === undefined || text !== formatIpv4(client.address));
+    return { ...host, addresses, sides: { at, serving } };
   }
 
   #endsMeant(from: string, to: string): ReturnType<typeof endsMeant> {
-    const client = from === anonymousClient ? this.services.client() : from;
+    const source = this.isOfKubernetes ? "kubernetes" : "mesh";
+    if (from !== anonymousClient) return endsMeant(this.#objects, from, to, source);
+    const { client } = this.services();
     if (client === undefined)
       throw apiError("POLICY_POD_NOT_FOUND", "this host has no anonymous client. Use a node that offers Services", {
         pod: from,
       });
-    return endsMeant(this.#objects, client, to, this.isOfKubernetes ? "kubernetes" : "mesh");
+    return endsMeant(this.#objects, formatIpv4(client.address), to, source);
   }
 
   /** The part of `status` that needs no counters. */

@@ -30,11 +30,11 @@ import type { HostAddress } from "../containers/host-address.ts";
 import type { OfferedRoutes } from "../containers/offered-routes.ts";
 import type { FeatureContext } from "../feature.ts";
 import { Announcements } from "./announcements.ts";
-import { setAnonymousClient } from "./anonymous-client.ts";
+import { clientAddress, setAnonymousClient } from "./anonymous-client.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, probedOf, termToClaim } from "./election.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
-import { troubleOf } from "./offers.ts";
+import { isAccepted, troubleOf } from "./offers.ts";
 import { conflictOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
 import type { RoutedPod } from "./pod-routes.ts";
 import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
@@ -184,6 +184,12 @@ export class MeshRoutes {
           : [],
       ),
     );
+  }
+
+  /** The offers that count, and this node's anonymous client. */
+  services() {
+    const offers = this.announcements.offers(this.#deps.ipam().range).filter(isAccepted);
+    return { offers, client: clientAddress(this.#deps) };
   }
 
   close(): void {

@@ -196,8 +196,15 @@ test("a pod's policy sees the same client on the gateway and on another node, an
   const others = [await lab.hostAddress("h1"), ...addresses.map(ipOf)];
   await admit([{ podSelector: {} }, ...others.map((address) => ({ ipBlock: { cidr: `${address}/32` } }))]);
   expect(await seenByPods(inDocker("early"))).toEqual(["", ""]);
+  const explain = (host: string, from: string, to = "") =>
+    lab.exec(host, "weave", "policy", "explain", from, `${to}:80`);
+  const onHost = await explain("h1", "early", services.h2);
+  expect([onHost.status, onHost.stdout]).toEqual([4, expect.stringContaining("policy explain 169.254.67.84 POD:PORT")]);
+  const onNode = async () => (await explain("h2", "169.254.67.84", pods.get("h2")?.address)).status;
+  expect(await onNode()).toBe(1);
   await admit([{ ipBlock: { cidr: "169.254.67.84/32" } }]);
   expect(await seenByPods(inDocker("early"))).toEqual(await anonymous());
+  expect(await onNode()).toBe(0);
   await admit(undefined);
 });
 

@@ -329,9 +329,9 @@ test("a verdict on a Service leaves the decision to its cluster, which judges th
   const { home, red } = await mixedMesh();
   await home.run(honest);
   await red.run(honest, [], [guard(["Accept", ofHome], ["Deny", ofRed])]);
-  const clusterAt = (address: string) => (address === "10.96.0.5" ? "red" : undefined);
-  red.policy.services = { clusterAt, client: () => "10.40.0.8" };
-  home.policy.services = { clusterAt, client: () => undefined };
+  const offers = [{ cluster: "red", network: parseCidr("10.96.0.0/12")! }];
+  red.policy.services = () => ({ offers, client: parseCidr("10.40.0.8/32") });
+  home.policy.services = () => ({ offers, client: undefined });
   const undecided = { allowed: null, to: { otherSide: { cluster: "red", isService: true } } };
   for (const { policy } of [home, red])
     expect(policy.verdict(sides.home.web, "10.96.0.5", service)).toMatchObject(undecided);
