@@ -1,6 +1,6 @@
 /** `weave invite`, `recover`, and the work of `weave host`. */
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { WeaveClient } from "../api/client.ts";
 import { parseConfigFile } from "../api/config-file.ts";
@@ -192,7 +192,11 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
   if (options.new === true) {
     const key = await client.call("POST /v1/members/recovery-key");
     forgetPassword();
-    showRecoveryPhrase(await client.call("GET /v1/status"));
+    const status = await client.call("GET /v1/status");
+    const file = recoveryPhraseFile(status.router.stateDirectory);
+    // The pod of a cluster's controller has the router's socket, but not its files.
+    if (existsSync(file)) showRecoveryPhrase(status);
+    else note(`weave: the recovery phrase is in ${file} on ${status.router.name}`);
     print(
       { json },
       key,

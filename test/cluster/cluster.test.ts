@@ -6,6 +6,7 @@ import { describe, expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
 import type { IpamView } from "../../api/status.ts";
 import { until } from "../lab/mesh-lab.ts";
+import { adminTests } from "./admins.ts";
 import { cluster, manifests, nodes, outside, type Pod } from "./cluster.ts";
 import { root } from "./images.ts";
 import { metalLbTests } from "./metallb.ts";
@@ -17,11 +18,6 @@ const running = cluster();
 const { lab, kubectl, startKubectl, get, node, apply, restartApiServer } = running;
 const { install, addressOf, conditionOf, routerPodOf, statusOf } = running;
 const { webPods, ask, askAll } = webClient(running);
-
-async function controllerLogs(text: string): Promise<void> {
-  const log = () => kubectl("--namespace=weave", "logs", "deployment/weave-controller").catch(() => "");
-  await expect.poll(log, { timeout: 180_000, interval: 2_000 }).toContain(text);
-}
 
 test("without a control-plane node the controller runs nowhere, and Helm says what to do", async () => {
   const label = "node-restriction.kubernetes.io/weave-controller";
@@ -47,7 +43,7 @@ test("nodes become ready by the manifests and the Secret, and no router runs wit
 }, async () => {
   expect(await conditionOf("Ready")).toEqual(nodes.map(() => "False"));
   await kubectl("apply", `--filename=${manifests}`);
-  await controllerLogs("kubectl -n weave create secret generic weave-admin");
+  await expect.poll(running.controllerLog, { timeout: 180_000, interval: 2_000 }).toContain("create secret generic");
   const waiting = "--output=jsonpath={.items[*].status.containerStatuses[?(@.name=='router')].state.waiting.reason}";
   expect((await kubectl("--namespace=weave", "get", "pods", waiting)).split(" ")).toEqual(
     nodes.map(() => "ContainerCreating"),
@@ -242,3 +238,5 @@ test("a new controller ejects a deleted node, which comes back with a new key", 
 });
 
 describe("beside MetalLB", () => metalLbTests(running));
+
+describe("admins", () => adminTests(running));

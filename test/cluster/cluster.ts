@@ -20,6 +20,7 @@ const endMsMax = 300_000;
 
 export const nodes = ["h1", "h2", "h3"] as const;
 export const outside = "h4";
+export const secretText = "x".repeat(32);
 export const manifests = join(root, "deploy/kubernetes/weave.yaml");
 
 /** A host's on the lab's underlay. */
@@ -91,6 +92,8 @@ export interface Cluster {
   /** Each node's status of this condition. */
   readonly conditionOf: (type: string) => Promise<(string | undefined)[]>;
   readonly routerPodOf: (node: string) => Promise<string>;
+  /** Empty while it does not run. */
+  readonly controllerLog: () => Promise<string>;
   /** `weave status TOPIC` of a node's router (h1 when absent), parsed. */
   readonly statusOf: <View>(topic: string, node?: string) => Promise<View>;
 }
@@ -208,7 +211,7 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     async install(file = manifests) {
       // The Secret first: kubelet takes a minute to show a new one to a controller that runs.
       await kubectl("apply", `--filename=${join(root, "deploy/kubernetes/namespace.yaml")}`);
-      const secret = `--from-literal=secret=${"x".repeat(32)}`;
+      const secret = `--from-literal=secret=${secretText}`;
       await kubectl("--namespace=weave", "create", "secret", "generic", "weave-admin", secret);
       await kubectl("apply", `--filename=${file}`);
       await kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=600s");
@@ -216,6 +219,7 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     },
     conditionOf,
     routerPodOf,
+    controllerLog: () => kubectl("--namespace=weave", "logs", "deployment/weave-controller").catch(() => ""),
     async statusOf(topic, node = "h1") {
       const router = ["--namespace=weave", "exec", await routerPodOf(node), "--container=router"];
       const words = topic === "members" ? ["host", "ls"] : ["status", topic];
