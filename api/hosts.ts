@@ -8,8 +8,8 @@ export const HostView = v.object({
   id: v.string(),
   name: v.string(),
   path: about(
-    v.picklist(["self", "direct", "relayed", "tcp", "idle", "unreachable", "down", "controller"]),
-    "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs, but no packets arrive; down: nothing answers; controller: it has no containers.",
+    v.picklist(["self", "direct", "relayed", "tcp", "idle", "unreachable", "down"]),
+    "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs, but no packets arrive; down: nothing answers.",
   ),
   via: about(v.nullable(v.string()), "The relay."),
   encrypted: about(v.nullable(v.boolean()), "Null: there is no path."),

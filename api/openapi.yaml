@@ -591,10 +591,10 @@ paths:
                     id: {type: string}
                     name: {type: string}
                     path:
-                      enum: [self, direct, relayed, tcp, idle, unreachable, down, controller]
+                      enum: [self, direct, relayed, tcp, idle, unreachable, down]
                       type: string
                       description: "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs,
-                        but no packets arrive; down: nothing answers; controller: it has no containers."
+                        but no packets arrive; down: nothing answers."
                     via: {anyOf: [{type: string}, {type: "null"}], description: The relay.}
                     encrypted: {anyOf: [{type: boolean}, {type: "null"}], description: "Null: there is no path."}
                     rttMicros: {anyOf: [{type: number}, {type: "null"}]}

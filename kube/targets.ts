@@ -31,7 +31,7 @@ export const longHeadStartMs: Millis = 120_000;
 export const giveUpMs: Millis = 30_000;
 
 /** The first nodes, and the first ones with an ExternalIP: all others may be behind NATs. The mesh finds the rest by itself. */
-export function firstOf<One extends Dialled>(nodes: readonly One[]): readonly One[] {
+function firstOf<One extends Dialled>(nodes: readonly One[]): readonly One[] {
   const withExternal = nodes.filter(({ external }) => external.length > 0);
   return [...new Set([...nodes.slice(0, dialledMax), ...withExternal.slice(0, externalMin)])];
 }

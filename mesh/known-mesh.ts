@@ -28,7 +28,7 @@ import { LinkGraph } from "./routes/link-graph.ts";
 import { Routes } from "./routes/routes.ts";
 import { deltasOf, type MergeOutcome, type News, peersMax, Topology } from "./topology.ts";
 import { topologyViewOf } from "./topology-view.ts";
-import { decodeTopologyDelta, noPort } from "./wire.ts";
+import { decodeTopologyDelta } from "./wire.ts";
 
 /** Durable: the record of a peer, by its key. */
 export const rememberedPrefix = "mesh/peer/";
@@ -150,8 +150,7 @@ export class KnownMesh {
    */
   others(): ReadonlySet<PeerKey> {
     const known = new Set<PeerKey>([...this.own.linkedPeers, ...this.topology.proven]);
-    for (const record of this.topology.records.values())
-      if (record.withdrawn || record.port === noPort) known.delete(record.key);
+    for (const record of this.topology.records.values()) if (record.withdrawn) known.delete(record.key);
     for (const peer of known) if (!this.#isMember(peer)) known.delete(peer);
     known.delete(this.#self);
     return known;
@@ -182,7 +181,6 @@ export class KnownMesh {
   /** Where `peer` may listen: where we saw it ourselves, then where others see it. */
   locate(peer: PeerKey): readonly Endpoint[] {
     const record = this.topology.records.get(peer);
-    if (record?.port === noPort) return [];
     const own = this.own.remoteOf(peer);
     const ownSight = own === undefined ? undefined : parseHostPort(linkAddress(own), record?.port ?? this.#defaultPort);
     const sighted = record ? candidateEndpoints(this.topology.records, record, this.#self) : [];

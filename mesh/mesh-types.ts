@@ -157,8 +157,6 @@ export interface PeerView {
   readonly reachable: boolean;
   /** The control connections to it were lost, but its datapath answers, or did within the restart window. */
   readonly stale: boolean;
-  /** It has no port and no datapath. */
-  readonly isControlOnly?: boolean;
   /** It relays no packets of other hosts. */
   readonly isStub?: boolean;
   /** The endpoint of its UDP port: as we see it if we have or had a control connection, else as its neighbours report it. */

@@ -11,7 +11,6 @@ import type { OwnRecord } from "./own-record.ts";
 import { sightedUnderlay, throughMapping } from "./peer-endpoints.ts";
 import { linksOf, type PeerRecord } from "./peer-record.ts";
 import type { Routes } from "./routes/routes.ts";
-import { noPort } from "./wire.ts";
 
 export interface ViewSources {
   readonly self: PeerKey;
@@ -52,7 +51,7 @@ class RecordView implements PeerView {
     // A new connection by datagrams counts for routes only when both records list it. Frames must pass meanwhile.
     const isUnlisted = !this.reachable && sources.active.get(record.key)?.isTcp === false;
     this.stale = sources.own.isStale(record.key) || isUnlisted;
-    this.#isUnderlayKnown = isSelf || this.isControlOnly;
+    this.#isUnderlayKnown = isSelf;
   }
 
   get key(): PeerKey {
@@ -69,10 +68,6 @@ class RecordView implements PeerView {
 
   get shortId(): number {
     return this.#record.shortId;
-  }
-
-  get isControlOnly(): boolean {
-    return this.#record.port === noPort;
   }
 
   get isStub(): boolean {

@@ -357,9 +357,6 @@ export function decodeTargetList(bytes: Uint8Array): Result<readonly string[]> {
   return decoded.value.targets.length > targetsMax ? failed("targets") : ok(decoded.value.targets);
 }
 
-/** The port of a peer that only dials and has no datapath, such as the Kubernetes controller. */
-export const noPort = 0;
-
 export function isPort(port: number): boolean {
-  return Number.isInteger(port) && port >= noPort && port <= 65_535;
+  return Number.isInteger(port) && port >= 1 && port <= 65_535;
 }

@@ -37,18 +37,3 @@ test.each([true, false])("a neighbour's entry says whether we dialled it: %s", (
   const linked = { ...view, peers: new Map([...view.peers, [self, own]]) };
   expect(overlayOf(linked, unconfined, overlayOf(view, unconfined))?.peers).toMatchObject([{ outbound }]);
 });
-
-test("a peer without a datapath gets no session and no broadcast", () => {
-  const { peers, routes } = viewWith(false);
-  const controlOnly = { ...(peers.get(neighbour) as PeerView), isControlOnly: true };
-  const overlay = overlayOf(
-    {
-      self,
-      peers: new Map([...peers, [neighbour, controlOnly]]),
-      routes: { ...routes, broadcastHops: () => [neighbour] },
-    },
-    unconfined,
-  );
-  expect(overlay?.peers).toEqual([]);
-  expect(overlay?.floods).toEqual(new Map([[self, []]]));
-});

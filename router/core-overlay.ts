@@ -29,21 +29,19 @@ export function overlayOf(
   before?: OverlayInput,
 ): OverlayInput | undefined {
   const self = view.peers.get(view.self);
-  if (!self || self.isControlOnly) return undefined;
+  if (!self) return undefined;
   const known = new Map(before?.peers.map((peer) => [peer.key, peer]));
   const links = new Map(self.connections.map((link) => [link.peer, link]));
-  const hasDatapath = (key: PeerKey) => !view.peers.get(key)?.isControlOnly;
-  const withDatapath = (hops: readonly PeerKey[]) => (hops.every(hasDatapath) ? hops : hops.filter(hasDatapath));
   const peers: OverlayPeer[] = [];
   const floods = new Map<PeerKey, readonly PeerKey[]>();
   for (const peer of view.peers.values()) {
-    if (!isPresent(peer) || peer.isControlOnly) continue;
-    const hops = withDatapath(view.routes.broadcastHops(peer.key));
+    if (!isPresent(peer)) continue;
+    const hops = view.routes.broadcastHops(peer.key);
     const hopsBefore = before?.floods.get(peer.key);
     floods.set(peer.key, hopsBefore && areSameItems(hopsBefore, hops) ? hopsBefore : hops);
     if (peer.key === view.self) continue;
     const networks = confinementOf(peer.key)?.map(({ number }) => number);
-    const made = overlayPeer(peer, withDatapath(view.routes.nextHops(peer.key)), networks, links.get(peer.key));
+    const made = overlayPeer(peer, view.routes.nextHops(peer.key), networks, links.get(peer.key));
     const there = known.get(peer.key);
     peers.push(there && isSamePeer(there, made) ? there : made);
   }

@@ -54,14 +54,14 @@ export function hostsText(hosts: readonly HostView[]): string {
   const label = hostLabels(hosts);
   const rows = hosts.map((host) => {
     const { path, address, exposed, encrypted, containers } = host;
-    const missing = exposed === null && path !== "down" && path !== "controller" ? "?" : "-";
+    const missing = exposed === null && path !== "down" ? "?" : "-";
     return [
       label(host),
       address === null ? missing : `${address}${exposed ? " (exposed)" : ""}`,
       pathText(host),
       encrypted === null ? "-" : encrypted ? "yes" : "NO",
       roundTrip(host.rttMicros),
-      path === "controller" ? "-" : String(containers),
+      String(containers),
     ];
   });
   return table([["HOST", "ADDRESS", "PATH", "ENCRYPTED", "ROUND TRIP", "CONTAINERS"], ...rows]);

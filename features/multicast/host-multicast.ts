@@ -80,7 +80,7 @@ export class HostMulticast implements Feature {
       return network === undefined ? [] : [{ network, group, port }];
     });
     const hosts = [...(this.#deps.datapath.isRouted() ? [] : (this.#deps.peers()?.values() ?? []))]
-      .filter(({ reachable, stale, isControlOnly }) => (reachable || stale) && isControlOnly !== true)
+      .filter(({ reachable, stale }) => reachable || stale)
       .map(({ key, id, name }) => ({
         id,
         name,

@@ -8,7 +8,6 @@ import type { Endpoint } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionId, MeshOutput } from "../mesh-types.ts";
-import { noPort } from "../wire.ts";
 import type { Connection } from "./connection.ts";
 
 const firstAfterMs = 10_000;
@@ -79,7 +78,7 @@ export class ReachabilityCheck {
   #dialNext(now: Millis): readonly MeshOutput[] {
     for (const [peer, neighbour] of this.#neighbours) {
       const { outbound, activeSince, remoteEndpoint, hello } = neighbour;
-      if (outbound || !neighbour.isTcp || neighbour.isTunnelled || !hello || hello.port === noPort) continue;
+      if (outbound || !neighbour.isTcp || neighbour.isTunnelled || !hello) continue;
       if (now < (this.#dueAt.get(neighbour) ?? activeSince + firstAfterMs)) continue;
       this.#dial = { id: this.#nextId--, neighbour, until: now + timeoutMs + neighbour.marginMs };
       const endpoint = this.#listensAt(peer, { host: remoteEndpoint.host, port: hello.port });

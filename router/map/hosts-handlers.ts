@@ -50,13 +50,11 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
     },
     "GET /v1/hosts/containers": () => {
       const [status, containers] = [drive.status(), parts.containers()];
-      return listedHosts(status)
-        .filter(([key]) => !status.mesh.peers.get(key)?.isControlOnly)
-        .map(([key, named]) => ({
-          ...named,
-          connected: isConnected(status, key),
-          containers: containers.get(key) ?? [],
-        }));
+      return listedHosts(status).map(([key, named]) => ({
+        ...named,
+        connected: isConnected(status, key),
+        containers: containers.get(key) ?? [],
+      }));
     },
   };
 }

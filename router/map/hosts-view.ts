@@ -80,9 +80,7 @@ function dependentsIn(
   silent: readonly PeerKey[],
 ): (host: PeerKey) => HostView["dependents"] {
   const { peers, key: self } = status.mesh;
-  const hosts = listedHosts(status).filter(
-    ([key]) => isConnected(status, key) && !silent.includes(key) && !peers.get(key)?.isControlOnly,
-  );
+  const hosts = listedHosts(status).filter(([key]) => isConnected(status, key) && !silent.includes(key));
   const neighbours = new Map(hosts.map(([key]) => [key, new Set<PeerKey>()]));
   const join = (one: PeerKey, other: PeerKey | undefined) => {
     if (other === undefined || !neighbours.has(one) || !neighbours.has(other)) return;
@@ -109,6 +107,5 @@ function dependentsIn(
 
 function withoutPath(status: RouterStatus, key: PeerKey, measured: HostPath | undefined): HostView["path"] {
   if (key === status.mesh.key) return "self";
-  if (status.mesh.peers.get(key)?.isControlOnly) return "controller";
   return measured?.path ?? "idle";
 }

@@ -80,7 +80,6 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
   const connected = new Set(
     mesh.connections.flatMap(({ state, peer }) => (state === "established" && peer !== undefined ? [peer] : [])),
   );
-  for (const peer of connected) if (mesh.peers.get(peer)?.isControlOnly) connected.delete(peer);
   if (connected.size === 0) return { name, ok: true, detail: "no other host is connected" };
   const working = datapath.peers.filter(
     ({ key, candidates }) => connected.has(key) && candidates.some(({ state }) => state === "in-use"),

@@ -37,7 +37,6 @@ export function traceView(status: RouterStatus, { now, host, bridgeTrouble }: Qu
   });
   if (bridgeTrouble !== undefined) return none(bridgeTrouble);
   if (host === status.mesh.key) return { ...known, path: "local", sentence: "packets stay on this host" };
-  if (status.mesh.peers.get(host)?.isControlOnly) return none(`${name} has no containers and carries no packets`);
   if (seen === undefined) return none(`${name} is unreachable: no control connection leads to it`);
   const next = pathTo(seen).path;
   const last = candidates.find(({ state }) => state === "in-use");

@@ -212,15 +212,13 @@ async function probed(client: WeaveClient, host: string): Promise<TraceView> {
 }
 
 async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshFacts> {
-  // The Kubernetes controller has no port to probe.
-  const withoutDatapath = new Set(status.peers.filter(({ underlay }) => underlay === null).map(({ id }) => id));
   const connected = [
     ...new Set(status.connections.flatMap(({ state, id }) => (state === "established" && id !== null ? [id] : []))),
-  ].filter((name) => !withoutDatapath.has(name));
+  ];
   // Hosts without a connection, such as two behind NATs, may need a relay. It is only a problem if they have no path at all.
   const reachable = new Set(status.peers.filter((peer) => peer.reachable && !peer.stale).map(({ id }) => id));
   const pathless = status.datapath.peers.flatMap(({ id, path }) =>
-    path === "none" && reachable.has(id) && !withoutDatapath.has(id) && !connected.includes(id) ? id : [],
+    path === "none" && reachable.has(id) && !connected.includes(id) ? id : [],
   );
   const names = [...connected, ...pathless].slice(0, probedMax);
   const inTurn = atMost(probesAtOnce);

@@ -77,7 +77,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
 function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
   if (hosts === undefined) return [];
   const texts = dependenceTexts(hosts);
-  const silent = hosts.filter(({ connected, ready, path }) => connected && ready === null && path !== "controller");
+  const silent = hosts.filter(({ connected, ready }) => connected && ready === null);
   const proviso = silent.length === 0 ? "" : `; the paths of ${plural(silent.length, "host")} are unknown`;
   if (texts.length === 0) return [ok("single-host", `no two hosts depend on a single other host${proviso}`)];
   const next = `forward TCP and UDP port ${status.router.port} to one host of each pair, or add a second host that both can reach`;
