@@ -150,6 +150,6 @@ export const NodeRequest = v.object({ ...node, cluster: word });
 
 export const VouchRequest = v.object({
   ...node,
-  token: about(word, "From `weave invite --cluster`."),
+  token: about(word, "From `weave invite --cluster NAME`."),
   ejects: v.optional(about(v.boolean(), "Ask for the node's ejection, and not for its admission."), false),
 });

@@ -368,7 +368,11 @@ paths:
               properties:
                 key: {type: string, pattern: "^[0-9a-f]{64}$", description: The key of the node's router.}
                 name: {type: string, minLength: 1, maxLength: 4096, description: The name of its Node.}
-                token: {type: string, minLength: 1, maxLength: 4096, description: From `weave invite --cluster`.}
+                token:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: From `weave invite --cluster NAME`.
                 ejects:
                   type: boolean
                   description: Ask for the node's ejection, and not for its admission.

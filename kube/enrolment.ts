@@ -3,10 +3,17 @@
  * ejected while its Node was gone is reset, and kubelet starts it again with a new key.
  */
 
+import { createHash } from "node:crypto";
+import type { PeerKey } from "../base/host-id.ts";
 import { kubeError } from "./error.ts";
-import { meshIdAnnotation, meshIdOf, routerKeyAnnotation } from "./nodes.ts";
+import { meshIdAnnotation, routerKeyAnnotation } from "./nodes.ts";
 import { rangeRefusal, serviceRanges } from "./service-ranges.ts";
 import type { Parts, Progress } from "./surroundings.ts";
+
+/** The value of `meshIdAnnotation`. A hash, because the recovery key's public half opens a handshake. */
+export function meshIdOf(recoveryKey: PeerKey): string {
+  return createHash("sha256").update(`weave mesh id\0${recoveryKey}`).digest("hex").slice(0, 16);
+}
 
 /** @throws KUBE_CONFIG_INVALID, and as `ApiServer` */
 export async function enrol(parts: Parts): Promise<Progress> {

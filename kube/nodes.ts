@@ -1,6 +1,5 @@
 /** The cluster's nodes as the agent and the controller need them, kept by a watch. */
 
-import { createHash } from "node:crypto";
 import type { Labels } from "../api/policy-types.ts";
 import { type PeerKey, parsePeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
@@ -23,7 +22,7 @@ export const meshAddresses = "weave/mesh-addresses";
 export const serviceClientAnnotation = "weave/service-client";
 /** The public key of the node's router, which the controller admits. */
 export const routerKeyAnnotation = "weave/router-key";
-/** The mesh of the node's router (`meshIdOf`); empty until the router has the address ring. */
+/** The mesh of the node's router (enrolment.ts); empty until the router has the address ring. */
 export const meshIdAnnotation = "weave/mesh-id";
 
 /** The InternalIPs that are on the mesh, with commas. The controller writes both in one request. */
@@ -63,11 +62,6 @@ export interface NodeFacts extends NodeAddresses {
 const addressesMax = 4;
 /** Enough for a gateway and some exposed addresses, in both families. */
 export const meshAddressesMax = 32;
-
-/** A hash, because the recovery key's public half opens a handshake. */
-export function meshIdOf(recoveryKey: PeerKey): string {
-  return createHash("sha256").update(`weave mesh id\0${recoveryKey}`).digest("hex").slice(0, 16);
-}
 
 const namedMax = 10;
 

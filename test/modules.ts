@@ -173,7 +173,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "api-server.ts": ["node:http", "node:https", "node:tls"],
       "collection.ts": [],
       "dialling.ts": ["node:fs", "node:path"],
-      "enrolment.ts": [],
+      "enrolment.ts": ["node:crypto"],
       "host-network.ts": ["node:fs"],
       "pods.ts": [],
       "policies.ts": [],
@@ -184,8 +184,8 @@ export const modules: Readonly<Record<string, Module>> = {
     },
   },
   "kube/controller": {
-    job: "the admin of a cluster's mesh: admits and ejects the routers of Nodes",
-    imports: ["base", "crypto", "mesh/members", "mesh", "api", "kube", "router/status", "router"],
+    job: "has the routers of Nodes admitted and ejected, and writes to Nodes",
+    imports: ["base", "crypto", "mesh/members", "api", "kube", "router"],
   },
   "router/status": {
     job: "answers of `weave status`, `weave trace` and `weave ipam`",

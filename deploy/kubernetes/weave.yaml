@@ -309,7 +309,7 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: weave-controller }
-      annotations: { checksum/options: ab67ac983794e1339e1f6465a296b63d5971965eef0302f1a477d48805767e87 }
+      annotations: { checksum/join: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855 }
     spec:
       serviceAccountName: weave-controller
       priorityClassName: system-cluster-critical
@@ -353,14 +353,11 @@ spec:
               cpu: 10m
               memory: 120Mi
           volumeMounts:
-            - { name: config, mountPath: /etc/weave, readOnly: true }
             - { name: admin, mountPath: /etc/weave-admin, readOnly: true }
             - { name: run, mountPath: /run/weave, readOnly: true }
       volumes:
         - name: run
           hostPath: { path: /run/weave, type: DirectoryOrCreate }
-        - name: config
-          configMap: { name: weave-config }
         - name: admin
           # Optional, so that the controller starts without it and logs what to do.
           secret: { secretName: weave-admin, optional: true }
@@ -440,4 +437,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum d7794faa02cbfffa94264f313dfabcbabb1228af7c4d20803e32ab0115825411
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum f8a674b5007d97447ad0bf4bb5a474bc556cb47c98a46b0b9cf7aef91c77d20a

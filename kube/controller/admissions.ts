@@ -29,7 +29,7 @@ export interface AdmissionsOptions {
   readonly report: (event: EventOutput) => void;
 }
 
-/** What the controller waits for; undefined: nothing. */
+/** The thing for which the controller waits; undefined: nothing. */
 type Awaited = string | undefined;
 
 /** The cluster and the mesh at one moment. */
@@ -51,7 +51,7 @@ export class Admissions {
   readonly #config: MeshConfig;
   readonly #departures: Departures;
   #withoutRingSince: Millis | undefined;
-  /** Of the cluster's keys in the last round. */
+  /** The states of the cluster's keys in the last round. */
   #states: ReadonlyMap<string, MemberView["state"]> | undefined;
 
   constructor(options: AdmissionsOptions, config: MeshConfig) {

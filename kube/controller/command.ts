@@ -1,8 +1,7 @@
-/** `weave kube-controller`. It reads the routers' configuration file for the log level. */
+/** `weave kube-controller`. */
 import { WeaveClient } from "../../api/client.ts";
 import { invalidSetting } from "../../api/config-file.ts";
 import { parseIp } from "../../base/ip.ts";
-import { readConfig } from "../../router/config/config.ts";
 import { openLog } from "../../router/log.ts";
 import { ApiServer } from "../api-server.ts";
 import { accessOfPod, namespaceOfPod } from "../service-account.ts";
@@ -24,8 +23,7 @@ export async function kubeController(options: KubeControllerOptions): Promise<vo
   const { server, secretFile, reclaimAfter, routers, sites } = options;
   if (!/^\d{1,7}$/.test(reclaimAfter))
     throw invalidSetting("--reclaim-after", `${JSON.stringify(reclaimAfter)} is not a number of seconds`);
-  const config = readConfig({ arguments: [], environment: {} });
-  const log = openLog({ file: undefined, level: config.logLevel, echo: true });
+  const log = openLog({ file: undefined, level: "info", echo: true });
   const controller = new Controller({
     secret: () => readSecret(secretFile),
     router: new WeaveClient(),

@@ -1,8 +1,9 @@
 /** The ConfigMap `weave-mesh`: the routers' token, and the key with which the cluster began. */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { ApiServer } from "../api-server.ts";
+import { meshIdOf } from "../enrolment.ts";
 import { kubeError } from "../error.ts";
-import { meshIdOf, type NodeFacts, namesOf } from "../nodes.ts";
+import { type NodeFacts, namesOf } from "../nodes.ts";
 import type { ConfigMap } from "../objects.ts";
 import { lostSecretAdvice, type Secret } from "./secret.ts";
 

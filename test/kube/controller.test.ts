@@ -9,7 +9,7 @@ import { ApiServer } from "../../kube/api-server.ts";
 import { Controller } from "../../kube/controller/controller.ts";
 import { ControllerLease } from "../../kube/controller/lease.ts";
 import { readSecret } from "../../kube/controller/secret.ts";
-import { meshIdOf } from "../../kube/nodes.ts";
+import { meshIdOf } from "../../kube/enrolment.ts";
 import { formatToken, parseToken } from "../../mesh/members/invitation.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 

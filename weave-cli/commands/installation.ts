@@ -33,7 +33,7 @@ export function addCommands(program: Command): void {
     .option("--server <URL>", "the API server (default: the pod's)")
     .option(
       "--secret-file <FILE>",
-      "a token from weave invite --cluster, or at least 32 random characters to found a mesh",
+      "a token from weave invite --cluster NAME, or at least 32 random characters to found a mesh",
       "/etc/weave-admin/secret",
     )
     .option("--reclaim-after <SECONDS>", "eject a router SECONDS after its Node object was deleted", "300")

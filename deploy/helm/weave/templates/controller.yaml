@@ -37,7 +37,7 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: weave-controller }
-      annotations: { checksum/options: {{ print (include "weave.options" .) .Values.join | sha256sum }} }
+      annotations: { checksum/join: {{ sha256sum .Values.join }} }
     spec:
       serviceAccountName: weave-controller
       {{- with .Values.imagePullSecrets }}
@@ -97,14 +97,11 @@ spec:
           resources:
             {{- toYaml .Values.resources.controller | nindent 12 }}
           volumeMounts:
-            - { name: config, mountPath: /etc/weave, readOnly: true }
             - { name: admin, mountPath: /etc/weave-admin, readOnly: true }
             - { name: run, mountPath: /run/weave, readOnly: true }
       volumes:
         - name: run
           hostPath: { path: /run/weave, type: DirectoryOrCreate }
-        - name: config
-          configMap: { name: weave-config }
         - name: admin
           # Optional, so that the controller starts without it and logs what to do.
           secret: { secretName: {{ if .Values.join }}weave-join{{ else }}{{ .Values.controller.secret }}{{ end }}, optional: true }
