@@ -5,6 +5,7 @@
 
 import type { Table, Whole } from "../../features/policy/compiler/rule-set.ts";
 import { readIp } from "../../features/policy/objects/ip.ts";
+import { clientDevice } from "../../host/network-devices.ts";
 import type { Interval, Rule, Statement, Value, VerdictStatement } from "../../host/nftables/rules.ts";
 import type { Probe } from "./judge.ts";
 
@@ -51,6 +52,8 @@ function matches(rules: Whole, probe: Probe, statement: Extract<Statement, { rea
   if (match === "meta oif" && operand === 0) return operator === "!=";
   // And it comes from a bridge of the mesh.
   if (match === "iifname") return operator === "==";
+  // It is not on its way through the anonymous client.
+  if (match === "oifname" && operand === clientDevice) return operator === "!=";
   if (operator !== "==") throw new Error(unknown(statement));
   if (match === "ct state") return [operand].flat().includes("new");
   if (match === "icmpv6 type") return false;
