@@ -71,6 +71,10 @@ test("only the controller has the Secret, and it can write nothing but the Nodes
   ]);
 });
 
+test("no container has a variable from a ConfigMap, for which kubelet needs the API server at each start", () => {
+  expect(JSON.stringify(manifests)).not.toMatch(/configMap(Key)?Ref/);
+});
+
 test("the agent's token allows what the agent asks for, and no more", { timeout: 30_000 }, async () => {
   const server = await startApiServer();
   const folder = mkdtempSync(join(tmpdir(), "weave-manifests-"));

@@ -21,7 +21,7 @@ interface Container {
 interface Variable {
   readonly name: string;
   readonly value?: string;
-  readonly valueFrom?: { readonly fieldRef?: object; readonly configMapKeyRef?: object };
+  readonly valueFrom?: { readonly fieldRef?: object };
 }
 
 interface SecurityContext {
@@ -89,8 +89,7 @@ export async function startContainer(lab: MeshLab, node: Node, name: string): Pr
     ...(container.env ?? []).map((variable) => `--env=${variable.name}=${textOf(variable, node)}`),
     ...(await mountsOf(pod, container, node)),
   ];
-  const command = container.command.map((word) => word.replace("$(MESH)", node.mesh));
-  await lab.ok(node.host, "podman", "run", ...words, "--rootfs", `${node.image}:O`, ...command);
+  await lab.ok(node.host, "podman", "run", ...words, "--rootfs", `${node.image}:O`, ...container.command);
 }
 
 function rightsOf({
@@ -109,9 +108,8 @@ function rightsOf({
   ];
 }
 
-function textOf({ value = "", valueFrom }: Variable, { host, mesh }: Node): string {
-  if (valueFrom?.fieldRef !== undefined) return host;
-  return valueFrom?.configMapKeyRef === undefined ? value : mesh;
+function textOf({ value = "", valueFrom }: Variable, { host }: Node): string {
+  return valueFrom?.fieldRef === undefined ? value : host;
 }
 
 async function mountsOf(pod: PodSpec, container: Container, node: Node): Promise<readonly string[]> {
@@ -135,7 +133,7 @@ async function made({ path, type }: { readonly path: string; readonly type: stri
 
 /** A ConfigMap's, as kubelet lays them out. */
 async function filesOf(configMap: string | undefined, node: Node): Promise<string> {
-  const { data = {} } = manifests.find(
+  const { data = { join: node.mesh } } = manifests.find(
     ({ kind, metadata }) => kind === "ConfigMap" && metadata.name === configMap,
   ) as Manifest & {
     readonly data?: Readonly<Record<string, string>>;
