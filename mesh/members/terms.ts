@@ -42,7 +42,7 @@ function stricter(a: Terms, b: Terms): Terms {
     networks: a.networks?.filter(isInB) ?? b.networks,
     ephemeralSeconds: times.length > 0 ? Math.min(...times) : undefined,
     // Sorted, so that all hosts choose the same name whatever the order of the records.
-    cluster: [a.cluster, b.cluster].toSorted()[0],
+    cluster: [a, b].flatMap(({ cluster }) => cluster ?? []).toSorted()[0],
   };
 }
 

@@ -93,7 +93,9 @@ test(
     const { invitations } = await lab.client("h1").call("GET /v1/members");
     await lab.ok("h1", "weave", "invite", `--cancel=${invitations.find(({ cluster }) => cluster)?.id}`);
     await ask("DELETE", "/api/v1/nodes/node-h3");
-    await expect.poll(controller.stderr, patient).toContain("run `weave invite --cluster shop` on an admin host");
+    await expect
+      .poll(() => controller.stderr(), patient)
+      .toContain("run `weave invite --cluster shop` on an admin host");
     expect(await members()).toContain("node-h3 member shop");
     await invite();
     await expect.poll(members, patient).toEqual(["node-h2 member shop", "node-h3 ejected shop"]);
@@ -112,6 +114,6 @@ test("a second cluster with the same token admits and ejects nothing", limit, as
   await createNode("node-h3");
   const flags = [`--server=${server}`, `--secret-file=${join(folder, "secret")}`, "--reclaim-after=0"];
   controller = lab.start("h3", "weave", "kube-controller", ...flags);
-  await expect.poll(controller.stderr, patient).toContain("another cluster uses this token: node-h2");
+  await expect.poll(() => controller.stderr(), patient).toContain("another cluster uses this token: node-h2");
   expect(await members()).toContain("node-h2 member shop");
 });
