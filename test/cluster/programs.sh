@@ -1,5 +1,5 @@
 #!/bin/sh
-# programs.sh: installs one version of Kubernetes and an etcd in build/kubernetes. With micromamba they come from conda-forge within
+# programs.sh: installs one version of Kubernetes, an etcd and CoreDNS in build/kubernetes. With micromamba they come from conda-forge within
 # seconds. Without it Go builds them from their modules, which takes ten to thirty minutes the first time.
 set -eu
 cd "$(dirname "$0")/../.."
@@ -7,6 +7,13 @@ version=$(cat test/cluster/version)
 programs="etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy"
 
 target=$PWD/build/kubernetes
+if [ ! -x "$target/coredns/bin/coredns" ]; then
+  if command -v micromamba >/dev/null; then
+    micromamba create -y -q -p "$target/coredns" -c conda-forge coredns=1.8.4 >&2
+  else
+    echo "mesh.test.ts will fail without CoreDNS: install micromamba, or put a static CoreDNS at $target/coredns/bin/coredns" >&2
+  fi
+fi
 [ "$(cat "$target/version" 2>/dev/null)" != "$version" ] || exit 0
 mkdir -p "$target"
 if command -v micromamba >/dev/null; then

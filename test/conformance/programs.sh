@@ -11,8 +11,4 @@ packages="bind9-dnsutils crun netcat-openbsd wget"
 if [ "$(dpkg-query --status $packages 2>/dev/null | grep -c '^Status: install ok installed')" != "$(echo $packages | wc -w)" ]; then
   apt-get install -y --no-install-recommends $packages >&2
 fi
-if [ ! -x build/kubernetes/coredns/bin/coredns ]; then
-  echo "installing CoreDNS" >&2
-  micromamba create -y -q -p "$PWD/build/kubernetes/coredns" -c conda-forge coredns=1.8.4 >&2
-fi
 sh test/cluster/go-build.sh e2e.test ginkgo agnhost agnhost-front regression-issue-74839
