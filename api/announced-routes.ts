@@ -4,6 +4,8 @@ import { about, done, ipv4, type Json, subnet, word } from "./schema.ts";
 
 const network = about(word, "An IPv4 network such as `192.168.5.0/24`, or `default`.");
 
+/** The defaults of kubeadm and of k3s. An offer of other addresses needs an approval. */
+export const usualServiceRanges: readonly string[] = ["10.96.0.0/12", "10.43.0.0/16"];
 export const serviceRangesMax = 8;
 /** A cluster needs no approval for its domain, so the domain must not be a public one. */
 export const clusterDomainPattern = /^[a-z0-9-]{1,63}\.local$/;

@@ -1,6 +1,6 @@
 /** Offers the cluster's Services to the other hosts of the mesh, or withdraws the offer (decision 0128). */
 
-import { serviceRangesMax } from "../api/announced-routes.ts";
+import { serviceRangesMax, usualServiceRanges } from "../api/announced-routes.ts";
 import { type Cidr, formatIpv4, parseCidr } from "../base/address.ts";
 import { familyOf, type Prefix, prefixContains } from "../base/ip.ts";
 import { resolvConf, serversIn } from "../host/resolv-conf.ts";
@@ -9,8 +9,6 @@ import { serviceClientAnnotation } from "./nodes.ts";
 import { serviceRanges } from "./service-ranges.ts";
 import type { Parts } from "./surroundings.ts";
 
-/** Those of kubeadm and k3s. Before Kubernetes 1.33 the API does not show the range. */
-const defaultRanges = ["10.96.0.0/12", "10.43.0.0/16"];
 /** Installers give the cluster's DNS the tenth address of the range. */
 const usualResolverOffset = 10;
 
@@ -28,13 +26,14 @@ export async function offerServices(parts: Parts, domain: string | undefined): P
 async function addressesOf({ server, apiServiceAddress = "" }: Parts) {
   const has = (address: string) => (range: string) => prefixContains(range as Prefix, address);
   const listed = await serviceRanges(server);
-  const all = listed.length > 0 ? listed : defaultRanges.filter(has(apiServiceAddress));
+  // Before Kubernetes 1.33 the API does not show the range.
+  const all = listed.length > 0 ? listed : usualServiceRanges.filter(has(apiServiceAddress));
   const ranges = all.filter((range) => familyOf(range) === "IPv4").slice(0, serviceRangesMax);
   const first = ranges.find(has(apiServiceAddress)) ?? ranges[0];
   if (first === undefined)
     throw kubeError(
       "KUBE_CONFIG_INVALID",
-      `cannot offer the Services: they need an IPv4 range, and before Kubernetes 1.33 one within ${defaultRanges.join(" or ")}`,
+      `cannot offer the Services: they need an IPv4 range, and before Kubernetes 1.33 one within ${usualServiceRanges.join(" or ")}`,
     );
   // Kubelet writes the cluster's DNS server into the router's pod. A cache on the node has an address outside the ranges.
   const given = serversIn(resolvConf).find((address) => ranges.some(has(address)));

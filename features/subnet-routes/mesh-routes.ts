@@ -29,7 +29,7 @@ import type { Destinations } from "../containers/entrances.ts";
 import type { HostAddress } from "../containers/host-address.ts";
 import type { OfferedRoutes } from "../containers/offered-routes.ts";
 import type { FeatureContext } from "../feature.ts";
-import { Announcements } from "./announcements.ts";
+import { Announcements, type HostRoute } from "./announcements.ts";
 import { clientAddress, setAnonymousClient } from "./anonymous-client.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, probedOf, termToClaim } from "./election.ts";
@@ -307,8 +307,8 @@ export class MeshRoutes {
     const { self, isAdmin, host } = this.#deps;
     const routes = this.announcements.all(range).filter((route) => route.host === self || isAdmin(self));
     const warnings = [...Map.groupBy(routes, ({ offer }) => offer)].flatMap(([offer, nodes]) => {
-      const node = nodes.find((one) => host(one.host) !== undefined)?.host;
-      const trouble = offer && node && troubleOf(offer, host(node)?.id ?? node);
+      const node = (nodes[0] as HostRoute).host;
+      const trouble = offer && troubleOf(offer, host(node)?.id ?? node);
       return offer && trouble
         ? `the cluster ${offer.cluster} offers Services at ${formatCidr(offer.network)}, but ${trouble}`
         : [];

@@ -3,15 +3,14 @@
  * range. Nodes may be hostile, so only an admin's *grant* and the cluster's signed name rank it. All hosts get the same result. Pure.
  */
 import * as v from "valibot";
-import { serviceRangesMax } from "../../api/announced-routes.ts";
+import { serviceRangesMax, usualServiceRanges } from "../../api/announced-routes.ts";
 import { type Parsed, subnet, wholeNumber } from "../../api/schema.ts";
 import { type Cidr, formatCidr, isSameCidr, parseCidr } from "../../base/address.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { overlap } from "./destinations.ts";
 
-/** The defaults of kubeadm and of k3s. Other ranges need an approval. */
-const usualRanges = ["10.96.0.0/12", "10.43.0.0/16"].map((text) => parseCidr(text) as Cidr);
+const usualRanges = usualServiceRanges.map((text) => parseCidr(text) as Cidr);
 
 /** The parts of a cluster's offer that an admin has approved, or has seen in use. Of two grants that conflict, the later one holds. */
 export type Grant = Parsed<typeof Grant>;

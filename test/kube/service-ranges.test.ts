@@ -8,6 +8,7 @@ import { ApiServer } from "../../kube/api-server.ts";
 import { enrol } from "../../kube/enrolment.ts";
 import { HostNetwork } from "../../kube/host-network.ts";
 import { Nodes } from "../../kube/nodes.ts";
+import { offerServices } from "../../kube/service-offer.ts";
 import type { Parts } from "../../kube/surroundings.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 import { Refusal } from "./store.ts";
@@ -142,3 +143,27 @@ test.each([
     await expect(enrol({ ...parts, membership })).rejects.toThrow(flags);
   },
 );
+
+/** The offers that the router gets. */
+async function offersBy(apiServiceAddress: string, domain: string | undefined): Promise<readonly unknown[]> {
+  const offers: unknown[] = [];
+  const call = async (_route: string, { offer }: { offer: unknown }) => ({ client: null, count: offers.push(offer) });
+  await offerServices({ ...parts, apiServiceAddress, router: { call } as unknown as WeaveClient }, domain);
+  return offers;
+}
+
+test("the agent offers the IPv4 ranges with the DNS server of the first one, and otherwise withdraws the offer", async () => {
+  addRange("extra", "172.21.0.0/24");
+  addRange("kubernetes", "fd96::/112", "172.20.0.0/16");
+  const offer = { domain: "shop.local", ranges: ["172.21.0.0/24", "172.20.0.0/16"], resolver: "172.20.0.10" };
+  expect(await offersBy("172.20.0.1", "shop.local")).toEqual([offer]);
+  expect(await offersBy("172.20.0.1", undefined)).toEqual([undefined]);
+});
+
+test("without ServiceCIDRs the agent offers only a usual range", async () => {
+  refuseWith(404);
+  expect(await offersBy("10.43.0.1", "cluster.local")).toMatchObject([
+    { ranges: ["10.43.0.0/16"], resolver: "10.43.0.10" },
+  ]);
+  await expect(offersBy("172.20.0.1", "cluster.local")).rejects.toThrow("before Kubernetes 1.33");
+});

@@ -4,17 +4,18 @@
  * routers as their agents would. Each test builds on the ones before it.
  */
 import { randomUUID } from "node:crypto";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { PeerObject } from "../../api/policy-types.ts";
 import { ipOf } from "../../base/ip.ts";
 import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { withNodes } from "../../kube/node-blocks.ts";
 import { keepPod } from "../../kube/policy-objects.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { cniCaller } from "./cni-calls.ts";
 import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
 import { iptablesRules, nftablesRules, podPort } from "./kube-proxy-rules.ts";
@@ -185,6 +186,18 @@ test("glibc and musl find a Service's name, and the cluster gets no other names"
   expect(await dig("printer.cluster.local")).not.toContain("192.0.2.1");
 });
 
+test("the host finds a Service's name through systemd-resolved", async () => {
+  const [script, resolved] = [fileURLToPath(new URL("resolved.sh", import.meta.url)), join(folder, "resolved")];
+  await mkdir(resolved);
+  await run("sh", [script, "get", resolved], { timeoutMs: 60_000 });
+  // The router finds resolvectl there.
+  await lab.ok("h1", "mount", "--bind", resolved, "/usr/local/sbin");
+  const service = lab.start("h1", "sh", script, "run", resolved);
+  onTestFinished(() => service.stop());
+  const dig = async () => (await lab.exec("h1", "dig", "+short", "+time=1", "+tries=1", "@127.0.0.53", name)).stdout;
+  await expect.poll(dig, patient).toContain(`${services.h3}\n`);
+});
+
 test("a pod's node answers for the mesh's names, and forwards no others", async () => {
   const dig = (asked: string) => lab.ok(...inside("h2", "h2"), "dig", "+time=1", "@169.254.67.83", asked);
   expect(await dig("early.weave.internal")).toMatch(/IN\s+A\s+10\./);
@@ -272,9 +285,17 @@ test("a container of podman reaches a Service by its name", async () => {
   expect(await seenAt(place, name)).toBe(clients.get(await gateway()));
 });
 
-test("the other node takes over when the gateway is gone", async () => {
+test("the gateway needs no running router, and the other node takes over when it is gone", async () => {
   const lost = await gateway();
   const other = lost === "h2" ? "h3" : "h2";
+  await labKill(lab.name, lost, "router");
+  expect(await seenByPods(inDocker("early"))).toEqual(shop.map(() => clients.get(lost)));
+  await labStart(lab.name, lost);
+  await offer(lost, [range]);
+  expect(await gateway()).toBe(lost);
+  expect(await seenByPods(inDocker("early"))).toEqual(await anonymous());
   await lab.ok(lost, "ip", "link", "set", "eth0", "down");
   await expect.poll(() => seenAt(inDocker("early"), services[other]), patient).toBe(clients.get(other));
+  await lab.ok(lost, "weave", "reset", "--force");
+  expect(await lab.ok(lost, "sh", "-c", "ip link; ip rule; nft list tables")).not.toMatch(/weave|6789/);
 });
