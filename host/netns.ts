@@ -42,6 +42,8 @@ export async function netnsIdentityIfAny(path: string): Promise<NetnsIdentity | 
 export async function listNamespaces(): Promise<readonly string[]> {
   const names = await readdir(namedNamespaces).catch(() => []);
   const pids = (await readdir("/proc")).map(Number).filter(Number.isInteger);
+  // The oldest process of a namespace usually has the lowest id, and is the last to end.
+  pids.sort((a, b) => a - b);
   const paths = new Map<NetnsIdentity, string>();
   for (const path of [...names.map(netnsOfName), ...pids.map(netnsOfProcess)]) {
     const identity = await netnsIdentityIfAny(path);

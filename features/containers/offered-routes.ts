@@ -17,6 +17,8 @@ import type { EndpointTable } from "./endpoint-table.ts";
 
 /** A route of the container's own to the same network wins. */
 const metric = 6783;
+/** The process by which a namespace was found may end before the visit. */
+const passesMax = 3;
 
 export class OfferedRoutes {
   readonly #table: EndpointTable;
@@ -37,15 +39,17 @@ export class OfferedRoutes {
   async set(networks: readonly string[]): Promise<void> {
     if (networks.join() === this.#networks?.join()) return;
     this.#networks = networks;
-    if (!this.#table.all().some((row) => this.#isOutdated(row))) return;
-    for (const netns of await listNamespaces())
-      await this.reconcile(netns).catch(() => ignoreError("namespace-may-have-ended"));
+    for (let pass = 0; pass < passesMax && this.#outdated().length > 0; pass++) {
+      const paths = this.#outdated().flatMap(({ containerId }) => (containerId.startsWith("/") ? containerId : []));
+      for (const netns of [...paths, ...(await listNamespaces())])
+        await this.reconcile(netns).catch(() => ignoreError("namespace-may-have-ended"));
+    }
   }
 
   /** For the interfaces in one namespace. @throws HOST_NETLINK_REFUSED, HOST_NAMESPACE_INVALID */
   reconcile(netns: string): Promise<void> {
     return this.#inTurn(async () => {
-      const rows = this.#table.all().filter((row) => this.#isOutdated(row));
+      const rows = this.#outdated();
       for (const { attachment: row, name: device } of rows.length > 0 ? await interfacesIn(netns, rows) : []) {
         const offered = this.wantedBy(row);
         const route = { table: mainTable, device, gateway: linkLocalAddress, isOnLink: true, metric };
@@ -65,7 +69,8 @@ export class OfferedRoutes {
     });
   }
 
-  #isOutdated(row: EndpointRow): boolean {
-    return !row.waits && !row.isNew && this.wantedBy(row).join() !== (row.offered ?? []).join();
+  #outdated(): readonly EndpointRow[] {
+    const isOutdated = (row: EndpointRow) => this.wantedBy(row).join() !== (row.offered ?? []).join();
+    return this.#table.all().filter((row) => !row.waits && !row.isNew && isOutdated(row));
   }
 }

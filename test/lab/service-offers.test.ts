@@ -132,7 +132,7 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "weave-offers-"));
   await lab.ok("h1", "weave", "launch");
   const invite = async (...words: string[]) => (await lab.json<{ token: string }>("h1", "invite", ...words)).token;
-  const [ofShop, ofBlog] = [await invite("--cluster=shop", "--uses=2"), await invite("--cluster=blog")];
+  const [ofShop, ofBlog] = [await invite("--cluster=shop"), await invite("--cluster=blog")];
   const confined = await invite("--network=weave");
   await Promise.all([
     ...shop.map((node) => startNode(node, ofShop)),

@@ -11,6 +11,8 @@ import { type Finding, ok } from "./finding.ts";
 export async function hostNamesFindings(client: WeaveClient): Promise<readonly Finding[]> {
   const view = await client.call("GET /v1/names").catch(() => undefined);
   if (!view?.listening.length || (await ipv4Addresses(overlayBridge)).length === 0) return [];
+  // A node's router runs in a pod, and cannot configure the node's resolver.
+  if (process.env["KUBERNETES_SERVICE_HOST"] !== undefined) return [];
   const { domain, names } = view;
   const sample = names.find(
     ({ name, network }) => network === undefined && name.endsWith(`.${domain}`) && !name.startsWith("*"),
