@@ -12,7 +12,7 @@ export interface NodeAddresses {
   readonly underlay: readonly string[];
   /** The addresses that its agent reported. */
   readonly mesh: readonly string[];
-  /** Of its anonymous client, which is not one of `mesh`. */
+  /** The address of its anonymous client, which is not in `mesh`. */
   readonly serviceClient?: string | undefined;
 }
 

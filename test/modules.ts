@@ -179,6 +179,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "policies.ts": [],
       "repeat.ts": [],
       "service-account.ts": ["node:fs", "node:path"],
+      "service-offer.ts": [],
       "service-ranges.ts": [],
       "standard-plugins.ts": ["node:fs", "node:path"],
     },

@@ -35,19 +35,6 @@ export function elect(all: readonly Candidate[], answers: (candidate: Candidate)
   });
 }
 
-/** Every node of a cluster is a gateway to its Services, and each costs probes. */
-const standbysMax = 3;
-
-/** The candidates that are worth probing. The best one stays while its router restarts, and then is not `isPresent`. */
-export function probedOf(
-  { candidates, gateway }: Election,
-  isPresent: (host: PeerKey) => boolean,
-): readonly Candidate[] {
-  if (gateway.offer === undefined) return candidates;
-  const standbys = candidates.filter(({ host }, at) => at > 0 && isPresent(host)).slice(0, standbysMax);
-  return [...new Set([...candidates.slice(0, candidates.indexOf(gateway) + 1), ...standbys])];
-}
-
 type Ranked = Pick<Candidate, "network" | "term" | "host">;
 
 /** By network, and then the best first. */

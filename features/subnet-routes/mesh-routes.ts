@@ -32,7 +32,7 @@ import type { FeatureContext } from "../feature.ts";
 import { Announcements, type HostRoute } from "./announcements.ts";
 import { clientAddress, setAnonymousClient } from "./anonymous-client.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
-import { type Candidate, type Election, elect, probedOf, termToClaim } from "./election.ts";
+import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
 import { isAccepted, troubleOf } from "./offers.ts";
 import { conflictOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
@@ -387,10 +387,9 @@ export class MeshRoutes {
     this.#cancelProbe = undefined;
     const contested = () => this.elections().filter(({ candidates }) => candidates.length > 1);
     const gateways = new Map<Ipv4, { isPresent: boolean }>();
-    const isHere = (host: PeerKey) => this.#deps.host(host)?.isAway === false;
-    for (const { host, address } of contested().flatMap((election) => probedOf(election, isHere))) {
+    for (const { host, address } of contested().flatMap(({ candidates }) => candidates)) {
       if (host === this.#deps.self || gateways.size >= probedMax) continue;
-      gateways.set(address, { isPresent: isHere(host) });
+      gateways.set(address, { isPresent: this.#deps.host(host)?.isAway === false });
     }
     this.#probes.send(gateways);
     if (gateways.size === 0) return;

@@ -6,7 +6,6 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { announcements as kind } from "./announcement.ts";
 import { Announcements } from "./announcements.ts";
 import { overlap } from "./destinations.ts";
-import { type Election, elect, probedOf } from "./election.ts";
 import { isAccepted, isUsual, type JudgedOffer, judgeOffers } from "./offers.ts";
 import { routeAccessOf } from "./route-access.ts";
 
@@ -129,22 +128,4 @@ test("offered ranges are closed to confined hosts before an admin has seen them"
     behindRoutes: [{ start, end: start + 65_536 }],
     permitted: [],
   });
-});
-
-test("a host probes few nodes of a large cluster, and further ones when those are silent", () => {
-  const offer = judgeOffers([{ cluster: "a", network: range, domain: "a.local" }], new Map(), [])[0] as JudgedOffer;
-  const nodes = Array.from({ length: 9 }, (_, at) => ({
-    host: keyOf(at),
-    address: at,
-    network: range,
-    twoWay: false,
-    term: 0,
-    offer,
-  }));
-  const probed = (silent: number) =>
-    probedOf(elect(nodes, ({ address }) => address >= silent)[0] as Election, () => true).map(({ address }) => address);
-  expect([probed(0), probed(5)]).toEqual([
-    [0, 1, 2, 3],
-    [0, 1, 2, 3, 4, 5],
-  ]);
 });
