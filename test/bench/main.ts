@@ -14,7 +14,6 @@ import { installCommit, installPackaged } from "./install-commit.ts";
 import { measureKubernetes } from "./kubernetes.ts";
 import { kubernetesText } from "./kubernetes-report.ts";
 import { type Figure, figures } from "./measure.ts";
-import { measureNames, missingForNames, namesText } from "./names.ts";
 import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
 import { missingInstruments } from "./programs.ts";
 import { say } from "./progress.ts";
@@ -37,7 +36,6 @@ interface Options {
   readonly badLink?: true | readonly string[];
   readonly cni?: CniWay;
   readonly policy?: true;
-  readonly names?: true;
   readonly serverOff?: true | readonly string[];
   readonly kubernetes?: true;
   readonly pods: number;
@@ -105,7 +103,6 @@ const program = new Command("test/bench/run")
       .preset(cniWays[0]),
   )
   .option("--policy", "instead: what NetworkPolicy costs with 1,000 policies")
-  .option("--names", "instead: questions for 10,000 names, from a container")
   .option(
     "--server-off [names]",
     "instead: what two homes behind NATs can do without the public host, with weave, tailscale and nebula",
@@ -147,7 +144,6 @@ async function main(): Promise<number> {
   if (options.badLink !== undefined) return measureBadLinks(options);
   if (options.cni !== undefined) return measurePlugins(options.cni, options);
   if (options.policy === true) return measurePolicies(options);
-  if (options.names === true) return measureQuestions(options);
   if (options.serverOff !== undefined) return measureWithoutServer(options);
   const chosen = await chooseRows(options);
   if (lacks(await missingInstruments())) return 69;
@@ -195,13 +191,6 @@ async function measurePolicies(options: Options): Promise<number> {
   const report = await measurePolicy(rounds, interruption());
   if (report === undefined) return 130;
   publish(options, `${rounds} rounds\n\n${policyText(report)}`, { rounds, ...report });
-  return 0;
-}
-
-async function measureQuestions(options: Options): Promise<number> {
-  if (lacks(await missingForNames())) return 69;
-  const report = await measureNames(options.seconds, interruption());
-  publish(options, namesText(report), report);
   return 0;
 }
 
