@@ -8,7 +8,6 @@ import { cpus, release, totalmem } from "node:os";
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { figuresText, situations } from "./bad-link/situations.ts";
-import { type CniWay, cniText, cniWays, measureCni } from "./cni.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
 import { installCommit, installPackaged } from "./install-commit.ts";
 import { measureKubernetes } from "./kubernetes.ts";
@@ -34,7 +33,6 @@ interface Options {
   readonly json?: string;
   readonly table?: true;
   readonly badLink?: true | readonly string[];
-  readonly cni?: CniWay;
   readonly policy?: true;
   readonly serverOff?: true | readonly string[];
   readonly kubernetes?: true;
@@ -97,11 +95,6 @@ const program = new Command("test/bench/run")
     "instead: these situations on bad links, separated by commas; all take an hour",
     someOf("situation", namesOf(situations)),
   )
-  .addOption(
-    new Option("--cni [way]", "instead: an ADD of our CNI plugin beside Debian's bridge with host-local, so called")
-      .choices(cniWays)
-      .preset(cniWays[0]),
-  )
   .option("--policy", "instead: what NetworkPolicy costs with 1,000 policies")
   .option(
     "--server-off [names]",
@@ -142,7 +135,6 @@ async function main(): Promise<number> {
   const { figures: wanted, seconds, rounds, condition } = options;
   if (options.kubernetes === true) return measureCluster(options);
   if (options.badLink !== undefined) return measureBadLinks(options);
-  if (options.cni !== undefined) return measurePlugins(options.cni, options);
   if (options.policy === true) return measurePolicies(options);
   if (options.serverOff !== undefined) return measureWithoutServer(options);
   const chosen = await chooseRows(options);
@@ -177,12 +169,6 @@ async function chooseRows({ only, against, table }: Options): Promise<readonly R
 async function programOf(version: string): Promise<string> {
   const program = resolve(version, "weave");
   return existsSync(program) ? program : await installCommit(version);
-}
-
-async function measurePlugins(way: CniWay, options: Options): Promise<number> {
-  const report = await measureCni(way, options.rounds, interruption());
-  publish(options, cniText(report), report);
-  return 0;
 }
 
 async function measurePolicies(options: Options): Promise<number> {

@@ -8,11 +8,15 @@ import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
-import { cnitoolProgram } from "../bench/cni.ts";
 import { goProgram, pathOf, reasonOf } from "../bench/programs.ts";
 import { type CniOutput, standardPlugins } from "./cni-calls.ts";
 import { meshLab } from "./mesh-lab.ts";
 
+const cnitoolProgram = {
+  variable: "CNITOOL",
+  module: "github.com/containernetworking/cni/cnitool@v1.3.0",
+  name: "cnitool",
+};
 const installMsMax = 600_000;
 
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("cnitool", () => {
