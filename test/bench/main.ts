@@ -112,7 +112,7 @@ const program = new Command("test/bench/run")
     "after",
     `
 Go builds wireguard-go, Tailscale and Nebula in the first run, which takes some minutes more. WIREGUARD_GO names another
-binary, WEAVER Weave Net's router, and FLANNELD Flannel's daemon. The measuring tools come from Debian's packages.
+binary, and FLANNELD Flannel's daemon. The measuring tools come from Debian's packages.
 A row whose program is missing is named below the table, with the reason.
 
 Read ratios, not figures: everything runs on this machine at once, and rows of one round share its mood. For a quick

@@ -5,7 +5,6 @@ import type { Row } from "./row.ts";
 import { acrossSegments } from "./segments.ts";
 import { ours } from "./sleeve.ts";
 import { tailscale } from "./tailscale.ts";
-import { weaveNet } from "./weave-net.ts";
 
 /** Our paths, each pinned by flags. A row that took another path or cipher fails. */
 const our: readonly Row[] = [
@@ -31,14 +30,4 @@ function sealed(name: string, called: string, cipher: string): Row {
   });
 }
 
-export const rows: readonly Row[] = [
-  raw,
-  kernelVxlan,
-  ...our,
-  ...acrossSegments,
-  wireguard,
-  tailscale,
-  nebula,
-  weaveNet({ name: "weave-net-plain", what: "Weave Net's sleeve (WEAVER)", encrypted: false }),
-  weaveNet({ name: "weave-net-nacl", what: "Weave Net's sleeve, NaCl (WEAVER)", encrypted: true }),
-];
+export const rows: readonly Row[] = [raw, kernelVxlan, ...our, ...acrossSegments, wireguard, tailscale, nebula];
