@@ -10,8 +10,6 @@ import { Command, InvalidArgumentError, Option } from "commander";
 import { figuresText, situations } from "./bad-link/situations.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
 import { installCommit, installPackaged } from "./install-commit.ts";
-import { measureKubernetes } from "./kubernetes.ts";
-import { kubernetesText } from "./kubernetes-report.ts";
 import { type Figure, figures } from "./measure.ts";
 import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
 import { missingInstruments } from "./programs.ts";
@@ -35,21 +33,16 @@ interface Options {
   readonly badLink?: true | readonly string[];
   readonly policy?: true;
   readonly serverOff?: true | readonly string[];
-  readonly kubernetes?: true;
-  readonly pods: number;
-  readonly services: number;
-  readonly minutes: number;
 }
 
-const upTo =
-  (max: number) =>
-  (text: string): number => {
-    const value = Number(text);
-    if (!Number.isInteger(value) || value < 1 || value > max)
-      throw new InvalidArgumentError(`a number from 1 to ${max}`);
-    return value;
-  };
-const whole = upTo(3_600);
+const wholeMax = 3_600;
+function whole(text: string): number {
+  const value = Number(text);
+  if (!Number.isInteger(value) || value < 1 || value > wholeMax)
+    throw new InvalidArgumentError(`a number from 1 to ${wholeMax}`);
+  return value;
+}
+
 const someOf =
   (kind: string, known: readonly string[]) =>
   (text: string): readonly string[] => {
@@ -101,18 +94,13 @@ const program = new Command("test/bench/run")
     "instead: what two homes behind NATs can do without the public host, with weave, tailscale and nebula",
     someOf("network", namesOf(networks)),
   )
-  .option("--kubernetes", "instead: many pods and Services on three nodes, with Flannel and then with weave")
-  // A bridge has at most 1,023 ports.
-  .option("--pods <n>", "with --kubernetes: pods in all", upTo(3_000), 1_000)
-  .option("--services <n>", "with --kubernetes: Services", upTo(20_000), 5_000)
-  .option("--minutes <n>", "with --kubernetes: how long pods are created at most", whole, 2)
   .addHelpText("after", `\nRows:\n${listRows(rows)}\n\nSituations of --bad-link:\n${listRows(situations)}`)
   .addHelpText("after", `\nConditions:\n${list(conditions)}\n\nFigures:\n${list(figures)}`)
   .addHelpText(
     "after",
     `
 Go builds wireguard-go, Tailscale and Nebula in the first run, which takes some minutes more. WIREGUARD_GO names another
-binary, and FLANNELD Flannel's daemon. The measuring tools come from Debian's packages.
+binary. The measuring tools come from Debian's packages.
 A row whose program is missing is named below the table, with the reason.
 
 Read ratios, not figures: everything runs on this machine at once, and rows of one round share its mood. For a quick
@@ -120,9 +108,6 @@ look: test/bench/run --only vxlan,sleeve-plain,wireguard-go --seconds 3 --rounds
 The effect of a change: test/bench/run --only sleeve-aes --against HEAD~ --figures tcp1,rttIdle --seconds 1 --rounds 15
 
 The figures at rest and the failover take minutes, so only --table and --figures measure them.
-
---kubernetes needs what ./test/run --kubernetes needs, and Go or FLANNELD. It raises some limits of the kernel until it
-ends. Its exit status is 1 after any error with weave. A quick look: test/bench/run --kubernetes --pods 30 --services 200
 
 Exit statuses: 0 measured, 1 a row failed in a round, 64 an unknown flag or row, 69 iperf3 or ping cannot be had, 77 not
 root, 130 ended by a signal; what it has started and made is gone in each case.`,
@@ -133,7 +118,6 @@ async function main(): Promise<number> {
   program.parse();
   const options = program.opts<Options>();
   const { figures: wanted, seconds, rounds, condition } = options;
-  if (options.kubernetes === true) return measureCluster(options);
   if (options.badLink !== undefined) return measureBadLinks(options);
   if (options.policy === true) return measurePolicies(options);
   if (options.serverOff !== undefined) return measureWithoutServer(options);
@@ -188,13 +172,6 @@ async function measureWithoutServer(options: Options): Promise<number> {
   if (signal.aborted) return 130;
   publish(options, serverOffText(outcomes), { outcomes });
   return Number(outcomes.some((outcome) => "trouble" in outcome));
-}
-
-async function measureCluster(options: Options): Promise<number> {
-  const signal = interruption();
-  const report = await measureKubernetes({ ...options, say, signal });
-  publish(options, kubernetesText(report), report);
-  return signal.aborted ? 130 : Number(report.networks["weave"]?.errors.length !== 0);
 }
 
 function publish(options: Options, text: string, report: object): void {

@@ -8,9 +8,9 @@ test("processor time counts the programs that were started, whatever the process
   expect(cpuOf("")).toBeUndefined();
 });
 
-test("memory is resident, proportional and private", () => {
+test("memory is resident and private", () => {
   const rollup = "0-1 ---p 0 00:00 0 [rollup]\nRss:    1000 kB\nPss:     400 kB\nPss_Anon: 5 kB\nAnonymous: 10 kB\n";
-  expect(memoryOf(rollup)).toEqual({ residentBytes: 1_024_000, proportionalBytes: 409_600, anonymousBytes: 10_240 });
+  expect(memoryOf(rollup)).toEqual({ residentBytes: 1_024_000, anonymousBytes: 10_240 });
   expect(memoryOf("")).toBeUndefined();
 });
 

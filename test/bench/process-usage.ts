@@ -1,7 +1,6 @@
 /**
  * Reads a process's usage from /proc (proc(5)): processor time with that of the programs it started and waited for,
- * resident memory, and its proportional share of it, in which a page that two processes map counts half for each.
- * Node's own program file is most of the shared memory.
+ * resident memory, and private memory. Node's own program file is most of the difference.
  */
 import { readFileSync } from "node:fs";
 
@@ -9,7 +8,6 @@ export interface ProcessUsage {
   /** Since it started. */
   readonly cpuSeconds: number;
   readonly residentBytes: number;
-  readonly proportionalBytes: number;
   /** Private memory: the part that no file backs. */
   readonly anonymousBytes: number;
 }
@@ -26,11 +24,10 @@ export function cpuOf(stat: string, hertz = 100): { readonly cpuSeconds: number 
 /** Parses /proc/PID/smaps_rollup. */
 export function memoryOf(rollup: string): Omit<ProcessUsage, "cpuSeconds"> | undefined {
   const kibibytes = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(rollup)?.[1] ?? Number.NaN);
-  const [resident, proportional] = [kibibytes("Rss"), kibibytes("Pss")];
-  if (Number.isNaN(resident) || Number.isNaN(proportional)) return undefined;
+  const resident = kibibytes("Rss");
+  if (Number.isNaN(resident)) return undefined;
   return {
     residentBytes: resident * 1_024,
-    proportionalBytes: proportional * 1_024,
     anonymousBytes: kibibytes("Anonymous") * 1_024,
   };
 }
