@@ -370,7 +370,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         this.#neighbours.clock.set(now, input.unixMs);
         return;
       case "datapath":
-        this.#stale.datapath(input.peer, input.alive);
         this.#known.datapath(now, input.peer, input.alive ? this.#endpointOr(input.endpoint) : undefined);
         this.#datagramDialer.changed(now);
         if (!input.alive && this.#known.reaches(input.peer)) this.#neighbours.suspect(now, "path-died");
@@ -487,7 +486,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   #neighbourDown(peer: PeerKey, end: ConnectionEnd): void {
     this.#forgetWakeAts();
-    const { stale, unconfirmed } = this.#stale.ended(this.#now, peer, end);
+    const { stale, unconfirmed } = this.#stale.ended(this.#now, peer, end, this.#known.answering.has(peer));
     this.#limit.neighboursChanged(this.#now);
     this.#known.neighbourDown(this.#now, peer, stale);
     if (stale && unconfirmed) this.#known.own.datapath(this.#now, peer, false);

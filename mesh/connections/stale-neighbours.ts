@@ -12,27 +12,28 @@ import type { ConnectionEnd } from "./connection.ts";
 const reportedWithinMs = 5_000;
 
 export class StaleNeighbours {
-  readonly #alive = new Set<PeerKey>();
   readonly #upSince = new Map<PeerKey, Millis>();
-
-  /** A report of our datapath: whether the peer's datapath answers. */
-  datapath(peer: PeerKey, alive: boolean): void {
-    if (alive) this.#alive.add(peer);
-    else this.#alive.delete(peer);
-  }
 
   connected(now: Millis, peer: PeerKey): void {
     this.#upSince.set(peer, now);
   }
 
-  /** `unconfirmed`: the neighbour is stale only until the datapath reports, or a time limit. */
-  ended(now: Millis, peer: PeerKey, end: ConnectionEnd): { readonly stale: boolean; readonly unconfirmed: boolean } {
+  /**
+   * `isAnswering`: the peer's datapath answers ours. `unconfirmed`: the neighbour is stale only until the datapath reports, or a
+   * time limit.
+   */
+  ended(
+    now: Millis,
+    peer: PeerKey,
+    end: ConnectionEnd,
+    isAnswering: boolean,
+  ): { readonly stale: boolean; readonly unconfirmed: boolean } {
     const silent = end.code === "lost" || end.code === "timeout" || end.code === "slow";
     const upForMs = now - (this.#upSince.get(peer) ?? Number.NEGATIVE_INFINITY);
     this.#upSince.delete(peer);
     // Both hosts dialled, and the peer chose the other connection. Its acceptance there is still on the way.
     if (end.code === "duplicate-connection" && end.byRemote) return { stale: true, unconfirmed: true };
-    const unconfirmed = !this.#alive.has(peer) && upForMs < reportedWithinMs;
-    return { stale: silent && !end.byRemote && (unconfirmed || this.#alive.has(peer)), unconfirmed };
+    const unconfirmed = !isAnswering && upForMs < reportedWithinMs;
+    return { stale: silent && !end.byRemote && (unconfirmed || isAnswering), unconfirmed };
   }
 }
