@@ -1,15 +1,5 @@
 /** Whether packets pass on a host, and why not. */
-
-/** `GET /v1/ready`: ready means that packets pass, not that a process runs. */
-export interface ReadyView {
-  readonly ready: boolean;
-  readonly checks: readonly {
-    /** `datapath`, `bridge`, `addresses`, `peers`, `protection`, `policy`, `names`. */
-    readonly name: string;
-    readonly ok: boolean;
-    readonly detail: string;
-  }[];
-}
+import type { ReadyView } from "./status.ts";
 
 /** The reasons as text; empty when ready. */
 export function whyNotReady({ checks }: ReadyView): string {

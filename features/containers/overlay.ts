@@ -1,7 +1,7 @@
 /** The router's interface for the runtimes' plugins: CNI, netavark and Docker. */
 
 import type { AddressRequest } from "../../api/address-notation.ts";
-import type { ReadyView } from "../../api/readiness.ts";
+import type { ReadyView } from "../../api/status.ts";
 import type { Cidr } from "../../base/address.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
