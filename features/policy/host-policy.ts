@@ -179,20 +179,10 @@ export class HostPolicy {
     return [
       ...this.#mesh.warnings(rows),
       ...this.#labelWarnings,
-      ...this.#unprotectedWarnings(rows),
+      ...(this.#handedIn.cluster === undefined ? [] : nonPodWarnings(rows)),
       ...(isJudging && rows.some(({ published }) => published) ? closedPortWarnings(this.#shared, this.#host()) : []),
       ...(isJudging && rows.some(({ allowed }) => allowed?.length) ? this.#allowedAddressWarnings(rows) : []),
     ];
-  }
-
-  #unprotectedWarnings(rows: readonly EndpointRow[]): readonly string[] {
-    const isNode = this.isOfKubernetes || this.#handedIn.cluster !== undefined;
-    const row = isNode && this.#mesh.hasPolicies ? rows.find(({ labelled, pod }) => labelled && !pod) : undefined;
-    return row
-      ? [
-          `no policy protects ${row.name}, because it runs on a node and is not a pod. Run it as a pod, or on another host`,
-        ]
-      : [];
   }
 
   #allowedAddressWarnings(rows: readonly EndpointRow[]): readonly string[] {
@@ -411,9 +401,8 @@ export class HostPolicy {
     this.#objects.place(here, this.isOfKubernetes ? [] : waysOutOf(this.#deps.endpoints.all()));
     for (const objects of [this.#handedIn, this.#shared]) objects.setPodRanges(rangesOf(this.#deps.ipam()));
     try {
-      if (this.#isHandedIn) this.#reconcilePodLabels();
-      // Rules of an earlier launch stay in force until the objects are known.
-      if (this.#isKnown) await this.#writeRules();
+      // Rules of an earlier launch stay in force until the objects are known. A failure of either step must not prevent the other.
+      if (this.#isKnown) await this.#writeRules().finally(() => this.#reconcilePodLabels());
       await this.#filterBridgedFrames();
       if (this.#trouble !== undefined) this.#deps.event(event("info", "policy-in-force"));
       this.#trouble = undefined;
@@ -429,6 +418,7 @@ export class HostPolicy {
 
   /** Every host stores every record, so a cluster that is alone in its mesh publishes no labels. */
   #reconcilePodLabels(): void {
+    if (!this.#isHandedIn) return;
     const isWanted = this.#handedIn.cluster !== undefined && this.#outsideCluster.hasMet;
     const podOn = (row: EndpointRow) => (isWanted ? this.#handedIn.podHere(this.#podTagOf(row) ?? "") : undefined);
     this.#labelWarnings = reconcilePodLabels(this.#deps.endpoints, podOn, this.#handedIn);
@@ -505,6 +495,15 @@ export class HostPolicy {
       this.#deps.event(event("warn", "connections-not-forgotten", { reason: error.message })),
     );
   }
+}
+
+/** `rows`: those of a node. */
+function nonPodWarnings(rows: readonly EndpointRow[]): readonly string[] {
+  const name = rows.find(({ labelled, pod }) => labelled && !pod)?.name;
+  if (name === undefined) return [];
+  return [
+    `${name} runs on a node and is not a pod, so it has no DNS name and no policy protects it. Run it as a pod, or on another host`,
+  ];
 }
 
 function isAmong(row: EndpointRow, addresses: ReadonlySet<string> | undefined): boolean {

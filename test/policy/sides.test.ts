@@ -266,6 +266,30 @@ test("a cluster publishes labels only when the mesh has another side", async () 
   expect(home.directory.at(sides.red.web)?.asPod).toMatchObject(honest);
 });
 
+test("a node warns of a container that is not a pod, also in a mesh without policies", async () => {
+  const { home, red } = await mixedMesh();
+  await red.run(honest);
+  expect(red.policy.warnings()).toEqual([]);
+  for (const host of [home, red])
+    await host.put(rowOf("cache", `10.${host === red ? 40 : 32}.0.9`, { labelled: honest }));
+  expect(red.policy.warnings()).toEqual([expect.stringMatching(/^cache runs on a node .* no DNS name and no policy/)]);
+  expect(home.policy.warnings()).toEqual([]);
+});
+
+test("a node that cannot write its pods' labels still enforces a new policy", async () => {
+  const { home, red } = await mixedMesh();
+  await home.run(honest);
+  await red.run(honest);
+  expect(await red.open(sides.home.web)).toBe("in,out");
+  red.files.write = () => {
+    throw new Error("no space left on device");
+  };
+  const set = { namespaces: [{ name: "shop", labels: {} }], pods: [], policies: [allowing(everybody)] };
+  const removed = { namespaces: [], pods: [], policies: [] };
+  await expect(red.policy.change({ set, removed }, [])).rejects.toThrow("no space");
+  expect(await red.open(sides.home.web)).toBe("");
+});
+
 test("a node's record has room for 250 pods with the most labels", async () => {
   const { mesh, home, red } = await mixedMesh();
   await home.run(honest);
