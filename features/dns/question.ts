@@ -11,7 +11,7 @@ const labelLengthMax = 63;
 const nameBytesMax = 255;
 /** The longest name, and EDNS with cookies and padding (RFC 8467), need less than half of it. */
 const queryBytesMax = 1_232;
-const optionsType = 41;
+export const optionsType = 41;
 
 /**
  * Whether a message has one question, and at most the record of EDNS besides. Check this before decoding: the names of other

@@ -13,6 +13,7 @@ import { ClientQuota } from "./client-quota.ts";
 import { numberedAs, passedOn, questionEnd } from "./question.ts";
 import { connectIn, dockersResolver } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
+import { uncached } from "./uncached.ts";
 
 const port = 53;
 const patienceMs = 2_000;
@@ -27,7 +28,7 @@ const headerLength = 12;
 /** SERVFAIL, NOTIMP and REFUSED: the next server may answer. The C library asks it after the same codes. */
 const refusals = [2, 4, 5];
 
-/** In place of the host's servers: Docker's resolver in a namespace, or another server. */
+/** In place of the host's servers: Docker's resolver in a namespace, or a cluster's server. */
 type Via = { readonly netns?: string | undefined; readonly server?: string | undefined };
 
 export class Upstream {
@@ -81,7 +82,10 @@ export class Upstream {
   /** The first answer that is not a refusal, or else the last refusal. */
   async #askAll(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
     const ask = isStream ? askByTcp : askByUdp;
-    if (via.server !== undefined) return ask(via.server, query).catch(() => undefined);
+    if (via.server !== undefined) {
+      const answer = await ask(via.server, query).catch(() => undefined);
+      return answer && uncached(answer);
+    }
     if (via.netns !== undefined) return ask(dockersResolver, query, via.netns).catch(() => undefined);
     let refusal: Buffer | undefined;
     for (const server of this.servers.toSorted((a, b) => Number(b === this.#first) - Number(a === this.#first))) {
