@@ -7,7 +7,7 @@ import type { PolicyAppliedView } from "../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../api/policy-types.ts";
 import { WeaveError } from "../base/error.ts";
 import { cliError } from "./error.ts";
-import { print } from "./output.ts";
+import { note, print } from "./output.ts";
 
 interface Manifest {
   readonly file: string;
@@ -21,9 +21,12 @@ const manifestNames = /\.(ya?ml|json)$/;
 export async function apply(paths: readonly string[], { json = false }: { readonly json?: boolean }): Promise<void> {
   const manifests = paths.flatMap(filesAt).flatMap(([file, text]) => manifestsIn(file, text));
   if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");
+  const client = new WeaveClient();
+  const hasPods = (await client.call("GET /v1/members")).members.some(({ cluster }) => cluster !== null);
   try {
     const request = { manifests: manifests.map(({ value }) => value) };
-    print({ json }, await new WeaveClient().call("POST /v1/policy/objects", request), appliedText);
+    print({ json }, await client.call("POST /v1/policy/objects", request), appliedText);
+    if (hasPods && !json) note("These policies do not protect pods. For pods, use kubectl apply");
   } catch (error) {
     const { code, message, facts } = error as WeaveError;
     const manifest = code === "POLICY_INVALID" ? manifests[Number(facts["manifest"])] : undefined;

@@ -133,6 +133,8 @@ function endsText({ from, to }: PolicyRelationView, egress: string, ingress: str
 
 /** `-p` may publish a range of thousands. */
 const publishedNotesMax = 10;
+const sidesNote =
+  "  ! to select a peer across the border of a cluster, a podSelector must require weave.cluster or weave.host. Other selectors allow no such peer, and in a Deny rule match all";
 
 function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] {
   const ends = [view.from, view.to];
@@ -153,7 +155,7 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
     ...new Set(ends.flatMap(ownNetworkNotes)),
     ...floating,
     ...(!isAllowed && ends.every(({ pod }) => pod) && view.from.otherSide?.cluster !== view.to.otherSide?.cluster
-      ? ["  ! a rule allows another side only if its podSelector requires weave.cluster or weave.host"]
+      ? [sidesNote]
       : []),
     ...(published.length > 0 ? published : outsiderNotes(view, isAllowed)),
   ];
