@@ -38,6 +38,9 @@ export function containersByHost(directory: DirectoryView, networks: Pick<Networ
 export function flowEnds(status: RouterStatus, directory: DirectoryView): (address: string) => FlowEndView {
   const named = namesIn(status);
   const own = directory.of(status.mesh.key).filter(({ kind, outside }) => kind === "container" && outside.length > 0);
+  const ownCluster = directory.of(status.mesh.key)[0]?.cluster;
+  const nameOf = ({ id, name = id, cluster }: DirectoryEntry) =>
+    cluster === undefined || cluster === ownCluster ? name : `${name}@${cluster}`;
   return (address) => {
     // A host's record has only its IPv4 addresses.
     const ipv4 = parseAsIpv4(status.ipam.ipv6Prefix, address);
@@ -46,7 +49,7 @@ export function flowEnds(status: RouterStatus, directory: DirectoryView): (addre
     const entry = present ?? directory.formerlyAt(address);
     const key = entry?.host ?? (ipv4 === undefined ? undefined : status.ipam.ownerOf(ipv4));
     const host = key === undefined ? undefined : named(key);
-    const name = entry?.kind === "host" ? host?.name : (entry?.name ?? entry?.id);
+    const name = entry?.kind === "host" ? host?.name : entry && nameOf(entry);
     return { address, name: name ?? null, host: host?.id ?? null, ...(entry !== present && { ended: true }) };
   };
 }

@@ -102,7 +102,8 @@ const admitting = (...from: readonly object[]) => ({
 async function applyToMesh(policy: object): Promise<void> {
   const file = join(folder, "policy.json");
   await writeFile(file, JSON.stringify({ apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...policy }));
-  await lab.ok("h1", "weave", "policy", "apply", file);
+  const { status, stderr } = await lab.exec("h1", "weave", "policy", "apply", file);
+  expect([status, stderr]).toEqual([0, expect.stringContaining("do not protect pods")]);
 }
 
 beforeAll(async () => {
@@ -169,6 +170,17 @@ test("the commands name the other sides, and say which one decides", async () =>
   expect((await lab.exec("h2", "weave", "dns", "add", addressOf("db@red"), "--name=db")).stderr).toContain(
     "has no names in the mesh",
   );
+});
+
+test("trace and flows name pods on a plain host, and trace names the cluster that may refuse", async () => {
+  const trace = async (to: string) =>
+    (await lab.exec("h1", "weave", "trace", ends.get("web@h1")?.namespace.path ?? "", to)).stdout;
+  const [named, refused] = await Promise.all([trace("shop/web"), trace(`${addressOf("db@blue")}:80`)]);
+  expect(named).toMatch(/-> shop\/web \(10\.\S+ on \w+-node\): reachable\n/);
+  expect(refused).toContain("A policy of the cluster blue may forbid it. Run weave policy explain on blue-node");
+  const flows = await lab.ok("h1", "weave", "flows");
+  expect(flows).toMatch(/^shop\/web@red .* -$/m);
+  expect(flows).toMatch(/^shop\/web@blue .* denied$/m);
 });
 
 test("an egress rule selects another side too", async () => {

@@ -148,6 +148,7 @@ beforeAll(async () => {
     "dnsmasq",
     "-d",
     "--no-resolv",
+    "--local-ttl=3600",
     "--local=/local/",
     "--conf-file=/dev/null",
     ...records,
@@ -180,9 +181,11 @@ test("containers that ran before the offer, new ones and the host reach Services
 test("glibc and musl find a Service's name, and the cluster gets no other names", async () => {
   expect(await seenAt(inDocker("early"), name)).toBe(clients.get(await gateway()));
   expect(await docker(`exec early /musl ${name}`)).toBe(`${services.h3}\n`);
+  expect(await lab.ok("h1", "weave", "trace", "early", `${name}:80`)).toContain(`(${services.h3} by the route of`);
   const dig = async (...words: string[]) =>
     (await lab.exec("h1", "dig", "+short", "+time=1", "+tries=1", "@169.254.67.83", ...words)).stdout;
   expect(await dig("+tcp", name)).toBe(`${services.h3}\n`);
+  expect(await dig("+noshort", name), "no cache may keep a cluster's records").toMatch(/\s0\s+IN\s+A\s/);
   expect(await dig("printer.cluster.local")).not.toContain("192.0.2.1");
 });
 
@@ -213,6 +216,9 @@ test("a pod's policy sees the same client on the gateway and on another node, an
     lab.exec(host, "weave", "policy", "explain", from, `${to}:80`);
   const onHost = await explain("h1", "early", services.h2);
   expect([onHost.status, onHost.stdout]).toEqual([4, expect.stringContaining("policy explain 169.254.67.84 POD:PORT")]);
+  expect((await lab.exec("h1", "weave", "trace", "early", `${services.h3}:80`)).stdout).toMatch(
+    /by the route of .*\n.*policies of the cluster shop admit the ipBlock 169\.254\.67\.84\/32/,
+  );
   const onNode = async () => (await explain("h2", "169.254.67.84", pods.get("h2")?.address)).status;
   expect(await onNode()).toBe(1);
   await admit([{ ipBlock: { cidr: "169.254.67.84/32" } }]);
@@ -257,6 +263,8 @@ test("a second cluster with the same range is refused with the reason, and the p
   expect(await seenByPods(inDocker("early"))).toEqual(await anonymous());
   expect(await seenAt(inside("h4", "h4"), `${pods.get("h2")?.address}:${podPort}`)).toBe(pods.get("h4")?.address);
   expect(await seenAt(inside("h2", "h2"), `${pods.get("h4")?.address}:${podPort}`)).toBe(pods.get("h2")?.address);
+  expect((await lab.exec("h1", "weave", "trace", "early", "10.97.0.1:80")).stdout).toContain(reason);
+  expect((await lab.exec("h4", "weave", "trace", `${services.h2}:80`)).stdout).not.toContain("by the route of");
   expect(await lab.ok("h4", "ip", "route", "get", services.h2)).toContain("dev eth0");
 });
 

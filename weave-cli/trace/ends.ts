@@ -6,6 +6,7 @@ import type { MapContainerView, MapHostView } from "../../api/mesh-map.ts";
 import type { NetworkView } from "../../api/networks.ts";
 import { ignoring } from "../../base/error.ts";
 import { familyOf, ipOf, type Prefix, parseIp, prefixContains } from "../../base/ip.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { isOverlayDevice } from "../../host/network-devices.ts";
@@ -68,9 +69,12 @@ export class Ends {
     const usable = (await sendsIpv6(source)) ? found : found.filter((one) => !isIpv6(one));
     if (found.length > 0) return all(usable.length > 0 ? usable : found);
     const hidden = (await this.host(text)) ?? (await this.#anywhere(text));
-    if (hidden !== undefined) return [{ ...hidden, addresses: [] }];
-    // The DNS server forwards other names to the servers of the host.
-    const outside = await new Resolver({ timeout: 1_000, tries: 1 }).resolve4(text).catch(() => []);
+    // A pod's `namespace/name` is not meant as a DNS name.
+    if (hidden !== undefined) return [/^[^/]+\//.test(text) ? hidden : { ...hidden, addresses: [] }];
+    // The DNS server forwards the names of Services to their cluster, and other names to the servers of the host.
+    const resolver = new Resolver({ timeout: 1_000, tries: 1 });
+    if (/\.svc\.[^.]+\.local$/i.test(text)) resolver.setServers([linkLocalAddress]);
+    const outside = await resolver.resolve4(text).catch(() => []);
     if (outside.length === 0) throw unknown(text);
     return all(outside);
   }

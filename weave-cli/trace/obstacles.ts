@@ -83,6 +83,11 @@ export function routeFor(
   return candidates.find(({ state }) => state === "active") ?? candidates[0];
 }
 
+/** The cluster of which the end's host is a node. */
+export function clusterOf({ host }: End, members: readonly MemberView[]): string | undefined {
+  return members.find(({ id }) => id === host?.id)?.cluster ?? undefined;
+}
+
 function cutOff(end: End): string | undefined {
   return end.host?.cutOff.find(({ address }) => (end.container ?? end).addresses.includes(address))?.reason;
 }
@@ -132,12 +137,13 @@ function missingIpv6({ from, to }: Connection): string | undefined {
 
 function unusableRoute({ from, route, port, controlPort, members }: Connection): string | undefined {
   if (route === undefined) return undefined;
-  const { network, host, state, conflict } = route;
+  const { network, host, state, conflict, services } = route;
   if (state === "unapproved")
     return `the route to ${network} is not approved. On an admin, run weave route approve ${network} ${hostArgument(host, members)}`;
+  if (state === "refused") return `hosts do not use the Services at ${network}: ${services?.refusal}`;
   if (state === "down") return `${host.name}, the gateway to ${network}, does not answer`;
-  if (conflict !== null && from.isHost && from.host?.state === "self")
-    return `${from.text} does not use the route to ${network}, because its own network ${conflict} overlaps it`;
+  if (conflict !== null && (from.isHost || services !== null) && from.host?.state === "self")
+    return `${from.text} does not use the route to ${network}, because ${from.isHost ? "its" : "its host's"} own network ${conflict} overlaps it`;
   return port === controlPort ? `a gateway does not forward to port ${port}, which routers use` : undefined;
 }
 

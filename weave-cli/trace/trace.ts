@@ -12,7 +12,7 @@ import { ownNetworkNotes } from "../policy-text.ts";
 import { roundTrip, table } from "../render.ts";
 import { type Attempt, attempt, type Service, senderOf } from "./attempt.ts";
 import { type End, Ends } from "./ends.ts";
-import { type Connection, entersMesh, routeFor } from "./obstacles.ts";
+import { type Connection, clusterOf, entersMesh, routeFor } from "./obstacles.ts";
 import { type Verdict, verdictOf } from "./verdict.ts";
 
 export interface TraceOptions {
@@ -99,7 +99,9 @@ async function connectionOf(client: WeaveClient, question: Question): Promise<Co
     client.call("GET /v1/routes"),
   ]);
   const sender = address === undefined ? undefined : await senderOf(from, address);
-  const route = address === undefined || to.networks.length > 0 ? undefined : routeFor(address, routes, sender);
+  // A node leaves Services to its kube-proxy.
+  const usable = routes.filter(({ services }) => services === null || clusterOf(from, members) === undefined);
+  const route = address === undefined || to.networks.length > 0 ? undefined : routeFor(address, usable, sender);
   const [start, end] = [from.host?.id, (route ?? to).host?.id];
   const other = start === router.id ? end : end === router.id ? start : undefined;
   const path = other === undefined ? undefined : await client.call("GET /v1/trace", { to: other });

@@ -1,7 +1,8 @@
 /** The verdict on a connection: the packet decides, and the obstacles explain. Pure. */
+import { anonymousClient } from "../../api/policy-types.ts";
 import { isWeaves, placeText } from "../../host/probe/trace.ts";
 import type { Attempt, Service } from "./attempt.ts";
-import { type Connection, firstObstacle, type Obstacle } from "./obstacles.ts";
+import { type Connection, clusterOf, firstObstacle, type Obstacle } from "./obstacles.ts";
 
 export interface Verdict {
   /** `unknown`: no packet was sent, or silence proves nothing. */
@@ -51,13 +52,20 @@ function dropText({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>): stri
   return purpose === undefined ? `${drop}. nft -a list ruleset shows the rules` : `${drop}: ${purpose}`;
 }
 
-function hintFor({ to, route }: Connection): string {
+function hintFor({ from, to, route, members }: Connection): string {
   const { host, container, isHost, networks, addresses } = to;
+  const [own, cluster] = [clusterOf(from, members), clusterOf(to, members)];
+  if (route?.services)
+    return `Check that the Service has this port and a ready pod, and that the policies of the cluster ${route.services.cluster} admit the ipBlock ${anonymousClient}/32`;
+  if (route !== undefined && own !== undefined && from.container)
+    return `Check that the pod's annotation weave.route includes this address, and that ${route.host.name} reaches it`;
   if (route?.network === "default") return "The route default leads only to public addresses";
   if (route !== undefined) return `Check that ${route.host.name} reaches ${addresses[0]}, and run weave doctor there`;
   if (networks.length === 0) return "The address is outside the mesh, and no host announces a route to it";
   if (host === undefined) return "No known host has this address";
   if (isHost) return `Check that the firewall of ${host.name} allows it on the interface weave`;
   if (container === undefined) return `No container of ${host.name} has this address`;
+  if (cluster !== undefined && cluster !== own)
+    return `A policy of the cluster ${cluster} may forbid it. Run weave policy explain on ${host.name}`;
   return `Check the containers' own firewalls, and run weave doctor on ${host.name}`;
 }
