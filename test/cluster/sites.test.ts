@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { basename, join } from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
 import { netnsOf } from "../lab/fast-path-lab.ts";
@@ -51,6 +51,12 @@ const podOn = async (node: string) => (await webPods()).find(({ spec }) => spec.
 const podsOf = async (app: string) => (await get<List<Pod>>("pods", `--selector=app=${app}`)).items;
 const nodeField = (node: string, path: string) => kubectl("get", "node", node, `--output=jsonpath={${path}}`);
 const internalIpOf = (node: string) => nodeField(node, '.status.addresses[?(@.type=="InternalIP")].address');
+
+afterEach(async ({ task }) => {
+  if (task.result?.state !== "fail") return;
+  console.log(await kubectl("get", "nodes,pods", "--all-namespaces", "--output=wide"));
+  console.log(await kubectl("--namespace=weave", "logs", "deployment/weave-controller", "--tail=50").catch(String));
+});
 
 /** A kubelet asks for a certificate whenever its Node has other addresses. */
 async function approveCertificates(): Promise<void> {
@@ -186,7 +192,7 @@ test("a node whose router crashes gets no new pods within a minute, until it is 
 }, async () => {
   const running = await podOn("h2");
   const script = `while :; do
-    for pid in $(ip netns pids ${netnsOf(lab, "h2")}); do grep -qa 'kubernetes=[p]rimary' /proc/$pid/cmdline && kill -KILL $pid; done
+    for pid in $(ip netns pids ${basename(netnsOf(lab, "h2"))}); do grep -qa 'kubernetes=[p]rimary' /proc/$pid/cmdline && kill -KILL $pid; done
     sleep 2; done`;
   const killer = spawn("sh", ["-c", script], { stdio: "ignore" });
   const taints = () => nodeField("h2", ".spec.taints[*].key");
@@ -222,10 +228,8 @@ test("all works again on a Node that is created again, and on one with a new key
   expect(await kubectl("get", "nodes", "--output=jsonpath={..taints}")).toBe("");
   // h2's kube-proxy is in nftables mode, and has started with the address on the mesh.
   const page = `http://${privateAddresses["h2"]}:${nodePorts.ownNode}/cgi-bin/who`;
-  const fromLan = await run("ip", [
-    "netns",
-    "exec",
-    `${netnsOf(lab, "h2")}n1`,
+  const fromLan = await run("nsenter", [
+    `--net=${netnsOf(lab, "h2")}n1`,
     "curl",
     "-sS",
     "--noproxy",
