@@ -155,7 +155,12 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
       }),
     );
     const areThere = async () => (await conditionOf("Ready")).length === hosts.length;
-    await until(areThere, { what: "the nodes", timeoutMs: 180_000, everyMs: 1_000 });
+    await until(areThere, { what: "the nodes", timeoutMs: 180_000, everyMs: 1_000 }).catch(async (cause: unknown) => {
+      const files = hosts.map((host) => join(folder, host, "kubelet.log"));
+      const script = 'for file; do echo "$file"; grep -av "from lister\\|Skipping pod\\|CSINode" "$file" | tail; done';
+      const logs = await run("sh", ["-c", script, "sh", ...files]);
+      throw new Error(`not all kubelets registered their Nodes:\n${logs.stdout}`, { cause });
+    });
     // As in a managed cluster, the control plane is on no node.
     await kubectl("label", "nodes", "--all", "node-restriction.kubernetes.io/weave-controller=true");
   }, longBuild.timeoutMs);

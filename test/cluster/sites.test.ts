@@ -187,27 +187,42 @@ test("full-size packets pass a path between sites that has a small MTU", async (
   await until(() => kubectl(...ping).then(Boolean, () => false), { what: "an answer", ...patient });
 });
 
-test("a node whose router crashes gets no new pods within a minute, until it is back", {
-  timeout: 900_000,
-}, async () => {
-  const running = await podOn("h2");
-  const script = `while :; do
-    for pid in $(ip netns pids ${basename(netnsOf(lab, "h2"))}); do grep -qa 'kubernetes=[p]rimary' /proc/$pid/cmdline && kill -KILL $pid; done
-    sleep 2; done`;
-  const killer = spawn("sh", ["-c", script], { stdio: "ignore" });
-  const taints = () => nodeField("h2", ".spec.taints[*].key");
-  try {
-    await expect.poll(taints, { timeout: 60_000, interval: 1_000 }).toBe("node.kubernetes.io/network-unavailable");
-    await kubectl("create", "deployment", "new", `--image=${busyboxImage}`, "--replicas=6", "--", "sleep", "3600");
-    await kubectl("rollout", "status", "deployment/new", "--timeout=120s");
-    expect((await podsOf("new")).map(({ spec }) => spec.nodeName)).not.toContain("h2");
-  } finally {
-    killer.kill();
-  }
-  await kubectl("delete", "deployment", "new");
-  await expect.poll(taints, { timeout: patient.timeoutMs, interval: 1_000 }).toBe("");
-  expect((await podOn("h2"))?.metadata.name).toBe(running?.metadata.name);
-});
+test.each([
+  ["crashes at each start", "KILL"],
+  ["hangs", "STOP"],
+])(
+  "a node whose router %s gets no new pods within a minute, until it is back",
+  { timeout: 900_000 },
+  async (_, signal) => {
+    const running = await podOn("h2");
+    const send = (name: string) => `for pid in $(ip netns pids ${basename(netnsOf(lab, "h2"))}); do
+    if grep -qa 'kubernetes=[p]rimary' /proc/$pid/cmdline; then kill -${name} $pid; fi; done`;
+    const killer = spawn("sh", ["-c", `while :; do ${send(signal)}; sleep 2; done`], { stdio: "ignore" });
+    const taints = () => nodeField("h2", ".spec.taints[*].key");
+    try {
+      await expect.poll(taints, { timeout: 60_000, interval: 1_000 }).toBe("node.kubernetes.io/network-unavailable");
+      await kubectl(
+        "create",
+        "deployment",
+        "new",
+        `--image=${busyboxImage}`,
+        "--replicas=4",
+        "--",
+        "sh",
+        "-c",
+        "trap exit TERM; sleep 3600 & wait",
+      );
+      await kubectl("rollout", "status", "deployment/new", "--timeout=120s");
+      expect((await podsOf("new")).map(({ spec }) => spec.nodeName)).not.toContain("h2");
+    } finally {
+      killer.kill();
+      await run("sh", ["-c", send("CONT")]);
+    }
+    await kubectl("delete", "deployment", "new", "--cascade=foreground");
+    await expect.poll(taints, { timeout: patient.timeoutMs, interval: 1_000 }).toBe("");
+    expect((await podOn("h2"))?.metadata.name).toBe(running?.metadata.name);
+  },
+);
 
 test("a rolling update of the routers keeps no pods away", { timeout: 600_000 }, async () => {
   const conditions = () =>
@@ -218,11 +233,13 @@ test("a rolling update of the routers keeps no pods away", { timeout: 600_000 },
   expect(await conditions()).toEqual(before);
 });
 
+const wipeH2 = () => rm(join(across.folder(), "h2/upper/var/lib/weave"), { recursive: true });
+
 test("all works again on a Node that is created again, and on one with a new key", { timeout: 1_200_000 }, async () => {
   const former = await internalIpOf("h2");
   await kubectl("delete", "node", "h1");
   await across.node("h1").restartKubelet();
-  await across.node("h2").reboot(() => rm(join(across.folder(), "h2/upper/var/lib/weave"), { recursive: true }));
+  await across.node("h2").reboot(wipeH2);
   await eventually(async () => expect(await internalIpOf("h2")).not.toBe(former));
   await expectAddressesToWork();
   expect(await kubectl("get", "nodes", "--output=jsonpath={..taints}")).toBe("");
@@ -238,4 +255,13 @@ test("all works again on a Node that is created again, and on one with a new key
     page,
   ]);
   expect(fromLan.stdout).toMatch(/^h2 /);
+});
+
+test("all works on a node that is added", { timeout: 1_200_000 }, async () => {
+  await across.node("h2").reboot(async () => {
+    await wipeH2();
+    await kubectl("delete", "pods", "--all-namespaces", "--field-selector=spec.nodeName=h2", "--force");
+    await kubectl("delete", "node", "h2");
+  });
+  await expectAddressesToWork();
 });

@@ -65,7 +65,6 @@ export async function installAcrossSites(across: Cluster, ...values: string[]): 
   const helm = [join(root, "build/kubernetes-clients/helm"), "template", "weave", join(root, "deploy/helm/weave")];
   const flags = [...values, `controller.nodeSelector.kubernetes\\.io/hostname=${outside}`].map((one) => `--set=${one}`);
   await writeFile(file, await across.lab.ok(outside, ...helm, "--namespace=weave", ...flags));
-  await across.kubectl("create", "namespace", "weave");
   await across.install(file);
   const areOpen = async () => (await across.kubectl("get", "nodes", "--output=jsonpath={..taints}")).trim() === "";
   await until(areOpen, { what: "nodes without taints", timeoutMs: 120_000, everyMs: 1_000 });
