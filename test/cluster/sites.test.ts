@@ -94,7 +94,9 @@ async function expectAddressesToWork(): Promise<void> {
 test("with one value, nodes behind NATs join and get their addresses on the mesh", { timeout: 900_000 }, async () => {
   await apply(exporterObjects);
   await kubectl("rollout", "status", "daemonset/exporter", "--timeout=300s");
-  await installAcrossSites(across, helmLine.split("--set ")[1] ?? "", `options.fast-path=trusted=${siteNetwork}`);
+  // h2 gets three keys in these tests, and the third waits until the first is ejected.
+  const values = [`options.fast-path=trusted=${siteNetwork}`, "controller.reclaimAfterSeconds=60"];
+  await installAcrossSites(across, helmLine.split("--set ")[1] ?? "", ...values);
   for (const node of all)
     expect(await internalIpOf(node)).toBe(
       (await nodeField(node, ".metadata.annotations.weave/mesh-addresses")).split(",")[0],
