@@ -70,6 +70,21 @@ async function attach(host: string, container: string, ...words: string[]): Prom
   await lab.ok(host, "weave", "attach", ...words, namespaces.get(container)?.path ?? "");
 }
 
+/** A namespace of another host whose veth pair has the same indexes as the container's. */
+async function twinOf(container: string): Promise<ScratchNamespace> {
+  const [{ ifindex, link_index: peer }] = JSON.parse(
+    await lab.ok(...inside("h1", container), "ip", "-j", "link", "show", "ethwe"),
+  );
+  const [twin, host] = [namespaces.get("twin") as ScratchNamespace, await scratchNamespace("nested")];
+  namespaces.set("nested", host);
+  await twin.run(
+    "sh",
+    "-ec",
+    `ip link add eth0 index ${ifindex} up type veth peer name port index ${peer} netns ${host.path}`,
+  );
+  return twin;
+}
+
 /** Sends the pods and one policy for all of them to the nodes. Undefined: no policy. */
 async function admit(from: readonly PeerObject[] | undefined, nodes: readonly string[] = shop): Promise<void> {
   const objects = [...pods].flatMap(
@@ -130,6 +145,8 @@ async function startHost(): Promise<void> {
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "weave-offers-"));
+  // Its name sorts first, so the router visits it before the containers.
+  namespaces.set("twin", await scratchNamespace("twin"));
   await lab.ok("h1", "weave", "launch");
   const invite = async (...words: string[]) => (await lab.json<{ token: string }>("h1", "invite", ...words)).token;
   const [ofShop, ofBlog] = [await invite("--cluster=shop"), await invite("--cluster=blog")];
@@ -164,10 +181,12 @@ afterAll(async () => {
 
 test("containers that ran before the offer, new ones and the host reach Services, as one client that is not a node", async () => {
   expect(await seenAt(inDocker("early"), services.h2)).toBe("");
+  const twin = await twinOf("bare");
   for (const node of shop) await offer(node, [range]);
   await expect
     .poll(() => seenByPods(inDocker("early")), patient)
     .toEqual(shop.map(() => expect.stringMatching(/^10\./)));
+  expect((await twin.run("ip", "route")).stdout).toBe("");
   await attach("h1", "late");
   const first: Place = ["h1", dockerClient, "run", "--rm", "--network=weave", busyboxImage];
   for (const place of [inDocker("early"), inside("h1", "bare"), inside("h1", "late"), first, ["h1"] as const])
