@@ -128,10 +128,7 @@ export class Admin {
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
     const { cluster } = invitation.terms;
-    // A cluster's token vouches for any key, so it must not take a host that lost its admission with a dismissal.
-    if (cluster !== undefined && this.#membership.wasMember(request.peer)) {
-      if (this.#membership.originOf(request.peer).terms.cluster !== cluster) return;
-    }
+    if (cluster !== undefined && !this.#mayBecomeNode(request.peer, cluster)) return;
     // In one write: after a crash between two, the invitation would admit another host.
     const used = endsWithUse(invitation) ? [this.#invitationsWith(without(invitation.key))] : [];
     const host = { peer: request.peer, name: this.#membership.freeNameFor(request.peer, request.name, cluster) };
@@ -196,12 +193,20 @@ export class Admin {
   }
 
   #admitNode({ peer, name, cluster }: Extract<AdminRequest, { readonly kind: "admit-node" }>): MembersReply {
-    // A Node can name any key. That must not turn another member into a node, which the cluster could then eject.
-    if (peer !== this.#self && this.#membership.wasMember(peer)) return done;
+    if (peer !== this.#self && !this.#mayBecomeNode(peer, cluster)) return done;
     if (this.#isFull()) return full;
     const before = this.#statementOf({ peer, name: this.#membership.freeNameFor(peer, name, cluster) });
     this.#sign([{ ...before, terms: { ...before.terms, cluster } }]);
     return done;
+  }
+
+  /**
+   * A cluster can name any key, and eject its nodes. So it gets only new keys, and its own that lost their admission with a
+   * dismissal.
+   */
+  #mayBecomeNode(peer: PeerKey, cluster: string): boolean {
+    if (this.#membership.standingOf(peer).state !== "unknown") return false;
+    return !this.#membership.wasMember(peer) || this.#membership.originOf(peer).terms.cluster === cluster;
   }
 
   #admit(host: NamedPeer): MembersReply {

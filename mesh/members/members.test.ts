@@ -607,6 +607,23 @@ test("a node that is an admin keeps its cluster, also under a new recovery key, 
   expect([admin, laptop].map(({ key }) => admin.members.clusterOf(key))).toEqual(["kubernetes", undefined]);
 });
 
+test("a node that lost its admission with a dismissal is admitted again, and another such host is not", () => {
+  const first = new Host(1, { found: recoveryKey });
+  const second = joined(2, invite(first), first);
+  const [node, laptop] = [new Host(3), new Host(4)];
+  first.request({ kind: "admit", peer: laptop.key, name: laptop.name });
+  first.request({ kind: "admit-node", peer: node.key, name: node.name, cluster: "kubernetes" });
+  second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
+  second.exchange(first);
+  expect([node, laptop].map(({ key }) => second.members.wasMember(key) && !second.members.isMember(key))).toEqual([
+    true,
+    true,
+  ]);
+  for (const { key: peer, name } of [node, laptop])
+    second.request({ kind: "admit-node", peer, name, cluster: "kubernetes" });
+  expect([second.members.clusterOf(node.key), second.members.isMember(laptop.key)]).toEqual(["kubernetes", false]);
+});
+
 test("an ephemeral host is ejected after it has been gone for its time, and another one takes its place", () => {
   const admin = new Host(1, { found: recoveryKey });
   const permanent = joined(2, invite(admin), admin);
