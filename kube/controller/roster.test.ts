@@ -25,6 +25,11 @@ test.each(["a", "a".repeat(200)])("a node that keeps changing its key waits unti
   expect(newcomers(nodes, [host(short, "1", "ejected"), host(short, "2")], "shop")).toHaveLength(1);
 });
 
+test("that holds also for a node whose name another host has", () => {
+  const hosts = [host("A", "0", "member", "other"), host("a-2", "1"), host("a-2", "2")];
+  expect(newcomers([node("a", "3")], hosts, "shop")).toEqual([]);
+});
+
 test("a member departs when its Node was gone at every look for long enough", () => {
   const departures = new Departures(100);
   const hosts = [host("a", "1"), host("b", "2", "ejected")];

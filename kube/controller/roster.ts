@@ -6,7 +6,7 @@
  */
 import type { MemberView } from "../../api/members.ts";
 import type { Millis } from "../../base/time.ts";
-import { asHostName } from "../../mesh/members/host-name.ts";
+import { asHostName, freeName } from "../../mesh/members/host-name.ts";
 import type { NodeFacts } from "../nodes.ts";
 
 type Claim = Pick<NodeFacts, "name" | "key">;
@@ -24,8 +24,11 @@ export function newcomers(
   const known = new Set(hosts.map(({ key }) => key));
   const ours = hosts.filter((host) => host.cluster === cluster);
   const former = Map.groupBy(unclaimed(nodes, ours), ({ name }) => name);
+  const others = hosts.filter((host) => host.cluster !== cluster && host.state !== "ejected");
+  const taken = new Set(others.map(({ name }) => name.toLowerCase()));
   return nodes.flatMap((node) => {
-    const name = nameOf(node);
+    // As the admin chooses it, because the node's former keys have that name.
+    const name = freeName(node.name, (one) => taken.has(one));
     const hasRoom = (former.get(name)?.length ?? 0) < formerKeysMax;
     return node.key !== undefined && !known.has(node.key) && hasRoom ? [{ key: node.key, name }] : [];
   });
