@@ -30,13 +30,14 @@ export function readSecret(file: string): Secret {
       `cannot read the Secret (${(error as Error).message}). For a new mesh, create it: kubectl -n weave create secret generic weave-admin --from-literal=secret="$(head -c 32 /dev/urandom | base64)". Was it deleted? ${lostSecretAdvice}`,
     );
   }
-  return text.startsWith(tokenPrefix) ? tokenIn(text) : phraseIn(text);
+  // A token that was pasted with quotes or `join=` must not found a mesh.
+  return text.includes(tokenPrefix) ? tokenIn(text) : phraseIn(text);
 }
 
 function tokenIn(text: string): Secret {
   const token = parseToken(text);
   if (!token?.range || token.secret.length === 0)
-    throw invalid(`the token is incomplete, or is not for a cluster: ${newTokenAdvice}`);
+    throw invalid(`the token is damaged, or is not for a cluster: ${newTokenAdvice}`);
   return {
     text,
     recoveryKey: token.recoveryKey,

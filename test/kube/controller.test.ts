@@ -68,7 +68,7 @@ test("routers get a token without its secret, and neither a short Secret nor a d
   const token = { ...forHost, range: { address: 0x0a200000, prefixLength: 12 } };
   expect(parseToken(storeSecret(formatToken(token)).forRouters)).toEqual({ ...token, secret: new Uint8Array(0) });
   expect(() => storeSecret(`short${" ".repeat(32)}`)).toThrow("at least 32 random characters");
-  for (const text of [formatToken(token).slice(0, 60), formatToken(forHost)])
+  for (const text of [formatToken(token).slice(0, 60), formatToken(forHost), `join=${formatToken(token)}`])
     expect(() => storeSecret(text)).toThrow("weave invite --cluster");
 });
 
