@@ -44,6 +44,8 @@ interface Round {
 
 /** Before founding, wait this long for a sign of an earlier ring. Agents check their Node every 5 s. */
 const silenceMs: Millis = 30_000;
+/** Hosts outside the cluster may have the ring of an earlier founder. They dial a node that was down only every 90 s. */
+const silenceAfterFounderMs: Millis = 120_000;
 
 /** One object serves one term of the Lease. */
 export class Admissions {
@@ -96,10 +98,12 @@ export class Admissions {
       return `the records of a router on ${namesOf(holders)}. Delete Nodes that are gone for good. If weave was removed from a node: kubectl annotate node NAME weave/mesh-id- weave/router-key-`;
     }
     this.#withoutRingSince ??= now();
-    // A Node that was created again reports its ring late, and hosts outside the cluster may have that of an earlier founder.
-    const isDoubtful = nodes.some(({ key }) => key === undefined) || (first ?? self.key) !== self.key;
-    if (isDoubtful && now() - this.#withoutRingSince < silenceMs)
-      return `other hosts to report a mesh, for up to ${silenceMs / 1_000} s`;
+    const hadFounder = (first ?? self.key) !== self.key;
+    const waitMs = hadFounder ? silenceAfterFounderMs : silenceMs;
+    // A Node that was created again reports its ring late.
+    const isDoubtful = hadFounder || nodes.some(({ key }) => key === undefined);
+    if (isDoubtful && now() - this.#withoutRingSince < waitMs)
+      return `other hosts to report a mesh, for up to ${waitMs / 1_000} s`;
     await this.#config.setFirst(self.key);
     await router.call("POST /v1/found");
     this.#options.report(event("info", "mesh-founded"));

@@ -98,7 +98,8 @@ export class Controller {
         this.#say(awaited ? event("info", "waiting", { for: awaited }) : event("info", "all-nodes-admitted"));
         if (awaited) this.#idleUntil = 0;
       } catch (error) {
-        this.#idleUntil = 0;
+        // The admin may be off for days, and each attempt to eject lists all Nodes.
+        if ((error as WeaveError).code !== "ADMIN_UNREACHABLE") this.#idleUntil = 0;
         this.#say(failureOf(error));
       }
     }

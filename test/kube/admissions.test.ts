@@ -50,7 +50,8 @@ test("it founds no ring while a Node has one, or names a founder that crashed be
   for (const seconds of [0, 600]) expect(await makes("POST /v1/found", seconds, node("b", "a mesh"))).toBe(false);
   await config.setFirst(keyOf("b"));
   for (const seconds of [0, 600]) expect(await makes("POST /v1/found", seconds, node("b"))).toBe(false);
-  expect([await makes("POST /v1/found", 0), await makes("POST /v1/found", 30)]).toEqual([false, true]);
+  for (const seconds of [0, 90]) expect(await makes("POST /v1/found", seconds)).toBe(false);
+  expect(await makes("POST /v1/found", 30)).toBe(true);
   expect(config.first).toBe(keyOf("a"));
 });
 
