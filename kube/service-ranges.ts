@@ -13,6 +13,8 @@ export const serviceRangesPath = "/apis/networking.k8s.io/v1/servicecidrs";
 const podRanges = ["10.42.0.0/16", "10.244.0.0/16"];
 const spareServiceRanges = ["10.96.0.0/16", "10.43.0.0/16", "172.28.0.0/16"];
 const spareRanges = ["10.48.0.0/12", "10.208.0.0/12", "172.24.0.0/14", "198.18.0.0/15"];
+/** Without the flag Helm drops the values `join` and `sites`. */
+const runUpgrade = "Run helm upgrade --reset-then-reuse-values";
 
 /** Empty before Kubernetes 1.33, which has no ServiceCIDRs. Throws as `ApiServer`. */
 export async function serviceRanges(server: ApiServer): Promise<readonly string[]> {
@@ -44,7 +46,7 @@ export function rangeRefusal(
   const underlay = prefixes(nodes.all().flatMap(({ underlay }) => underlay));
   // With another range than the pods', kube-proxy hides the clients of Services from policies.
   if (hit === undefined && invited !== undefined && ipam.range === null && router.configuredRange !== invited)
-    return `the chart's range ${router.configuredRange} is not the mesh's range ${invited}. Run helm upgrade with --set options.ipalloc-range=${invited}, and give kube-proxy the same (k3s: --cluster-cidr=${invited}; kubeadm: --pod-network-cidr=${invited})`;
+    return `the chart's range ${router.configuredRange} is not the mesh's range ${invited}. ${runUpgrade} with --set options.ipalloc-range=${invited}, and give kube-proxy the same (k3s: --cluster-cidr=${invited}; kubeadm: --pod-network-cidr=${invited})`;
   if (hit === undefined) return "";
   const taken = [...services, ...underlay];
   // Another pod network probably has one of the usual ranges.
@@ -60,7 +62,7 @@ export function rangeRefusal(
   }
   const remedy =
     ipam.range === null
-      ? "Run helm upgrade"
+      ? runUpgrade
       : "A mesh cannot change its range. Delete that ServiceCIDR, or remove weave and install it again";
   return `the range ${range} overlaps the cluster's Services at ${hit}. ${remedy} with --set options.ipalloc-range=${free} (without Helm: in the ConfigMap weave-config)`;
 }

@@ -102,7 +102,9 @@ test.each([
 ])("with Services in %s and a node at %s (secondary: %s) it names %s", async (cidr, address, isSecondary, free) => {
   addRange("kubernetes", "fd96::/112", cidr);
   const node = addNode(address);
-  await expect(enrol({ ...parts, isSecondary })).rejects.toThrow(`upgrade with --set options.ipalloc-range=${free}`);
+  await expect(enrol({ ...parts, isSecondary })).rejects.toThrow(
+    `reuse-values with --set options.ipalloc-range=${free}`,
+  );
   expect(node()).not.toContain("router-key");
 });
 
