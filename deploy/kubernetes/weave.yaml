@@ -39,7 +39,7 @@ metadata:
   namespace: weave
 ---
 # Source: weave/templates/controller.yaml
-# The mesh's public key, for the routers. The controller writes it, and needs no right to create objects.
+# The routers' token, which admits no host. The controller writes it, and needs no right to create objects.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -224,7 +224,8 @@ spec:
       hostNetwork: true
       # The router opens containers' network namespaces through the process of the plugin.
       hostPID: true
-      dnsPolicy: ClusterFirstWithHostNet
+      # The cluster's DNS cannot resolve a peer or a proxy before there is a pod network. Only an offer of Services needs its address.
+      dnsPolicy: Default
       terminationGracePeriodSeconds: 15
       nodeSelector:
         kubernetes.io/os: linux
@@ -437,4 +438,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum f8a674b5007d97447ad0bf4bb5a474bc556cb47c98a46b0b9cf7aef91c77d20a
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum faea19dd81cd1e92dbf52d19159738584656410969efba10d546e6977eb3d0e5

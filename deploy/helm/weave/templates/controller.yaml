@@ -1,4 +1,4 @@
-# The mesh's public key, for the routers. The controller writes it, and needs no right to create objects.
+# The routers' token, which admits no host. The controller writes it, and needs no right to create objects.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -28,7 +28,8 @@ spec:
       hostNetwork: true
       # The router opens containers' network namespaces through the process of the plugin.
       hostPID: true
-      dnsPolicy: ClusterFirstWithHostNet
+      # The cluster's DNS cannot resolve a peer or a proxy before there is a pod network. Only an offer of Services needs its address.
+      dnsPolicy: {{ if .Values.services.offer }}ClusterFirstWithHostNet{{ else }}Default{{ end }}
       terminationGracePeriodSeconds: 15
       nodeSelector:
         {{- toYaml .Values.nodeSelector | nindent 8 }}
