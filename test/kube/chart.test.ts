@@ -32,7 +32,7 @@ test("the manifests are what the chart makes", async () => {
   await run("sh", [`${deploy}helm/generate.sh`, "--check"]);
 });
 
-test("the controller, which has the admin key, runs only on nodes with a label that no kubelet can set", () => {
+test("the controller, which has the Secret, runs only on nodes with a label that no kubelet can set", () => {
   const controller = parseAllDocuments(read(`${deploy}kubernetes/weave.yaml`))
     .map((document) => document.toJS())
     .find((object) => object?.kind === "Deployment");
