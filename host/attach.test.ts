@@ -279,3 +279,21 @@ test("an attach announces its addresses, so that neighbours forget an old MAC", 
   }
   expect(neighbour).toContain(attached.mac);
 });
+
+test("an interface is not found in the container of another host that has the same indexes", async () => {
+  await using host = await hostWithBridge();
+  await using otherHost = await hostWithBridge();
+  await using own = await scratchNamespace("own");
+  await using other = await scratchNamespace("other");
+  const { hostInterface } = await attachOn(host, requestFor(own, 1));
+  await attachOn(otherHost, requestFor(other, 1));
+  const indexesIn = ({ path }: ScratchNamespace) => getLink("ethwe", path).then((one) => [one?.index, one?.parent]);
+  expect(await indexesIn(other)).toEqual(await indexesIn(own));
+  const program = `
+    const { interfacesIn } = await import(${JSON.stringify(new URL("attached-interface.ts", import.meta.url))});
+    for (const netns of process.argv.slice(1))
+      console.log((await interfacesIn(netns, [{ hostInterface: "${hostInterface}" }])).length);
+    process.exit();`;
+  const { stdout } = await host.run(process.execPath, "--input-type=module", "-e", program, own.path, other.path);
+  expect(stdout).toBe("1\n0\n");
+});

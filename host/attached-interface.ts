@@ -7,6 +7,7 @@ import { linkLocalAddress } from "./bridge.ts";
 import { halvesOfDefault } from "./container-route.ts";
 import { routesThrough } from "./inside.ts";
 import { getLink, listLinks, namesOf, setLink } from "./netlink/link.ts";
+import { namespaceId } from "./netlink/namespace-id.ts";
 import { mainTable, type Route, replaceRoutes } from "./netlink/route.ts";
 import { deleteListed } from "./netlink/rtnetlink.ts";
 import { pinDefaultRoute, unpinDefaultRoute } from "./pinned-default-route.ts";
@@ -29,7 +30,9 @@ export async function interfacesIn<Found extends Attachment>(
     const [name] = (await namesOf(inside.parent?.netns !== undefined ? [inside.parent.index] : [])).values();
     const attachment = attached.find(({ hostInterface }) => hostInterface === name);
     const port = attachment && (await getLink(attachment.hostInterface));
-    if (port && arePair(port, inside)) found.push({ attachment, name: inside.name });
+    // Indexes repeat in other namespaces, such as those of Docker in Docker.
+    if (port && arePair(port, inside) && port.parent?.netns === (await namespaceId(netns)))
+      found.push({ attachment, name: inside.name });
   }
   return found;
 }

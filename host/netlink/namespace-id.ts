@@ -1,0 +1,21 @@
+/** The numbers by which our network namespace knows others, as `ip netns list-id` shows them. */
+import { open } from "node:fs/promises";
+import { attributesOf, get, struct } from "./rtnetlink.ts";
+
+const RTM_GETNSID = 90;
+const NETNSA_NSID = 1;
+const NETNSA_FD = 3;
+const rtgenmsgBytes = 4;
+
+/** As in `Link.parent.netns`. Undefined: the namespace has ended. @throws HOST_NETLINK_REFUSED */
+export async function namespaceId(netns: string): Promise<number | undefined> {
+  await using file = await open(netns).catch(() => undefined);
+  if (file === undefined) return undefined;
+  const message = await get({
+    what: `identify the network namespace ${netns}`,
+    type: RTM_GETNSID,
+    header: struct(rtgenmsgBytes, []),
+    attributes: (to) => to.hostU32(NETNSA_FD, file.fd),
+  });
+  return message && attributesOf(message, rtgenmsgBytes).hostU32(NETNSA_NSID);
+}
