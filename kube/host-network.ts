@@ -22,7 +22,8 @@ import {
   weaveNetsFiles,
 } from "../host/cni-files.ts";
 import { unwritable } from "./error.ts";
-import { meshAddresses, meshAddressesMax, networkConditionOf, networkReasons } from "./nodes.ts";
+import { networkConditionOf, networkReasons } from "./network-condition.ts";
+import { meshAddresses, meshAddressesMax } from "./nodes.ts";
 import { onlyFamily, rangeRefusal, serviceRanges } from "./service-ranges.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 import { Verdict } from "./verdict.ts";

@@ -28,19 +28,6 @@ export const meshIdAnnotation = "weave/mesh-id";
 /** The InternalIPs that are on the mesh, with commas. The controller writes both in one request. */
 export const nodeIpsAnnotation = "weave/node-ips";
 
-/** Of the condition `NetworkUnavailable`. The controller writes `routerNotReady`, and the agent the others. */
-export const networkReasons = {
-  works: "WeaveWorks",
-  down: "WeaveDown",
-  rangeRefused: "WeaveRangeRefused",
-  routerNotReady: "WeaveRouterNotReady",
-} as const;
-
-export function networkConditionOf(status: "True" | "False", reason: string, message: string): object {
-  const time = new Date().toISOString();
-  return { type: "NetworkUnavailable", status, reason, message, lastHeartbeatTime: time, lastTransitionTime: time };
-}
-
 export interface NodeFacts extends NodeAddresses {
   readonly name: string;
   readonly labels: Labels;

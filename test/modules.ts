@@ -175,6 +175,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "dialling.ts": ["node:fs", "node:path"],
       "enrolment.ts": ["node:crypto"],
       "host-network.ts": ["node:fs"],
+      "network-condition.ts": [],
       "pods.ts": [],
       "policies.ts": [],
       "repeat.ts": [],

@@ -6,14 +6,14 @@ import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
 import { type Collection, follow, type Surroundings } from "../collection.ts";
-import { factsOf, type NodeFacts, networkConditionOf, networkReasons, nodeIpsOf, siteAddresses } from "../nodes.ts";
+import { networkConditionOf, networkReasons } from "../network-condition.ts";
+import { factsOf, type NodeFacts, nodeIpsOf, siteAddresses } from "../nodes.ts";
 import type { KubeObject, Node, Pod } from "../objects.ts";
 import { addressChange, claimedAddresses, isStale, type NodeChange } from "./node-addresses.ts";
 import { UnreadyRouters } from "./unready-routers.ts";
 
 export interface NodeKeeperOptions {
   readonly server: ApiServer;
-  /** Of weave's pods. */
   readonly namespace: string;
   /** The label selector of the routers' pods. Undefined: another plugin is the pod network, and owns the Nodes' condition. */
   readonly routers?: string | undefined;
@@ -158,13 +158,8 @@ export class NodeKeeper {
       set: (one: T) => objects?.set(idOf(one), one),
       remove: (one: T) => objects?.delete(idOf(one)),
     };
-    void follow(
-      this.#options.server,
-      { ...collection, keep: (one: T) => one },
-      listener,
-      this.#deps,
-      this.#deps.signal,
-    );
+    const whole = { ...collection, keep: (one: T) => one };
+    void follow(this.#options.server, whole, listener, this.#deps, this.#deps.signal);
     return () => objects && [...objects.values()];
   }
 }

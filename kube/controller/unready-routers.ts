@@ -1,6 +1,7 @@
 /** Finds the nodes that must get no new pods, because their router crashes, hangs or is missing and cannot report that. Pure. */
 import type { Millis } from "../../base/time.ts";
-import { factsOf, networkReasons } from "../nodes.ts";
+import { networkReasons } from "../network-condition.ts";
+import { factsOf } from "../nodes.ts";
 import type { Node, Pod } from "../objects.ts";
 
 /** A rolling update replaces a router within this time. Kubelet's probe needs up to 20 s more to notice one that hangs. */
