@@ -188,7 +188,6 @@ const reviewAdvice = `All admissions, ejections and policies stay. If an attacke
 
 export async function recover({ json = false, dismiss = [], ...options }: RecoverOptions): Promise<void> {
   const client = new WeaveClient();
-  const before = await client.call("GET /v1/members");
   if (options.new === true) {
     const key = await client.call("POST /v1/members/recovery-key");
     forgetPassword();
@@ -209,7 +208,7 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
     forgetPassword();
     print({ json }, answer, () => "this host uses the new recovery key");
   } else {
-    const hasPhrase = before.admission === "invitation";
+    const hasPhrase = (await client.call("GET /v1/members")).admission === "invitation";
     await client.call("POST /v1/members/recover", { ...(hasPhrase && { phrase: await readPhrase(options) }), dismiss });
     print({ json }, await client.call("GET /v1/members"), (members) =>
       dismiss.length === 0
@@ -217,12 +216,6 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
         : `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}`,
     );
   }
-  const open = new Set((await client.call("GET /v1/members")).invitations.map(({ id }) => id));
-  for (const { id, cluster } of before.invitations)
-    if (cluster !== null && !open.has(id))
-      note(
-        `weave: the cluster ${cluster} needs a new token to add and remove nodes: weave invite --cluster ${cluster}`,
-      );
 }
 
 /** The recovery phrase has replaced the password, so the next launch must not need its file. @throws SETUP_NOT_POSSIBLE */

@@ -54,8 +54,6 @@ export class Admissions {
   readonly #config: MeshConfig;
   readonly #departures: Departures;
   #withoutRingSince: Millis | undefined;
-  /** The states of the cluster's keys in the last round. */
-  #states: ReadonlyMap<string, MemberView["state"]> | undefined;
 
   constructor(options: AdmissionsOptions, config: MeshConfig) {
     this.#options = options;
@@ -127,7 +125,6 @@ export class Admissions {
       return "the router of its node to become a node";
     }
     const ours = view.members.filter((one) => one.cluster === cluster);
-    this.#reportChanges(ours);
     this.#assertOnlyCluster(round, ours);
     // A router with outdated records would dismiss an admin whose addresses it does not know.
     const departing = status.ipam.state === "ready" ? await this.#eject(round, ours) : undefined;
@@ -175,21 +172,11 @@ export class Admissions {
         await (secret.invitation === undefined
           ? router.call("POST /v1/members/eject", { peer: key, releaseSeconds: 0 })
           : router.call("POST /v1/members/vouch", { token: secret.text, key, name, ejects: true }));
+        this.#options.report(event("info", "ejecting", { node: name, key }));
         if (mayRun(host)) this.#departures.brake(now());
       }
     }
     return this.#departures.arePending ? "the time to eject routers that no Node names" : undefined;
-  }
-
-  #reportChanges(ours: readonly MemberView[]): void {
-    for (const { key, name, state } of this.#states ? ours : []) {
-      const before = this.#states?.get(key);
-      if (before === undefined || (state === "ejected") !== (before === "ejected"))
-        this.#options.report(
-          event("info", state === "ejected" ? "node-ejected" : "node-admitted", { node: name, key }),
-        );
-    }
-    this.#states = new Map(ours.map(({ key, state }) => [key, state]));
   }
 }
 
