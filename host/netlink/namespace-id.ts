@@ -1,5 +1,6 @@
 /** The numbers by which our network namespace knows others, as `ip netns list-id` shows them. */
 import { open } from "node:fs/promises";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { attributesOf, get, struct } from "./rtnetlink.ts";
 
 const RTM_GETNSID = 90;
@@ -9,7 +10,7 @@ const rtgenmsgBytes = 4;
 
 /** As in `Link.parent.netns`. Undefined: the namespace has ended. @throws HOST_NETLINK_REFUSED */
 export async function namespaceId(netns: string): Promise<number | undefined> {
-  await using file = await open(netns).catch(() => undefined);
+  await using file = await open(netns).catch(() => void ignoreError("namespace-may-have-ended"));
   if (file === undefined) return undefined;
   const message = await get({
     what: `identify the network namespace ${netns}`,
