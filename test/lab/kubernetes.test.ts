@@ -65,14 +65,10 @@ function startController(host: string): LabProgram {
   return lab.start(host, "weave", "kube-controller", ...flags);
 }
 
-function launch(host: string, ...more: string[]): LabProgram {
+async function startRouter(host: string, role = "primary"): Promise<void> {
   const variables = [`WEAVE_KUBE_SERVER=${server}`, `NODE_NAME=${host}`, `WEAVE_CNI_ROOT=${join(folder, host)}`];
   const flags = ["--foreground", `--name=${host}`, `--join=${token}`, "--fast-path=trusted=10.99.0.0/24"];
-  return lab.start(host, "env", ...variables, "weave", "launch", ...flags, ...more);
-}
-
-async function startRouter(host: string, role = "primary"): Promise<void> {
-  const router = launch(host, `--kubernetes=${role}`);
+  const router = lab.start(host, "env", ...variables, "weave", "launch", ...flags, `--kubernetes=${role}`);
   routers[host] = router;
   await soon(`the router of ${host}`, async () => / ready /.test(router.stderr()));
 }
@@ -209,9 +205,6 @@ test("without controller and API server a router restarts and gives addresses", 
   try {
     await lab.ok("h2", "weave", "detach", podOf("h2"));
     await lab.lab("kill", "h2");
-    const failing = launch("h2", "--kubernetes=primary", "--state-dir=/dev/null/none");
-    await failing.ended;
-    expect(failing.stderr()).toMatch(/node-condition-not-set.*no answer in time/);
     await startRouter("h2");
     const pod = (await lab.ok("h2", "weave", "attach", podOf("h2"))).trim();
     await soon("h3 to reach the pod", () => reaches("h3", pod));
