@@ -10,8 +10,9 @@ const rtgenmsgBytes = 4;
 
 /** As in `Link.parent.netns`. Undefined: the namespace has ended. @throws HOST_NETLINK_REFUSED */
 export async function namespaceId(netns: string): Promise<number | undefined> {
-  await using file = await open(netns).catch(() => void ignoreError("namespace-may-have-ended"));
-  if (file === undefined) return undefined;
+  const opened = await open(netns).catch(() => ignoreError("namespace-may-have-ended"));
+  if (opened === undefined) return undefined;
+  await using file = opened;
   const message = await get({
     what: `identify the network namespace ${netns}`,
     type: RTM_GETNSID,
