@@ -243,6 +243,15 @@ test("a pod's policy sees the same client on the gateway and on another node, an
   await admit([{ ipBlock: { cidr: "169.254.67.84/32" } }]);
   expect(await seenByPods(inDocker("early"))).toEqual(await anonymous());
   expect(await onNode()).toBe(0);
+  // The other node has kube-proxy's other mode.
+  const first = await gateway();
+  await offer(first, []);
+  const second = clients.get(first === "h2" ? "h3" : "h2");
+  await expect.poll(() => seenByPods(inDocker("early")), patient).toEqual([second, second]);
+  await offer(first, [range]);
+  await expect
+    .poll(async () => (await routesOn("h1")).map(({ state }) => state).toSorted(), patient)
+    .toEqual(["active", "standby"]);
   await admit(undefined);
 });
 
