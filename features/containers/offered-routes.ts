@@ -7,7 +7,6 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { interfacesIn } from "../../host/attached-interface.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { routesThrough } from "../../host/inside.ts";
-import { getLink } from "../../host/netlink/link.ts";
 import { mainTable, replaceRoutes } from "../../host/netlink/route.ts";
 import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { listNamespaces } from "../../host/netns.ts";
@@ -52,8 +51,6 @@ export class OfferedRoutes {
     return this.#inTurn(async () => {
       const rows = this.#outdated();
       for (const { attachment: row, name: device } of rows.length > 0 ? await interfacesIn(netns, rows) : []) {
-        // A pair in a nested host, such as Docker in Docker, may have the same two indexes.
-        if ((await getLink(device, netns))?.mac !== row.mac) continue;
         const offered = this.wantedBy(row);
         const route = { table: mainTable, device, gateway: linkLocalAddress, isOnLink: true, metric };
         await replaceRoutes(

@@ -82,6 +82,7 @@ async function twinOf(container: string): Promise<ScratchNamespace> {
     "-ec",
     `ip link add eth0 index ${ifindex} up type veth peer name port index ${peer} netns ${host.path}`,
   );
+  await twin.run("ip", "address", "add", "192.0.2.1/32", "dev", "eth0");
   return twin;
 }
 
