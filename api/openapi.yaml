@@ -3110,6 +3110,7 @@ components:
                 enum: [Accept, Deny, Pass]
                 type: string
                 description: Absent in a NetworkPolicy, whose rules all accept.
+              deniesOtherSides: {type: boolean, description: A Deny rule that matches all pods and containers of other sides.}
               connections:
                 anyOf: [{type: integer}, {type: "null"}]
                 description: "New connections that the rule accepted or denied on this host; null: unknown, or a Pass rule."

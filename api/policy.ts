@@ -35,6 +35,9 @@ export const PolicyView = v.object({
       rule: about(v.string(), "`ingress 1`, numbered as in the policy."),
       name: ruleName,
       action: v.optional(about(action, "Absent in a NetworkPolicy, whose rules all accept.")),
+      deniesOtherSides: v.optional(
+        about(v.boolean(), "A Deny rule that matches all pods and containers of other sides."),
+      ),
       connections: about(
         v.nullable(integer),
         "New connections that the rule accepted or denied on this host; null: unknown, or a Pass rule.",

@@ -21,7 +21,7 @@ export interface InterfaceIn<Found> {
 }
 
 /** Those of `attached` that are in a network namespace. They are found by their pairs, because a container can change its MAC. */
-export async function interfacesIn<Found extends Attachment>(
+export async function interfacesIn<Found extends Pick<Attachment, "hostInterface">>(
   netns: string,
   attached: readonly Found[],
 ): Promise<readonly InterfaceIn<Found>[]> {

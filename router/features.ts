@@ -22,6 +22,7 @@ import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { dockerFeature } from "../features/docker/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
+import type { FlowKey } from "../features/flows/flow-counters.ts";
 import { lanFeature } from "../features/lan/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
 import { addressReserveFeature } from "../features/networks/address-reserve.ts";
@@ -29,6 +30,7 @@ import { Networks } from "../features/networks/host-networks.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
+import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { missingProtections } from "../host/protections.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { restAfterWork } from "./heap.ts";
@@ -39,6 +41,8 @@ import { bridgeTrouble, readiness } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
 export type Features = ReturnType<typeof featuresOf>;
+
+const IPPROTO_TCP = 6;
 
 /** Returns the list, and the features that the router's own handlers read. */
 export function featuresOf(
@@ -91,7 +95,11 @@ export function featuresOf(
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, policy, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
   const known = () => ({ endOf: flowEnds(status(), directory), judge: policy.judge() });
-  const flows = new HostFlows({ ...context, known }, config.countFlows);
+  const isProbe = ({ client, server, protocol, port }: FlowKey) =>
+    protocol === IPPROTO_TCP &&
+    port === probePort &&
+    [client, server].every((one) => directory.at(one)?.kind === "host");
+  const flows = new HostFlows({ ...context, known, isProbe }, config.countFlows);
   const refusedSenders = new RefusedSenders({ ...context, table });
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.

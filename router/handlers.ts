@@ -12,7 +12,7 @@ import { formatTarget } from "../base/dial-target.ts";
 import { keyBytes } from "../base/host-id.ts";
 import { realCrypto } from "../crypto/primitives.ts";
 import type { FastPathCounters } from "../datapath/kernel/fast-path-entries.ts";
-import { hostAddressIn, isHostExposed } from "../features/containers/owners.ts";
+import { gatewayAddressIn, hostAddressIn, isHostExposed } from "../features/containers/owners.ts";
 import type { Refusal } from "../features/containers/refused-senders.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import type { HostAddresses } from "../features/host-addresses/feature.ts";
@@ -30,6 +30,7 @@ import type { Features } from "./features.ts";
 import type { RouterLog } from "./log.ts";
 import { hostsHandlers } from "./map/hosts-handlers.ts";
 import { meshMap } from "./map/mesh-map.ts";
+import type { SelfFacts } from "./map/self-description.ts";
 import { assertOutsideOverlay } from "./own-traffic.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 import type { Ends } from "./shutdown.ts";
@@ -220,13 +221,19 @@ function meshMapOf(
       events: parts.log.past(),
       refusals: await refusals(),
       time: Date.now(),
-      address: hostAddressIn(context.ipam())?.address ?? null,
-      exposed: isHostExposed(context.store),
+      ...ownAddressOf(parts),
       ready: (await features.ready()).ready,
       flows: (await flows())?.flows ?? [],
       routed: context.ipam().mode === "routed" ? await features.flows.exchanged(context.ipam().parts()) : undefined,
     }),
   });
+}
+
+/** A Kubernetes node uses its pods' gateway as its address, and accepts connections there. */
+function ownAddressOf({ config, context }: HandlersParts): Pick<SelfFacts, "address" | "exposed"> {
+  const gateway = config.expectPolicy ? gatewayAddressIn(context.ipam()) : undefined;
+  if (gateway !== undefined) return { address: gateway.address, exposed: true };
+  return { address: hostAddressIn(context.ipam())?.address ?? null, exposed: isHostExposed(context.store) };
 }
 
 function optionsShown(config: RouterConfig): Readonly<Record<string, string | number | boolean>> {

@@ -66,6 +66,7 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
     ].join("\n"),
   );
   if (options.connect !== undefined && invited.addresses.length === 0) await noteUnreached(client, options.connect);
+  if (invited.cluster !== null) await warnOfDenials(client, invited.cluster);
   const unmapped = router.warnings.find((text) => text.startsWith(portMappingTexts.failed));
   if (unmapped !== undefined) note(`weave: warning: ${unmapped}`);
   const mapping = unmapped === undefined ? "run weave set port-mapping=true" : "repair the port mapping";
@@ -75,6 +76,16 @@ weave: warning: the token has no public IPv4 address, only ${invited.addresses.j
   - if a member has a public address, make another token: weave invite --address ADDRESS
   - if only the new host has one, make another token: weave invite --connect ADDRESS
   - if no host has one, ${mapping}, then invite again`);
+}
+
+async function warnOfDenials(client: WeaveClient, cluster: string): Promise<void> {
+  const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
+  const denials = [...policies, ...meshPolicies].flatMap(({ name, rules }) =>
+    rules.flatMap(({ rule, deniesOtherSides }) => (deniesOtherSides ? `${name} ${rule}` : [])),
+  );
+  if (denials.length > 0)
+    note(`weave: warning: these Deny rules will match all pods of ${cluster}, whatever their labels: ${denials.join(", ")}.
+To allow pods, accept them in an earlier rule that selects the label weave.cluster=${cluster}`);
 }
 
 function clusterSteps(token: string, { range, mode }: StatusView["ipam"]): string {

@@ -1,6 +1,7 @@
 /** `weave policy apply` and `delete`: policies without Kubernetes, from the same files. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
 import { parseAllDocuments } from "yaml";
 import { WeaveClient } from "../api/client.ts";
 import type { PolicyAppliedView } from "../api/policy.ts";
@@ -17,9 +18,9 @@ interface Manifest {
 
 const manifestNames = /\.(ya?ml|json)$/;
 
-/** A folder means the manifests in it. Nothing is applied unless all can be read. */
+/** A folder means the manifests in it, and `-` standard input. Nothing is applied unless all can be read. */
 export async function apply(paths: readonly string[], { json = false }: { readonly json?: boolean }): Promise<void> {
-  const manifests = paths.flatMap(filesAt).flatMap(([file, text]) => manifestsIn(file, text));
+  const manifests = (await Promise.all(paths.map(filesAt))).flat().flatMap(([file, text]) => manifestsIn(file, text));
   if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");
   const client = new WeaveClient();
   const hasPods = (await client.call("GET /v1/members")).members.some(({ cluster }) => cluster !== null);
@@ -84,8 +85,9 @@ export function policyToDelete(policies: readonly PolicyName[], text: string): P
   );
 }
 
-function filesAt(path: string): readonly (readonly [file: string, text: string])[] {
+async function filesAt(path: string): Promise<readonly (readonly [file: string, text: string])[]> {
   try {
+    if (path === "-") return [["standard input", await textOf(process.stdin)]];
     const isFolder = statSync(path).isDirectory();
     const names = isFolder ? readdirSync(path).filter((name) => manifestNames.test(name)) : [];
     const files = isFolder ? names.sort().map((name) => join(path, name)) : [path];

@@ -1,7 +1,7 @@
 /** `weave policy ls`, `show` and `explain`. */
 
 import { WeaveClient } from "../api/client.ts";
-import { invalidField } from "../api/error.ts";
+import { apiError, invalidField } from "../api/error.ts";
 import type { PolicyRelationView, PolicyView } from "../api/policy.ts";
 import { type Protocol, policyIdOf, undecidedBy } from "../api/policy-types.ts";
 import { isIp } from "../base/ip.ts";
@@ -10,6 +10,7 @@ import { exitStatuses } from "./exit-code.ts";
 import { type OutputOptions, print } from "./output.ts";
 import { openingsText, verdictText } from "./policy-explain-text.ts";
 import { policiesText, policyText } from "./policy-text.ts";
+import { isServiceName, resolveOutside, unknownServiceText } from "./service-name.ts";
 
 export async function list({ json = false }: OutputOptions): Promise<void> {
   print({ json }, await new WeaveClient().call("GET /v1/policy"), policiesText);
@@ -28,7 +29,9 @@ export async function explain(
   target: string,
   { json = false, protocol: given }: OutputOptions & { readonly protocol?: string },
 ): Promise<void> {
-  const { to, port } = parseTarget(target);
+  const { to: name, port } = parseTarget(target);
+  const [to] = isServiceName(name) ? await resolveOutside(name) : [name];
+  if (to === undefined) throw apiError("POLICY_POD_NOT_FOUND", unknownServiceText(name), { pod: name });
   const protocol = given?.toUpperCase() as Protocol | undefined;
   const client = new WeaveClient();
   const exit = (view: PolicyRelationView, isRefused: boolean) => {

@@ -54,6 +54,12 @@ export function hostAddressIn({ allocations }: Pick<IpamStatus, "allocations">):
   return allocations.find(({ owner }) => owner.container === hostOwner.container)?.addresses[0];
 }
 
+/** The gateway on the default network. It is the address of a Kubernetes node. */
+export function gatewayAddressIn({ allocations }: Pick<IpamStatus, "allocations">): Cidr | undefined {
+  return allocations.find(({ owner }) => owner.container === gatewayOwner && owner.interface === overlayBridge)
+    ?.addresses[0];
+}
+
 /** Whether containers and other hosts may connect to that address. */
 export function isHostExposed(store: Pick<DurableState, "get">): boolean {
   return store.get(exposedKey) !== undefined;

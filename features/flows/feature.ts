@@ -11,7 +11,7 @@ import { oneAtATime } from "../../host/turns.ts";
 import type { RingPart } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type Exchanged, exchangedIn } from "./exchanged.ts";
-import { beginCountingFlows, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
+import { beginCountingFlows, countFlows, endCountingFlows, type FlowKey, hookFlows } from "./flow-counters.ts";
 import { FlowTable } from "./flow-table.ts";
 import { type FlowFacts, flowsView } from "./flow-view.ts";
 
@@ -27,6 +27,8 @@ const sampleMs: Millis = 150;
 interface Deps extends Pick<FeatureContext, "event"> {
   /** The names of addresses, and the verdicts of policies. */
   known(): Pick<FlowFacts, "endOf" | "judge">;
+  /** A flow of weave's own, which is not shown. */
+  isProbe(flow: FlowKey): boolean;
 }
 
 export class HostFlows {
@@ -85,7 +87,8 @@ export class HostFlows {
     await this.#readIfCounting();
     if (this.#trouble !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#trouble}`);
     const now = performance.now();
-    return flowsView(this.#table.list(now).slice(0, limit), { ...known, now, missed: this.#table.missed });
+    const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow));
+    return flowsView(flows.slice(0, limit), { ...known, now, missed: this.#table.missed });
   }
 
   /** Within the last hour; undefined where nothing is counted. */

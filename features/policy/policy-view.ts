@@ -92,6 +92,7 @@ function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Ru
       rule: rule.id.slice(id.length + 1),
       ...(rule.name && { name: rule.name }),
       ...(isOfClusterPolicy(rule) && { action: rule.action }),
+      ...(rule.peers?.some((peer) => peer.kind === "pods" && peer.otherSides === "all") && { deniesOtherSides: true }),
       connections: rule.action === "Pass" ? null : countOf(rule),
     })),
   };

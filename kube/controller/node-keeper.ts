@@ -2,6 +2,7 @@
 import type { ExplainView } from "../../api/diagnosis.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { abridged } from "../../base/lists.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
@@ -79,10 +80,10 @@ export class NodeKeeper {
 
   async #writeAddresses(nodes: readonly Node[] | undefined, sites: ReadonlyMap<string, string>): Promise<void> {
     if (nodes === undefined) return;
-    const names = nodes.map(({ metadata }) => metadata.name);
+    const names = nodes.map(({ metadata }) => metadata.name).toSorted();
     const warnings = [...sites.keys()]
       .filter((name) => !names.includes(name))
-      .map((name) => `the chart's value sites names ${name}, but the cluster has no such Node`);
+      .map((name) => `the chart's value sites names ${name}, which is not a Node. The Nodes are ${abridged(names, 8)}`);
     const byKey = Map.groupBy(nodes.map(factsOf), ({ key }) => key);
     for (const node of nodes) {
       const { name, key } = factsOf(node);

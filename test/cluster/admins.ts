@@ -37,12 +37,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
       metadata: { name: "closed" },
       spec: { podSelector: {} },
     };
-    await inPod(
-      "deployment/weave-controller",
-      "sh",
-      "-c",
-      `echo '${JSON.stringify(policy)}' | weave policy apply /dev/stdin`,
-    );
+    await inPod("deployment/weave-controller", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave policy apply -`);
     await expect.poll(() => lab.ok(outside, "weave", "policy", "ls"), patient).toContain("closed");
     await onController("host", "rm", "office");
     await onController("host", "rm", "--undo", "office");

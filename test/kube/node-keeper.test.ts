@@ -124,7 +124,10 @@ test("the log names a kubelet without the flags, and a site without a Node, once
   register("home", {});
   await start({ sites });
   await claim("home", "b", "10.32.0.2");
-  expect(log).toEqual([expect.stringContaining("names server"), expect.stringContaining("--cloud-provider=external")]);
+  expect(log).toEqual([
+    expect.stringMatching(/names server.*The Nodes are home/),
+    expect.stringContaining("--cloud-provider=external"),
+  ]);
 });
 
 test("only a workload's pod with a former address of its node is deleted", async () => {

@@ -183,6 +183,32 @@ test("trace and flows name pods on a plain host, and trace names the cluster tha
   expect(flows).toMatch(/^shop\/web@blue .* denied$/m);
 });
 
+test("trace sends from a pod, and status shows a node's address", async () => {
+  expect(await lab.ok("h2", "weave", "trace", "shop/web", addressOf("db@h1"))).toContain("answered");
+  const [address = ""] = (await lab.client("h2").call("POST /v1/gateway")).addresses;
+  await expect.poll(() => lab.ok("h1", "weave", "status"), patient).toMatch(new RegExp(`red-node +${ipOf(address)} `));
+});
+
+test("an invitation names the Deny rules that will match all pods of the cluster", async () => {
+  const denied = [
+    { networks: ["192.0.2.0/24"] },
+    { pods: { namespaceSelector: {}, ...web({ "weave.host": "h9" }) } },
+    { namespaces: {} },
+  ];
+  const egress = denied.map((peer) => ({ action: "Deny", to: [peer] }));
+  const spec = { tier: "Admin", priority: 1, subject: { namespaces: { matchLabels: { team: "none" } } }, egress };
+  const policy = {
+    apiVersion: "policy.networking.k8s.io/v1alpha2",
+    kind: "ClusterNetworkPolicy",
+    metadata: { name: "guard" },
+    spec,
+  };
+  await lab.ok("h1", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave policy apply -`);
+  const { stderr } = await lab.exec("h1", "weave", "invite", "--cluster=green");
+  expect(stderr).toContain("all pods of green, whatever their labels: guard egress 3.");
+  await lab.ok("h1", "weave", "policy", "rm", "guard");
+});
+
 test("an egress rule selects another side too", async () => {
   const to = [{ podSelector: { matchLabels: { "weave.host": "h1" } } }];
   const spec = { ...web(), policyTypes: ["Egress"], egress: [{ to }] };

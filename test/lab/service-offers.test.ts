@@ -209,6 +209,17 @@ test("glibc and musl find a Service's name, and the cluster gets no other names"
   expect(await dig("printer.cluster.local")).not.toContain("192.0.2.1");
 });
 
+test("trace and explain know a Service, and flows hide the probes of its gateway", async () => {
+  const weave = (...words: string[]) => lab.exec("h1", "weave", ...words);
+  expect((await weave("trace", name)).stdout).toContain(
+    `unknown\na Service answers only on its ports. Use ${name}:PORT`,
+  );
+  const explained = await weave("policy", "explain", "early", `${name}:80`);
+  expect([explained.status, explained.stdout]).toEqual([4, expect.stringContaining(services.h3)]);
+  expect((await weave("policy", "explain", "early", `no${name}`)).stderr).toContain(`cannot resolve no${name}`);
+  expect((await weave("flows")).stdout).not.toContain("tcp/9 ");
+});
+
 test("the host finds a Service's name through systemd-resolved", async () => {
   const [script, resolved] = [fileURLToPath(new URL("resolved.sh", import.meta.url)), join(folder, "resolved")];
   await mkdir(resolved);

@@ -1,7 +1,13 @@
 /** Sends a real packet from this host or one of its containers. */
+import type { MapContainerView } from "../../api/mesh-map.ts";
 import { WeaveError } from "../../base/error.ts";
+import { ipOf } from "../../base/ip.ts";
+import { interfacesIn } from "../../host/attached-interface.ts";
+import { listPorts } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
+import { listAddresses } from "../../host/netlink/address.ts";
 import { type Route, routeTo } from "../../host/netlink/route.ts";
+import { listNamespaces } from "../../host/netns.ts";
 import { type Fate, type Probe, sendProbes } from "../../host/probe/probe.ts";
 import type { RulePlace } from "../../host/probe/trace.ts";
 import { run } from "../../host/run.ts";
@@ -32,9 +38,21 @@ const explainMs = 300;
 export async function senderOf({ host, container, isHost }: End, to: string): Promise<Sender | undefined> {
   if (host?.state !== "self") return undefined;
   if (isHost) return { netns: undefined, route: await routeTo(to) };
-  const found =
-    container && (await resolveContainer(container.id.replace(/^pid-(\d+)-\d+$/, "pid:$1")).catch(() => undefined));
-  return found && { netns: found.netns, route: await routeTo(to, found.netns) };
+  const netns = container && (await namespaceOf(container));
+  return netns === undefined ? undefined : { netns, route: await routeTo(to, netns) };
+}
+
+/** The router's pod cannot ask a runtime, so it looks for the namespace that has the address and a port of this host. */
+async function namespaceOf({ id, addresses }: MapContainerView): Promise<string | undefined> {
+  const found = await resolveContainer(id.replace(/^pid-(\d+)-\d+$/, "pid:$1")).catch(() => undefined);
+  if (found !== undefined) return found.netns;
+  const rows = (await listPorts()).map(({ name }) => ({ hostInterface: name }));
+  const isIts = async (netns: string) =>
+    (await listAddresses(undefined, netns)).some(({ address }) => addresses.includes(ipOf(address))) &&
+    (await interfacesIn(netns, rows)).length > 0;
+  // A namespace may end meanwhile.
+  for (const netns of await listNamespaces()) if (await isIts(netns).catch(() => false)) return netns;
+  return undefined;
 }
 
 /** `roundTripMs`: as in the router's status. */

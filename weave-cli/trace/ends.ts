@@ -1,17 +1,16 @@
 /** Finds the hosts and containers that the user names. A target's name means what the source's DNS would answer. */
-import { Resolver } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
 import type { MapContainerView, MapHostView } from "../../api/mesh-map.ts";
 import type { NetworkView } from "../../api/networks.ts";
 import { ignoring } from "../../base/error.ts";
 import { familyOf, ipOf, type Prefix, parseIp, prefixContains } from "../../base/ip.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { isOverlayDevice } from "../../host/network-devices.ts";
 import { cliError } from "../error.ts";
 import { attachedAs } from "../ps.ts";
+import { isServiceName, resolveOutside, unknownServiceText } from "../service-name.ts";
 
 export interface End {
   /** As the user wrote it. */
@@ -71,10 +70,7 @@ export class Ends {
     const hidden = (await this.host(text)) ?? (await this.#anywhere(text));
     // A pod's `namespace/name` is not meant as a DNS name.
     if (hidden !== undefined) return [/^[^/]+\//.test(text) ? hidden : { ...hidden, addresses: [] }];
-    // The DNS server forwards the names of Services to their cluster, and other names to the servers of the host.
-    const resolver = new Resolver({ timeout: 1_000, tries: 1 });
-    if (/\.svc\.[^.]+\.local$/i.test(text)) resolver.setServers([linkLocalAddress]);
-    const outside = await resolver.resolve4(text).catch(() => []);
+    const outside = await resolveOutside(text);
     if (outside.length === 0) throw unknown(text);
     return all(outside);
   }
@@ -168,5 +164,5 @@ async function addressesInRuntime(text: string): Promise<readonly string[]> {
 
 function unknown(text: string): Error {
   const reason = `no host, container or DNS name is called ${text}. See weave ps --all and weave dns ls`;
-  return cliError("TRACE_END_UNKNOWN", reason, { text });
+  return cliError("TRACE_END_UNKNOWN", isServiceName(text) ? unknownServiceText(text) : reason, { text });
 }

@@ -36,6 +36,8 @@ export function verdictOf(connection: Connection, service: Service, attempt: Att
     const reason = `${to.text} refused the connection: no program listens on port ${port} of this address, or a firewall rejects it`;
     return { verdict: "not reachable", cause: "port-closed", reason };
   }
+  if (port === undefined && connection.route?.services)
+    return { verdict: "unknown", cause: null, reason: `a Service answers only on its ports. Use ${to.text}:PORT` };
   const isUdp = service.protocol === "udp";
   const hint = isUdp ? "Most UDP servers ignore a packet that they do not understand" : hintFor(connection);
   const reason = `${to.text} did not answer ${packetText(service)}. ${hint}`;
@@ -61,6 +63,8 @@ function hintFor({ from, to, route, members }: Connection): string {
     return `Check that the pod's annotation weave.route includes this address, and that ${route.host.name} reaches it`;
   if (route?.network === "default") return "The route default leads only to public addresses";
   if (route !== undefined) return `Check that ${route.host.name} reaches ${addresses[0]}, and run weave doctor there`;
+  if (networks.length === 0 && own !== undefined)
+    return "The address is outside the mesh. If it is a Service's, use one of its ports, and check that it has a ready pod";
   if (networks.length === 0) return "The address is outside the mesh, and no host announces a route to it";
   if (host === undefined) return "No known host has this address";
   if (isHost) return `Check that the firewall of ${host.name} allows it on the interface weave`;
