@@ -175,7 +175,7 @@ function tokenNotes(before: MembersView, after: MembersView): readonly string[] 
   const nodes = ejected.flatMap(({ name, cluster }) =>
     cluster === null
       ? []
-      : `weave: warning: ${name} is a node of the cluster ${cluster}, and returns with a new key while its Node exists. Run kubectl delete node there. To lock an invited cluster out, cancel its invitation`,
+      : `weave: warning: ${name} is a node of the cluster ${cluster}, and returns with a new key while its Node exists. Run kubectl delete node there. To lock an invited cluster out, cancel its invitation. If you keep the Node, delete its pods, which lose their network but may stay ready: kubectl delete pods -A --field-selector spec.nodeName=NODE,spec.hostNetwork=false`,
   );
   const invitations = before.invitations.flatMap(({ id, cluster }) => {
     if (cluster !== null || !ejected.some(({ invitation }) => invitation === id)) return [];
