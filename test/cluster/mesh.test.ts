@@ -9,6 +9,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
+import { probePort } from "../../features/subnet-routes/route-guard.ts";
 import { run } from "../../host/run.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { dnsObjects } from "../conformance/dns.ts";
@@ -197,6 +198,7 @@ test("a Compose service calls Services by name, and is not seen as a node", long
     await reaches("web", serviceName(name), name);
     expect(nodes).not.toContain((await ask("web", serviceName(name)))[1]);
   }
+  await sh(office, `weave trace ${doors.get("web")?.at(-1)} ${serviceName("api")}:80`);
 });
 
 test(
@@ -285,7 +287,12 @@ test("the home and the office go on after the server is switched off and their r
     }
   };
 
+  // In the worst case the office uses the server for Services. Both nodes offer them, so the home ignores its probes until then.
+  const deaf = `chain input { type filter hook input priority -50; tcp dport ${probePort} drop; }`;
+  await lab.ok(home, "nft", `table ip deaf { ${deaf}; }`);
+  await eventually(async () => expect(await sh(office, "weave route ls")).toMatch(/h4 +active +Services/));
   await cutPower(lab.name, server);
+  await lab.ok(home, "nft", "delete table ip deaf");
   await eventually(talk, 60_000);
 
   const before = await routersOf(home);
