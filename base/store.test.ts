@@ -238,3 +238,10 @@ describe("a file that cannot be used", () => {
     );
   });
 });
+
+it("says that the router is ending to a caller that comes after the close", () => {
+  const store = SqliteStore.open(fileNamed("closed"));
+  store.close();
+  for (const use of [() => store.get("a"), () => store.keys(""), () => store.write([{ key: "a", value: number(1) }])])
+    expect(use).toThrow(expect.objectContaining({ code: "API_ROUTER_ENDING" }));
+});

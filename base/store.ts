@@ -92,11 +92,13 @@ export class SqliteStore implements DurableState {
   }
 
   get(key: string): Uint8Array | undefined {
+    this.#assertOpen();
     const value = this.#get.get(key)?.["value"];
     return value instanceof Uint8Array ? new Uint8Array(value) : undefined;
   }
 
   keys(prefix: string): readonly string[] {
+    this.#assertOpen();
     return this.#keys.all(prefix, `${prefix}${lastCharacter}`).map(({ key }) => String(key));
   }
 
@@ -112,6 +114,7 @@ export class SqliteStore implements DurableState {
 
   /** Applies all of `writes` or none; durable when it returns. Those with `mayWait` follow with a later call if there is no room. */
   write(writes: readonly DurableWrite[]): void {
+    this.#assertOpen();
     for (const write of writes) {
       const cancelsWaiting = this.#waiting.delete(write.key) && !write.value && !this.get(write.key);
       if (write.mayWait && !cancelsWaiting) this.#waiting.set(write.key, write);
@@ -150,6 +153,11 @@ export class SqliteStore implements DurableState {
 
   close(): void {
     this.#reserve.close();
+  }
+
+  /** The API outlives the store, because it must answer the request to stop. */
+  #assertOpen(): void {
+    if (!this.#database.isOpen) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
   }
 }
 
