@@ -58,6 +58,7 @@ export class Containers implements Feature {
     },
     { everyMs: sweepEveryMs, run: () => this.#sweep() },
     { everyMs: sweepEveryMs, run: () => this.stored.reconcile() },
+    { everyMs: sweepEveryMs, run: () => this.offered.reconcileAll() },
   ];
   readonly names: ContainerNames;
   readonly stored: StoredContainers;
@@ -98,7 +99,8 @@ export class Containers implements Feature {
   }
 
   warnings(): readonly string[] {
-    return [...this.#adoption.warnings(), ...new Set(this.#table.all().flatMap(({ trouble }) => trouble ?? []))];
+    const troubles = new Set(this.#table.all().flatMap(({ trouble }) => trouble ?? []));
+    return [...this.#adoption.warnings(), ...this.offered.warnings(), ...troubles];
   }
 
   /** `weave attach`. */

@@ -25,6 +25,8 @@ export class OfferedRoutes {
   readonly #inTurn = oneAtATime();
   /** Undefined: not known yet in this launch. */
   #networks: readonly string[] | undefined;
+  /** The ports whose routes the last visit did not change. */
+  #missed: ReadonlySet<string> = new Set();
 
   constructor(table: EndpointTable) {
     this.#table = table;
@@ -35,15 +37,29 @@ export class OfferedRoutes {
     return network === defaultNetwork ? (this.#networks ?? offered) : [];
   }
 
-  /** Changes the routes of running containers too. Rows do not name their namespaces, so it visits all. */
+  /** Changes the routes of running containers too. */
   async set(networks: readonly string[]): Promise<void> {
     if (networks.join() === this.#networks?.join()) return;
     this.#networks = networks;
+    await this.reconcileAll();
+  }
+
+  /** Rows do not name their namespaces, so it visits all if a row is outdated. A task repeats it. */
+  async reconcileAll(): Promise<void> {
     for (let pass = 0; pass < passesMax && this.#outdated().length > 0; pass++) {
       const paths = this.#outdated().flatMap(({ containerId }) => (containerId.startsWith("/") ? containerId : []));
       for (const netns of [...paths, ...(await listNamespaces())])
         await this.reconcile(netns).catch(() => ignoreError("namespace-may-have-ended"));
     }
+    this.#missed = new Set(this.#outdated().map(({ hostInterface }) => hostInterface));
+  }
+
+  warnings(): readonly string[] {
+    const missed = this.#outdated().filter(({ hostInterface }) => this.#missed.has(hostInterface));
+    return missed.map(
+      ({ name, containerId }) =>
+        `cannot update the routes to Services in ${name ?? containerId}. The router keeps trying. If this stays, restart the container`,
+    );
   }
 
   /** For the interfaces in one namespace. @throws HOST_NETLINK_REFUSED, HOST_NAMESPACE_INVALID */
