@@ -46,6 +46,9 @@ export const acceptedMark = 0x20;
  */
 export const priorityFor = (mark: number): number => 0x6783_0000 + mark;
 
+/** A node has translated this frame from another host, and sends it on to another host (features/containers/u-turn-rules.ts). */
+export const uTurnPriority = priorityFor(0x02);
+
 /**
  * The largest super-frame that a container may hand to the overlay, in bytes. For the sleeve: it leaves, with tunnel
  * headers and seals, in one segmented send of at most 65,507 bytes. For the kernel's own path: as everywhere; the kernel
@@ -108,6 +111,8 @@ export async function closeWithoutAddress(name: string, netns?: string): Promise
 export interface BridgePortOptions {
   /** Frames do not pass between two isolated ports. */
   readonly isolated: boolean;
+  /** Frames may leave by the port at which they arrived. Absent: as it is. */
+  readonly hairpin?: boolean;
   /** The bridge learns MACs from the port's frames. */
   readonly learning: boolean;
 }
@@ -123,6 +128,7 @@ export async function addBridgePort(
   await setLink(port, { hasArp: false, master: bridge }, netns);
   const settings = {
     IFLA_BRPORT_ISOLATED: Number(options.isolated),
+    ...(options.hairpin !== undefined && { IFLA_BRPORT_MODE: Number(options.hairpin) }),
     IFLA_BRPORT_LEARNING: Number(options.learning),
     // A TAP device gets every group's frames and all reports: only the datapath process knows the listeners on other hosts.
     ...(port.startsWith(`${overlayBridge}-tap`) && { IFLA_BRPORT_MULTICAST_ROUTER: 2 }),

@@ -44,6 +44,9 @@ export function vxlanDevicesOf(network: number): Readonly<Record<IpFamily, strin
   return { IPv4: `weave-vx4-${hex(network)}`, IPv6: `weave-vx6-${hex(network)}` };
 }
 
+/** The ports of the bridge `weave` by which frames come from other hosts. */
+export const meshPorts: readonly string[] = [overlayTap, ...Object.values(vxlanDevicesOf(defaultNetwork))];
+
 /** Undefined for an interface that is not one of our VXLAN devices. */
 export function networkOfVxlanDevice(name: string): number | undefined {
   return [defaultNetwork, numberIn(name)].find((network) => Object.values(vxlanDevicesOf(network)).includes(name));

@@ -8,9 +8,9 @@
  */
 
 import { namePrefix } from "./attachment.ts";
-import { linkLocalAddress, overlayBridge, priorityFor } from "./bridge.ts";
+import { linkLocalAddress, overlayBridge, priorityFor, uTurnPriority } from "./bridge.ts";
 import { chainsFrom, type TableSpec } from "./kernel/state.ts";
-import { anyBridge, separateBridgePrefix, wayOutBridge } from "./network-devices.ts";
+import { anyBridge, meshPorts, separateBridgePrefix, wayOutBridge } from "./network-devices.ts";
 import {
   accept,
   add,
@@ -208,8 +208,15 @@ const chains = {
   ],
   /** From port to port. */
   returning: [
-    [match("oifname", "==", overlayPorts), accept],
+    [match("oifname", "==", overlayPorts), match("iifname", "!=", overlayPorts), accept],
     [match("oifname", "==", `${namePrefix}*`), goto("received")],
+    // On a node the bridge itself would send the mesh's frames back into it, and broadcasts would circle.
+    [
+      match("iifname", "==", meshPorts),
+      match("oifname", "==", meshPorts),
+      match("meta priority", "!=", uTurnPriority),
+      drop,
+    ],
   ],
   /** By a container. Policies judge a packet's address, so another MAC must not lead it to another receiver. */
   received: [

@@ -126,6 +126,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     mtu,
     fastPath: fastPath.settings,
     routed: core.ownership() && routed,
+    isNode: config.expectPolicy,
   });
   for (const warning of config.warnings) log.logger.warn(warning);
 

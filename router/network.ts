@@ -79,6 +79,8 @@ export async function bringUpNetwork(options: {
   readonly fastPath: FastPathSettings;
   /** Set if the mesh is known to be routed. */
   readonly routed: RoutedSettings | undefined;
+  /** Weave is the pod network of this Kubernetes node. */
+  readonly isNode: boolean;
 }): Promise<HostDevices> {
   const { routed } = options;
   if (routed) await guardRouted(routed);
@@ -96,16 +98,19 @@ export async function bringUpNetwork(options: {
     await allowForwarding(overlayBridge, undefined, true);
     return { bridge, fastPath: undefined, isRouted: true };
   }
-  await joinBridge(defaultNetwork);
+  await joinBridge(defaultNetwork, options.isNode);
   const fastPath = unguarded ?? (await ensureFastPathDevices(options.fastPath));
   await allowForwarding(overlayBridge);
   return { bridge, fastPath, isRouted: false };
 }
 
-/** Isolated from the VXLAN port, which learns nothing: so every remote MAC is behind this one (decision 0006). */
-async function joinBridge(network: number): Promise<void> {
+/**
+ * Isolated from the VXLAN port, which learns nothing: so every remote MAC is behind this one (decision 0006). With `hasUTurns` a rule
+ * of host/spoof-rules.ts keeps them apart instead.
+ */
+async function joinBridge(network: number, hasUTurns = false): Promise<void> {
   await gateDevice(tapOf(network), "port");
-  await addBridgePort(bridgeOf(network), tapOf(network), { isolated: true, learning: true });
+  await addBridgePort(bridgeOf(network), tapOf(network), { isolated: !hasUTurns, hairpin: hasUTurns, learning: true });
 }
 
 /** Bridge and TAP device of a separate network (network-ports.ts). */
@@ -135,6 +140,7 @@ interface HostNetworkParts {
   readonly mac: HostId;
   readonly fastPath: FastPathSettings;
   readonly log: RouterLog;
+  readonly isNode: boolean;
   isRouted(): boolean;
   hasSeparateNetworks(): boolean;
   /** Addresses and ports at which other hosts listen for control connections, if not at this host's port. */
@@ -202,7 +208,7 @@ export class HostNetwork {
     const isTapRight = isRoutedTap(tap.alias) || (tap.isUp && tap.master === overlayBridge);
     if (isTapRight && bridge.isUp && bridge.mac === mac) return;
     await setLink(overlayBridge, { mac, isUp: true });
-    if (!isTapRight) await joinBridge(defaultNetwork);
+    if (!isTapRight) await joinBridge(defaultNetwork, this.#parts.isNode);
     log.logger.warn("bridge-restored");
   }
 

@@ -79,6 +79,7 @@ export function packetPathOf(parts: PacketPathParts) {
     mac: id,
     fastPath: fastPath.settings,
     log,
+    isNode: config.expectPolicy,
     isRouted: () => kernelPath.isRouted,
     hasSeparateNetworks: () => ports.present().length > 0,
     foreignControlPorts() {

@@ -29,6 +29,7 @@ import {
   translateTo,
 } from "../../host/nftables/rules.ts";
 import type { Hook, Table } from "../../host/nftables/transaction.ts";
+import { uTurnChains } from "./u-turn-rules.ts";
 
 export const entrancesTable: Table = { family: "inet", name: "weave_entrances" };
 /** Only rules of this family see the port by which a packet came. */
@@ -60,11 +61,15 @@ export interface EntranceGuard {
   readonly gateways: readonly BridgeAddress[];
   /** The whole mesh reaches a Kubernetes node itself. Every gateway forwards only for its host's own containers. */
   readonly isNode: boolean;
+  /** The MAC of the bridges. */
+  readonly mac: string;
   /** The IPv4 destinations of this host's routes, and the part of them that may connect to containers. */
   readonly announced: readonly Interval[];
   readonly twoWay: readonly Interval[];
   /** `announced` without `default`. The host's own addresses in it are reachable like their neighbours. */
   readonly sites: readonly Interval[];
+  /** `announced` without offers of Services. A node's external and load balancers' addresses may be in it. */
+  readonly approved: readonly Interval[];
 }
 
 /** Whether the text is an address, a network without host bits, or the name of an interface outside the mesh. */
@@ -292,6 +297,8 @@ export function entranceRules(guard: EntranceGuard): readonly TableSpec[] {
     hook: { type: "filter", hook, priority },
     rules,
   });
+  const own = [...guard.exposed, ...guard.gateways].map(({ address }) => address);
+  const uTurns = guard.isNode ? uTurnChains(guard.mac, [...own, ...guard.approved].map(wasTo)) : undefined;
   const chains = [
     { name: "leaving", rules: leavingRules(guard) },
     chain("prerouting", -300, arrivingRules(guard)),
@@ -301,12 +308,13 @@ export function entranceRules(guard: EntranceGuard): readonly TableSpec[] {
     chain("output", -30, [tailscaleLoopRule, ...sentRules(guard)]),
     ...markingChains(guard),
     ...dnsChains(guard),
+    ...(uTurns?.packets ?? []),
   ];
   // With br_netfilter the hook `prerouting` has run already, and the mark counts. Otherwise the priority does.
   const mark = [addToMark(ownContainerMark), assign("meta priority", priorityFor(ownContainerMark))];
   const marking = chain("input", 0, [[match("iifname", "==", `${namePrefix}*`), ...mark]]);
   return [
-    { ...markingTable, chains: guard.gateways.length > 0 ? [marking] : [] },
+    { ...markingTable, chains: guard.gateways.length > 0 ? [marking, ...(uTurns?.frames ?? [])] : [] },
     { ...entrancesTable, sets: [setOf(openedSet, guard.opened)], chains },
   ];
 }

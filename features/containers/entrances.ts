@@ -34,7 +34,7 @@ type EntrancesDeps = FeatureContext & {
   readonly isNode: boolean;
 };
 
-export type Destinations = Pick<EntranceGuard, "announced" | "twoWay" | "sites">;
+export type Destinations = Pick<EntranceGuard, "announced" | "twoWay" | "sites" | "approved">;
 
 const keyPrefix = "expose/from/";
 const originsMax = 64;
@@ -49,7 +49,7 @@ export class Entrances {
   /** `weave launch --expose-from`, for the default network. */
   readonly #origins: readonly string[];
   /** The networks to which this host forwards. Subnet routes set it. */
-  routes = async (): Promise<Destinations> => ({ announced: [], twoWay: [], sites: [] });
+  routes = async (): Promise<Destinations> => ({ announced: [], twoWay: [], sites: [], approved: [] });
   readonly #servesDns: boolean;
   /** The guard depends on the host's other interfaces. */
   #isForwarding = false;
@@ -102,6 +102,7 @@ export class Entrances {
       origins: Object.fromEntries(own.map(({ owner }) => [owner.interface, this.originsOf(owner.interface)])),
       gateways: onBridges(gateways),
       isNode: this.isNode,
+      mac: this.#deps.mac,
       ...(await this.routes()),
     });
     const beyond = own.flatMap(({ addresses }) => addresses).filter(({ address }) => !cidrContains(range, address));

@@ -1,7 +1,7 @@
 /**
  * The way from other hosts to the Services that this node offers (decision 0128). kube-proxy chooses the pod. The node then routes the
  * packet out of a veth pair, masquerades it, and gets it back at a port of the bridge. So every pod, also on this node, sees one
- * address that is not the node's, and policies judge that. A bridged packet could not return to the overlay port from which it came.
+ * address that is not the node's, and policies judge that.
  */
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { addBridgePort, overlayBridge, priorityFor } from "../../host/bridge.ts";

@@ -220,14 +220,16 @@ export class MeshRoutes {
   async destinations(): Promise<Destinations> {
     const routes = this.announcements.ownApproved();
     const { range } = this.#deps.ipam();
-    if (routes.length === 0 || range === undefined) return { announced: [], twoWay: [], sites: [] };
+    if (routes.length === 0 || range === undefined) return { announced: [], twoWay: [], sites: [], approved: [] };
     const place = { range, ...(await this.#surroundings()) };
     const twoWay = routes.filter((route) => route.twoWay);
+    const approved = routes.filter(({ services }) => !services);
     const sites = routes.filter(({ network }) => !isDefault(network));
     return {
       announced: forwardedBy(routes, place),
       twoWay: forwardedBy(twoWay, place),
       sites: forwardedBy(sites, place),
+      approved: forwardedBy(approved, place),
     };
   }
 

@@ -16,6 +16,7 @@ const formats = {
     IFLA_BR_MULTI_BOOLOPT: [46, "boolopt"],
   },
   port: {
+    IFLA_BRPORT_MODE: [4, "u8"],
     IFLA_BRPORT_LEARNING: [8, "u8"],
     IFLA_BRPORT_UNICAST_FLOOD: [9, "u8"],
     IFLA_BRPORT_MULTICAST_ROUTER: [25, "u8"],

@@ -45,6 +45,7 @@ const registerBytes = 16;
 const portAt = (offset: number) =>
   ({ name: "payload", base: headers.transport, offset, len: 2, sreg: first, csumFlags: 1 }) as const;
 const assignments = {
+  "ether saddr": { type: "ether_addr", store: { name: "payload", base: headers.link, offset: 6, len: 6, sreg: first } },
   "th sport": { type: "inet_service", store: portAt(0) },
   "th dport": { type: "inet_service", store: portAt(2) },
   "meta mark": { type: "mark", store: { name: "meta", key: metaKeys.mark, sreg: first } },

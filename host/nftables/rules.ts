@@ -55,6 +55,7 @@ export type Assignable =
   | "meta nftrace"
   | "ct zone"
   | "ct original zone"
+  | "ether saddr"
   | "th sport"
   | "th dport";
 

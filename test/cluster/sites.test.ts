@@ -126,6 +126,15 @@ test("pods reach pods, Services and the API server from all sites", { timeout: 9
   await askAll(`${privateAddresses[outside]}:${nodePorts.anyNode}`);
 });
 
+test("a NodePort at a node's InternalIP leads from the mesh to the pods of all nodes", {
+  timeout: 600_000,
+}, async () => {
+  const place = `${await internalIpOf("h1")}:${nodePorts.anyNode}`;
+  // From a pod of h1's site, a pod of another site, and the public node itself.
+  for (const node of ["h3", "h2"]) await askAll(place, (await podOn(node))?.metadata.name);
+  await askAll(place);
+});
+
 test("logs, metrics and pods in the nodes' networks work from all sites", { timeout: 900_000 }, expectAddressesToWork);
 
 test("the controller's token changes no more than its part", async () => {

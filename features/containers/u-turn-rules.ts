@@ -1,0 +1,42 @@
+/**
+ * A *U-turn*: another host calls a node, for example at a NodePort, and kube-proxy chooses an endpoint that is not on this node. With
+ * br_netfilter the translated packet stays a bridged frame, and so do the replies. They must leave by the port at which they arrived. So a
+ * node's TAP device has hairpin (router/network.ts), and host/spoof-rules.ts drops each such frame that lacks `uTurnPriority`.
+ */
+import { sleeveMark, uTurnPriority } from "../../host/bridge.ts";
+import type { ChainSpec } from "../../host/kernel/state.ts";
+import { meshPorts } from "../../host/network-devices.ts";
+import { accept, addToMark, assign, counter, drop, match, type Rule } from "../../host/nftables/rules.ts";
+import { overlayTap } from "../../host/tap.ts";
+
+/**
+ * `frames` are for the family `bridge`, and `packets` for `inet`. `mac`: the bridge's. `destinations`: each matches connections to addresses
+ * that the node serves to the mesh. A ClusterIP must not be among them, or its clients could get the node's address.
+ */
+export function uTurnChains(
+  mac: string,
+  destinations: readonly Rule[],
+): Record<"frames" | "packets", readonly ChainSpec[]> {
+  const choose = [
+    // Only a translation makes the bridge pass on a frame that was for the host.
+    match("meta pkttype", "==", "host"),
+    match("iifname", "==", meshPorts),
+    match("oifname", "==", overlayTap),
+    assign("meta priority", uTurnPriority),
+    // Other hosts would learn that the sender's MAC is here.
+    assign("ether saddr", mac),
+    addToMark(sleeveMark),
+  ];
+  const check = [
+    [match("meta priority", "!=", uTurnPriority), accept],
+    // Without a masquerade the reply would not return by this node.
+    ...destinations.map((wasTo) => [match("ct status", "==", "snat"), ...wasTo, accept]),
+    [counter, drop],
+  ];
+  return {
+    // Before spoof-rules.ts.
+    frames: [{ name: "u_turns", hook: { type: "filter", hook: "forward", priority: -310 }, rules: [choose] }],
+    // After source NAT.
+    packets: [{ name: "u_turns", hook: { type: "filter", hook: "postrouting", priority: 200 }, rules: check }],
+  };
+}
