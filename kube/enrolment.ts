@@ -25,7 +25,7 @@ export async function enrol(parts: Parts): Promise<Progress> {
   // The list has all keys that were ever admitted, so a member does not fetch it.
   const members = excluded === null ? [] : (await router.call("GET /v1/members")).members;
   if (members.some((member) => member.key === key && member.state === "ejected")) {
-    say("warn", "router-reset", { key, reason: "its key was ejected while the Node object was gone" });
+    say("warn", "router-reset", { key, reason: "its key was ejected" });
     await router.call("POST /v1/leave", { force: true });
     return "settled";
   }

@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import type { WeaveError } from "../../base/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { formatToken } from "../../mesh/members/invitation.ts";
 import { readConfig } from "./config.ts";
 
 const folder = mkdtempSync(`${tmpdir()}/weave-config-`);
@@ -34,6 +36,13 @@ describe("configuration", () => {
     const file = "port = 7000 # ours\nmtu=1200\npeers = h2, h3\nno-discovery = true\n";
     expect(read([], file)).toMatchObject({ port: 7_000, mtu: 1_200, targets: ["h2", "h3"], discovery: false });
     expect(read(["--port=7001", "h4"], file)).toMatchObject({ port: 7_001, mtu: 1_200, targets: ["h4"] });
+  });
+
+  test("only a node accepts the token of a cluster", () => {
+    const forHost = { recoveryKey: "a".repeat(64) as PeerKey, secret: new Uint8Array(16), addresses: [] };
+    const join = `--join=${formatToken({ ...forHost, range: { address: 0x0a200000, prefixLength: 12 } })}`;
+    expect(() => read([join])).toThrow("weave invite without --cluster");
+    expect([codeOf([join, "--kubernetes=secondary"]), codeOf([`--join=${formatToken(forHost)}`])]).toEqual(["", ""]);
   });
 
   test("metrics are served on this host, or nowhere", () => {

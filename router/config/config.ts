@@ -158,6 +158,12 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   const [ipv6, mtu] = [flag(settings.get("ipv6")), mtuOf(settings.get("mtu"))];
   if (ipv6 && (mode?.value === "routed" || (mtu !== "auto" && !carriesIpv6(mtu))))
     throw invalidSetting("ipv6", "IPv6 needs a bridged mesh, an MTU of at least 1280 and a kernel with IPv6");
+  const isNode = role !== undefined || flag(settings.get("expect-policy"));
+  if (join?.range && !isNode)
+    throw invalidSetting(
+      "join",
+      "this token is for a Kubernetes cluster. For a host, run weave invite without --cluster",
+    );
   const rangeExplicit = settings.given("ipalloc-range") !== undefined;
   const range = (role && !rangeExplicit && join?.range) || checkRange(settings.get("ipalloc-range"));
   const nodeName = role && sources.environment["NODE_NAME"];
@@ -193,7 +199,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     offeredDomain: checkOffer(settings.given("offer-services"), role?.value),
     expectPolicy: flag(settings.get("expect-policy")) || role?.value === "primary",
     mapsPort: flag(settings.get("port-mapping")),
-    isNode: role !== undefined || flag(settings.get("expect-policy")),
+    isNode,
     ipv6,
     exposeFrom: checkOrigins(settings.given("expose-from")),
     dns: checkDns(settings),
