@@ -3,6 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
+import type { StatusView } from "../../api/status.ts";
 import { type Cluster, manifests, nodes, outside, secretText } from "./cluster.ts";
 import { root } from "./images.ts";
 
@@ -62,12 +63,12 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
       await kubectl("apply", `--filename=${manifests}`);
       await expect.poll(controllerLog, patient).toContain("Restore the Secret");
       await routersRun();
-      const first = await routerPodOf("h1");
-      const { fingerprint } = JSON.parse(await inPod(first, "weave", "recover", "--new", "--json"));
-      for (const node of nodes.slice(1))
+      const { router } = JSON.parse(await onController("status", "--json")) as StatusView;
+      const { fingerprint } = JSON.parse(await onController("recover", "--new", "--json"));
+      for (const node of nodes.filter((name) => name !== router.name))
         await inPod(await routerPodOf(node), "weave", "recover", "--accept", fingerprint);
       await lab.ok(outside, "weave", "recover", "--accept", fingerprint);
-      const phrase = await inPod(first, "cat", "/var/lib/weave/recovery-phrase");
+      const phrase = await inPod(await routerPodOf(router.name), "cat", "/var/lib/weave/recovery-phrase");
       await writeFile(join(folder(), "phrase"), phrase);
       await kubectl("--namespace=weave", "delete", "secret", "weave-admin");
       await createSecret(phrase);
