@@ -255,6 +255,7 @@ spec:
             httpGet: { host: 127.0.0.1, port: 6782, path: /ready }
             periodSeconds: 5
             timeoutSeconds: 5
+            failureThreshold: 2
           livenessProbe:
             httpGet: { host: 127.0.0.1, port: 6782, path: /metrics }
             initialDelaySeconds: 300
@@ -438,4 +439,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum faea19dd81cd1e92dbf52d19159738584656410969efba10d546e6977eb3d0e5
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 02bed9c669775614b05c3e3b9d54c4fb8e90592bb7218c171096cb39dd9759b1

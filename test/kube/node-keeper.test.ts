@@ -190,3 +190,19 @@ test("no node is marked while the routers' pods cannot be listed", async () => {
   await settle(60_000);
   expect(reasons()).toEqual(["WeaveWorks"]);
 });
+
+test("a router that is ready for a moment between two crashes has not recovered", async () => {
+  createNode("a-crashes", "WeaveWorks", "False");
+  createNode("b-recovers", "WeaveWorks", "False");
+  const set = async (name: string, isReady: string, forMs: number) => {
+    api.store.patch(`${routerPods}/${name}`, readiness(isReady), true);
+    await settle();
+    await settle(forMs);
+  };
+  await start({ routers: "any" });
+  await set("b-recovers", "True", 20_000);
+  await set("a-crashes", "True", 5_000);
+  await set("b-recovers", "False", 0);
+  await set("a-crashes", "False", 5_000);
+  expect(reasons()).toEqual(["WeaveRouterNotReady", "WeaveWorks"]);
+});

@@ -64,6 +64,7 @@ spec:
             httpGet: { host: 127.0.0.1, port: {{ $metricsPort }}, path: /ready }
             periodSeconds: 5
             timeoutSeconds: 5
+            failureThreshold: 2
           livenessProbe:
             httpGet: { host: 127.0.0.1, port: {{ $metricsPort }}, path: /metrics }
             initialDelaySeconds: 300
