@@ -105,11 +105,13 @@ export function webClient({ lab, kubectl, get }: Cluster) {
     await until(isThere, { what: `an answer by ${url}`, timeoutMs: 60_000, everyMs: 300 });
     const answered = new Set<string>();
     const { length } = (await get<List<unknown>>("nodes")).items;
-    const all = async () => {
+    // kube-proxy chooses at random, and a busy machine manages only a few questions in a minute.
+    const end = performance.now() + 60_000;
+    for (let asked = 0; answered.size < length; asked++) {
+      if (asked >= 60 && performance.now() > end)
+        throw new Error(`only ${[...answered].join(", ")} answered ${asked} questions by ${url}`);
       answered.add((await ask(url, pod)).node);
-      return answered.size === length;
-    };
-    await until(all, { what: `an answer of every node by ${url}`, timeoutMs: 60_000, everyMs: 0 });
+    }
   };
   return { webPods, ask, askAll };
 }
