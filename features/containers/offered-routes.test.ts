@@ -1,3 +1,4 @@
+/** Routes to Services for containers that run already, when the kernel refuses them at first. */
 import { expect, test, vi } from "vitest";
 import { OfferedRoutes } from "./offered-routes.ts";
 import { a, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
