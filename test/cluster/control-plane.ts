@@ -50,6 +50,8 @@ export async function startControlPlane(
 
   start("etcd", `--data-dir=${join(own, "etcd")}`, "--unsafe-no-fsync");
   const apiServerFlags = [
+    // Otherwise a stop waits a minute for open watches, and kube-proxy backs off for as long again.
+    "--shutdown-watch-termination-grace-period=2s",
     "--etcd-servers=http://127.0.0.1:2379",
     `--advertise-address=${address}`,
     `--secure-port=${port}`,
