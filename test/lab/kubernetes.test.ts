@@ -237,6 +237,8 @@ test("a node that returns joins with a new key", { timeout: 2 * patienceMs }, as
   expect(await routers["h3"]?.ended).toBe(0);
   await startRouter("h3");
   await soon("its new key", async () => (await statesOf("h3")).join() === "member,ejected");
+  // The admin knows of the admission before the node does.
+  await lab.ok("h3", "weave", "status", "--ready", "--wait=60");
   const pod = (await lab.ok("h3", "weave", "attach", podOf("h3"))).trim();
   await soon("h1 to reach its pod", () => reaches("h1", pod));
 });
