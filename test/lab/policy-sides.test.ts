@@ -123,7 +123,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-test("a policy that was written for one side admits nobody of another, and protects only its own", async () => {
+test("a policy that was written for one side admits no endpoint of another, and protects only its own", async () => {
   await clientsOf("db@h1").toBe("h1,red,blue");
   const everybody = { namespaceSelector: {} };
   await applyToMesh(admitting(web(), everybody));

@@ -157,7 +157,7 @@ const plainPeer = fc.record(
 );
 const side = fc.constantFrom(...names);
 
-test("a selector that requires no owner admits nobody of another side, and as a Deny misses nobody", async () => {
+test("a selector that requires no owner admits no endpoint of another side, and as a Deny misses none", async () => {
   const forms = {
     allow: (peer: Peer) => [[allowing(peer)], []] as const,
     accept: (peer: Peer) => [[], [guard(["Accept", peer], ["Deny", everybody])]] as const,
