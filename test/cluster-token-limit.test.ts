@@ -1,12 +1,12 @@
-/** The limit of a cluster's invitation, made small. */
+/** The limit of a cluster's invitation, made small. Its mock needs a process of its own, which the tests of pure modules do not get. */
 import { expect, test, vi } from "vitest";
-import { identityOf } from "../../crypto/identity.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
-import { Members } from "./members.ts";
-import type { MembersRequest } from "./members-types.ts";
-import { noTerms } from "./terms.ts";
+import { identityOf } from "../crypto/identity.ts";
+import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { Members } from "../mesh/members/members.ts";
+import type { MembersRequest } from "../mesh/members/members-types.ts";
+import { noTerms } from "../mesh/members/terms.ts";
 
-vi.mock("./statement.ts", async (original) => ({ ...(await original<object>()), clusterKeysMax: 3 }));
+vi.mock("../mesh/members/statement.ts", async (original) => ({ ...(await original<object>()), clusterKeysMax: 3 }));
 
 const identity = (number: number) => identityOf(crypto, new Uint8Array(32).fill(number));
 
