@@ -1,6 +1,7 @@
 /** The API over a real socket: requests are parsed by the schemas, errors are problems, and events arrive. */
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { type IncomingMessage, request, type Server } from "node:http";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { WeaveClient } from "../client.ts";
@@ -53,6 +54,12 @@ function ask(method: string, path: string, body?: string): Promise<{ status: num
     sent.end(body);
   });
 }
+
+test("the server ends each connection with its answer, so that no request meets the end of an idle one", async () => {
+  const connection = connect(socket);
+  connection.write("GET /v1/status HTTP/1.1\r\nHost: weave\r\n\r\n");
+  expect((await connection.toArray()).join("")).toMatch(/^HTTP\/1.1 200 .*\r\nconnection: close\r\n/s);
+});
 
 test("openapi.yaml is as routes.ts has the API", () => {
   const file = readFileSync(new URL("../openapi.yaml", import.meta.url), "utf8");

@@ -27,7 +27,6 @@ export function createApiServer(handlers: Partial<Handlers>, onFault: (error: un
     {
       requestTimeout: requestMs,
       headersTimeout: requestMs,
-      keepAliveTimeout: 5_000,
       // How often Node checks the time limits.
       connectionsCheckingInterval: 2_000,
     },
@@ -130,8 +129,6 @@ function sendError(response: ServerResponse, error: unknown): void {
   const known =
     error instanceof WeaveError ? error : apiError("API_INTERNAL", "internal error of the router; weave logs shows it");
   const status = httpStatusOf(known.code);
-  // The rest of a body that is too long stays unread.
-  if (status === 400 && !response.headersSent) response.setHeader("connection", "close");
   send(response, "application/problem+json", { status, text: `${JSON.stringify(problemOf(known, status))}\n` });
 }
 
@@ -142,6 +139,8 @@ function send(response: ServerResponse, type: string, { status, text, headers }:
     ...headers,
     "content-length": Buffer.byteLength(text),
     "cache-control": "no-store",
+    // A request can cross the closing of an idle connection, and Docker then repeats it without its body (moby issue 39331).
+    connection: "close",
   });
   response.end(text);
 }

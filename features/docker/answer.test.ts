@@ -76,6 +76,7 @@ test.each([
   ["IpamDriver.RequestPool", { Pool: 7 }, /Pool must be a text, not 7/],
   ["IpamDriver.RequestAddress", { PoolID: "none" }, /PoolID/],
   ["NetworkDriver.CreateEndpoint", { Interface: { Address: "10.32.0.9/12" } }, /not asked for/],
+  ["IpamDriver.RequestPool", {}, /without its content/],
   ["NetworkDriver.Join", { EndpointID: "gone" }, /endpoint gone/],
 ])("%s %j is refused", async (call, request, reason) => {
   const answer = await answerDocker(call, request, overlayWith([]), signal);
@@ -83,7 +84,7 @@ test.each([
 });
 
 test("a mesh that routes has no segment for Docker's network", async () => {
-  const answer = await answerDocker("NetworkDriver.CreateNetwork", {}, overlayWith([], true), signal);
+  const answer = await answerDocker("NetworkDriver.CreateNetwork", { NetworkID: "n" }, overlayWith([], true), signal);
   expect(answer).toMatchObject({ Err: expect.stringContaining("weave attach") });
 });
 

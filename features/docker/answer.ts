@@ -6,12 +6,14 @@ import { WeaveError } from "../../base/error.ts";
 import { type Fields, isFields } from "../../base/fields.ts";
 import { addressSpace, releaseAddress, requestAddress, requestPool } from "./addresses.ts";
 import { createEndpoint, deleteEndpoint, endpointInfo, joinEndpoint, leaveEndpoint } from "./endpoints.ts";
+import { dockerError } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { createNetwork } from "./network-options.ts";
 
 type Answer = (request: Fields, overlay: DockerOverlay, signal: AbortSignal) => object | Promise<object>;
 
 const nothing: Answer = () => ({});
+const emptyRequest = "weave's router was interrupted, and Docker repeated its request without its content. Try again";
 
 /** The answers with which Docker loads the plugin. */
 export const driverDescription: ReadonlyMap<string, object> = new Map<string, object>([
@@ -54,7 +56,9 @@ export async function answerDocker(
   const answer = Object.hasOwn(answers, call) ? answers[call] : undefined;
   if (answer === undefined) return driverDescription.get(call);
   try {
-    return await answer(isFields(request) ? request : {}, overlay, signal);
+    const fields = isFields(request) ? request : {};
+    if (answer !== nothing && Object.keys(fields).length === 0) throw dockerError("DOCKER_REQUEST_EMPTY", emptyRequest);
+    return await answer(fields, overlay, signal);
   } catch (error) {
     if (error instanceof WeaveError) return { Err: error.message, Error: error.message };
     throw error;

@@ -10,6 +10,8 @@ export type DockerErrorCode =
   | "DOCKER_NETWORK_UNKNOWN"
   /** The container is on too many networks of the mesh. */
   | "DOCKER_TOO_MANY_NETWORKS"
+  /** The router stopped during a request, and Docker repeated it without its body (moby issue 39331). */
+  | "DOCKER_REQUEST_EMPTY"
   /** The mesh routes. */
   | "DOCKER_MESH_ROUTED";
 
