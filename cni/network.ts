@@ -1,5 +1,5 @@
 /**
- * A network's own keys (`docs/cni.md`), and those that a runtime adds for one container (`runtimeConfig`, `args`,
+ * A network's own keys (`docs/reference/cni.md`), and those that a runtime adds for one container (`runtimeConfig`, `args`,
  * CNI_ARGS). Options of other interface plugins that we do not implement are refused. All other keys are ignored.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Probes: the datagrams that two members exchange without a session (docs/protocol-sleeve.md, "Probes").
+ * Probes: the datagrams that two members exchange without a session (docs/design/protocol-sleeve.md, "Probes").
  *
  *     0 version, 1 type, 2 kind, 3 reserved, 4 receiver's index, 8 sender's short id, 12 cookie, 20 echo, 28 content, then the MAC
  *

@@ -1,5 +1,5 @@
 /**
- * Suites: how a session's datagrams are sealed (docs/protocol-sleeve.md), which ones a router accepts, and which one two
+ * Suites: how a session's datagrams are sealed (docs/design/protocol-sleeve.md), which ones a router accepts, and which one two
  * routers agree on. The initiator lists its suites, best first, in its signed init; the responder chooses by
  * `agreedSuite`.
  *

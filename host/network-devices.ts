@@ -1,6 +1,6 @@
 /**
  * The names of a network's devices on a host. A network is known by its number, which travels in each frame between hosts
- * (docs/protocol-sleeve.md). Rules match the prefixes: `weave-*` are ports that lead to other hosts, and `weavenet*` are the bridges
+ * (docs/design/protocol-sleeve.md). Rules match the prefixes: `weave-*` are ports that lead to other hosts, and `weavenet*` are the bridges
  * of separate networks.
  */
 import type { IpFamily } from "../base/ip.ts";

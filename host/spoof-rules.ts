@@ -1,7 +1,7 @@
 /**
  * The anti-spoofing table as values: sets keyed by port, looked up by hash, so that a frame costs the same whatever the number
  * of containers; only allowed networks cost more. IPv4 from the overlay, and IPv4 unicast that a container may send, pass in
- * the first rules, because each test costs every frame that reaches it (docs/performance.md).
+ * the first rules, because each test costs every frame that reaches it (docs/reference/performance.md).
  *
  * A rule accepts what it finds in a frame, and the rest is dropped. A rule that drops what it finds to be wrong lets pass
  * where it finds nothing: in a first fragment that ends before the field.

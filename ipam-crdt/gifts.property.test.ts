@@ -333,7 +333,7 @@ it("a member gets no address back by a gift as old as the token with which an ad
   expect(mesh.claimOf(start).owners).toEqual([keys[victim]]);
 });
 
-it("a member can take back a gift that no admin has confirmed, as docs/threats.md says", () => {
+it("a member can take back a gift that no admin has confirmed, as docs/reference/threats.md says", () => {
   expect(check([gives(victim, {}), gives(liar, {})]).claimOf(liarsShare.start).owners).toEqual([keys[liar]]);
 });
 

@@ -1,6 +1,6 @@
 /**
  * Messages and records of address management, there and back, and strange bytes, which are refused or understood and never
- * throw. The bytes of some examples are in docs/protocol-vectors.json.
+ * throw. The bytes of some examples are in docs/design/protocol-vectors.json.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

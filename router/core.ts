@@ -1,5 +1,5 @@
 /**
- * The router without I/O: its state machines composed into one (`docs/architecture.md`). The shell (`drive.ts`) and the
+ * The router without I/O: its state machines composed into one (`docs/design/architecture.md`). The shell (`drive.ts`) and the
  * simulator drive exactly this file.
  *
  * Machines communicate through one FIFO queue that is drained within the step; so an output that follows from a

@@ -77,7 +77,7 @@ test.each([
   expect(isStored(kind, content)).toBe(false);
 });
 
-// Additions to shared values that a later release may make (docs/compatibility.md).
+// Additions to shared values that a later release may make (docs/design/compatibility.md).
 const host = "a".repeat(64);
 const encoded = (value: unknown) => utf8Encode(JSON.stringify(value));
 

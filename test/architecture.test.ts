@@ -101,9 +101,9 @@ describe("the shape", () => {
   });
 });
 
-describe("docs/architecture.md", () => {
+describe("docs/design/architecture.md", () => {
   it("shows the table of modules as it is enforced", () => {
-    const text = readFileSync("docs/architecture.md", "utf8");
+    const text = readFileSync("docs/design/architecture.md", "utf8");
     for (const [name, module] of Object.entries(modules)) {
       const imports = module.imports.includes("*") ? "anything" : module.imports.join(", ") || "-";
       expect(text).toContain(`| \`${name}/\` | ${module.job} | ${imports} |`);

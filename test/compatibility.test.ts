@@ -16,8 +16,9 @@ test.runIf(hasHistory)("every field of a message keeps its number and its type",
 
 // protocol-vectors.test.ts compares the file with what the product computes.
 test.runIf(hasHistory)("every test vector keeps its bytes", () => {
-  const file = "docs/protocol-vectors.json";
-  expect(JSON.parse(readFileSync(file, "utf8"))).toMatchObject(JSON.parse(releasedText(file)));
+  const file = "docs/design/protocol-vectors.json";
+  const [released = file] = releasedFiles(/\/protocol-vectors\.json$/);
+  expect(JSON.parse(readFileSync(file, "utf8"))).toMatchObject(JSON.parse(releasedText(released)));
 });
 
 test.runIf(hasHistory)("the HTTP API keeps every operation", () => {

@@ -1,6 +1,6 @@
 /**
  * The project's modules: which folder may import which, and which files may touch the machine. `architecture.test.ts` enforces
- * the table and compares it with the one in `docs/architecture.md`. A folder inside a module may have a row of its own.
+ * the table and compares it with the one in `docs/design/architecture.md`. A folder inside a module may have a row of its own.
  */
 
 export interface Module {

@@ -1,5 +1,5 @@
 /**
- * The examples in docs/protocol-control.md, docs/protocol-gossip.md and docs/protocol-sleeve.md: the product produces
+ * The examples in docs/design/protocol-control.md, docs/design/protocol-gossip.md and docs/design/protocol-sleeve.md: the product produces
  * them, and so does a second implementation that follows only these texts.
  */
 import { createHash, createPrivateKey, createPublicKey, decapsulate, hkdfSync, verify } from "node:crypto";
@@ -8,13 +8,13 @@ import nacl from "tweetnacl";
 import { describe, expect, test } from "vitest";
 import { protocolVectors, type Vectors } from "./protocol-vectors.ts";
 
-const file = new URL("../docs/protocol-vectors.json", import.meta.url);
+const file = new URL("../docs/design/protocol-vectors.json", import.meta.url);
 const vectors = JSON.parse(readFileSync(file, "utf8")) as Vectors;
 const part = (example: string, name: string) => Buffer.from(vectors[example]?.[name] ?? "", "hex");
 const publicKeys = ["first identity", "second identity"].map((identity) => part(identity, "public key"));
 const [dialerKey, listenerKey] = publicKeys as [Buffer, Buffer];
 
-test("docs/protocol-vectors.json is what the product makes", () => {
+test("docs/design/protocol-vectors.json is what the product makes", () => {
   expect(protocolVectors()).toEqual(vectors);
 });
 
@@ -85,7 +85,7 @@ function kemSecret(ciphertext: Buffer): Buffer {
   return decapsulate(createPrivateKey({ key, format: "raw-seed", asymmetricKeyType: "ml-kem-768" }), ciphertext);
 }
 
-/** As docs/protocol-gossip.md writes it down. */
+/** As docs/design/protocol-gossip.md writes it down. */
 function digestHash(digest: Buffer): string {
   let [a, b] = [0x243f6a88, 0x85a308d3];
   const rotl = (x: number, by: number) => (x << by) | (x >>> (32 - by));

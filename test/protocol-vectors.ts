@@ -1,8 +1,8 @@
 /**
- * Examples of the formats that docs/protocol-*.md define, made by the product from fixed seeds and fixed "random"
+ * Examples of the formats that docs/design/protocol-*.md define, made by the product from fixed seeds and fixed "random"
  * bytes. They help authors of other routers, and show if a release changes a format by accident.
  *
- *     ./weave --install dev && node test/protocol-vectors.ts > docs/protocol-vectors.json
+ *     ./weave --install dev && node test/protocol-vectors.ts > docs/design/protocol-vectors.json
  */
 import { bytesEqual, toHex } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";

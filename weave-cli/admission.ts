@@ -17,7 +17,7 @@ const firewallAdvice = [
   "The admin that printed the token must be running, and a member must accept TCP and UDP at an address of the token.",
   "Run weave doctor on that member: it finds a rule of its firewall. Check the provider's firewall too.",
   "If all members are behind NATs, run `weave connect ADDRESS` on the admin, with the public address of this host.",
-  "If this network permits only HTTPS, see docs/https.md.",
+  "If this network permits only HTTPS, see docs/guides/https.md.",
 ];
 
 /** Whether no admin has admitted this host. */

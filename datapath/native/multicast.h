@@ -1,4 +1,4 @@
-// Multicast only to hosts with listeners (docs/multicast.md). This thread is the querier of each bridge (querier.h) and reports
+// Multicast only to hosts with listeners (docs/reference/multicast.md). This thread is the querier of each bridge (querier.h) and reports
 // this host's groups to the router, which pushes those of the peers. A frame goes to each listening peer as unicast does.
 #pragma once
 #include <map>

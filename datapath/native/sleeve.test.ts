@@ -123,7 +123,7 @@ describe("sealing", () => {
       "chacha20-poly1305",
       "01020000010203040000000000000005cec8e35c229f9934a98e43b0cc1c097511a325ea00e4118df8afc82791fd657e",
     ],
-  ])("keeps the golden datagram of docs/protocol-sleeve.md: %s", (suite, golden) => {
+  ])("keeps the golden datagram of docs/design/protocol-sleeve.md: %s", (suite, golden) => {
     expect(addon.sealDatagram(head + echo, hex(key), suite)).toBe(golden);
   });
 });

@@ -1,4 +1,4 @@
-// The sleeve's wire format, version 1; docs/protocol-sleeve.md is the specification.
+// The sleeve's wire format, version 1; docs/design/protocol-sleeve.md is the specification.
 //
 // A datagram consists of: header (16), content, and the tag (16) unless it is a data datagram of a session of suite `none`.
 // Reserved bytes are sent as zero and ignored. The content of a data datagram is a hop header, then a fragment (direct, flood) or

@@ -34,7 +34,7 @@ On each host, as root:
 
     curl -fsSL $repository/releases/download/$tag/install.sh | sh
 
-For [Kubernetes]($repository/blob/$tag/docs/kubernetes.md): the chart is \`oci://$chart\`, the image \`$image:$version\`.
+For [Kubernetes]($repository/blob/$tag/docs/guides/kubernetes.md): the chart is \`oci://$chart\`, the image \`$image:$version\`.
 END
   [ -z "$issuer" ] || cat <<END
 

@@ -1,5 +1,5 @@
 /**
- * The frames that a LAN port sends by itself (docs/protocol-lan.md): its hellos, announcements of MACs, and multicast queries. Pure.
+ * The frames that a LAN port sends by itself (docs/design/protocol-lan.md): its hellos, announcements of MACs, and multicast queries. Pure.
  *
  * A hello is a signed record (gossip/signed-record.ts) behind a header that the kernel's rules can read.
  */

@@ -86,4 +86,4 @@ export function lackText(option: KernelOption): string {
 }
 
 export const kernelRemedy =
-  "install all modules of this kernel, reboot if it was upgraded, or use another kernel (docs/install.md#kernels)";
+  "install all modules of this kernel, reboot if it was upgraded, or use another kernel (docs/guides/install.md#kernels)";

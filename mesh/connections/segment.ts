@@ -1,4 +1,4 @@
-/** A segment of a datagram stream on the wire (docs/protocol-control.md, "Connections by datagrams"). */
+/** A segment of a datagram stream on the wire (docs/design/protocol-control.md, "Connections by datagrams"). */
 
 /** With the sleeve's headers it fits an MTU of 1280. The same as in datapath/native/wire.h. */
 export const segmentBytesMax = 1_024;

@@ -1,5 +1,5 @@
 /**
- * Chooses the founder of a mesh whose hosts admit themselves with a password (docs/protocol-members.md#founding).
+ * Chooses the founder of a mesh whose hosts admit themselves with a password (docs/design/protocol-members.md#founding).
  *
  * Hosts that meet learn each other's admissions, so the members are all hosts that name each other, directly or not. Each host
  * without a ring sends a report to the reachable member with the lowest id. That member founds when all members have reported the

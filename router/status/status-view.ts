@@ -111,7 +111,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     );
   if (mesh.connections.some(lacksProxyLine))
     warnings.push(
-      "the front on this host does not report its clients' addresses, so one stranger can lock out all of them. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/https.md)",
+      "the front on this host does not report its clients' addresses, so one stranger can lock out all of them. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
     );
   warnings.push(...duplicateWarnings(ipam.duplicates(), labelsIn(status)));
   const [disputed] = ipam.disputed;

@@ -64,7 +64,7 @@ const listRows = (some: typeof rows | typeof situations) =>
 const program = new Command("test/bench/run")
   .description("Measures ways from container to container side by side, in network namespaces of its own.")
   .addOption(
-    new Option("--table", "the table of docs/performance.md: weave as packaged, beside its peers")
+    new Option("--table", "the table of docs/reference/performance.md: weave as packaged, beside its peers")
       .conflicts("against")
       .implies({
         only: ["vxlan", "sleeve-aes", "fast-path", "wireguard-go", "tailscale", "nebula"],

@@ -1,4 +1,4 @@
-/** Follows docs/k3s.md on plain Kubernetes with k3s's settings: its ranges, and no CNI plugins. Two nodes are behind a NAT. */
+/** Follows docs/guides/k3s.md on plain Kubernetes with k3s's settings: its ranges, and no CNI plugins. Two nodes are behind a NAT. */
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { busyboxImage } from "../lab/podman-host.ts";

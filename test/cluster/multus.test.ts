@@ -1,5 +1,5 @@
 /**
- * docs/multus.md on a cluster whose pod network is another one: `ptp` with static routes. WEAVE_TEST_MULTUS names Multus' CNI
+ * docs/guides/multus.md on a cluster whose pod network is another one: `ptp` with static routes. WEAVE_TEST_MULTUS names Multus' CNI
  * plugin, the program `multus`.
  */
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Follows docs/kubernetes-sites.md on a real Kubernetes whose nodes are behind NATs. The flags and commands come from that page. */
+/** Follows docs/guides/kubernetes-sites.md on a real Kubernetes whose nodes are behind NATs. The flags and commands come from that page. */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
@@ -17,7 +17,7 @@ import { installAcrossSites, privateAddresses, siteNetwork, sites } from "./site
 import { exporterObjects, exporterPort, nodePorts, servicePort, webClient, webObjects } from "./web.ts";
 import { webhookObjects } from "./webhook.ts";
 
-const guide = readFileSync(join(root, "docs/kubernetes-sites.md"), "utf8")
+const guide = readFileSync(join(root, "docs/guides/kubernetes-sites.md"), "utf8")
   .replaceAll(/^ {3}/gm, "")
   .replaceAll("203.0.113.1", "10.99.0.4")
   .replaceAll("sites.server", `sites.${outside}`);

@@ -1,10 +1,10 @@
 #!/bin/sh
-# check.sh CHART BUSYBOX-IMAGE SERVER ADDRESS: follows step 2 of docs/k3s.md on the three nodes of $KUBECONFIG, as a user who forgets the
+# check.sh CHART BUSYBOX-IMAGE SERVER ADDRESS: follows step 2 of docs/guides/k3s.md on the three nodes of $KUBECONFIG, as a user who forgets the
 # range at first. Then checks a Service, a policy, and a hostPort at ADDRESS, which is the public one of the node SERVER.
 set -eux
 chart=$1 image=$2 server=$3 address=$4
 here=$(dirname "$0")
-steps=$(sed -nE "s|oci://CHART|$chart|; s/server=203.0.113.1/$server=$address/; s/^server# ((kubectl|helm) )/\1/p" "$here/../../docs/k3s.md")
+steps=$(sed -nE "s|oci://CHART|$chart|; s/server=203.0.113.1/$server=$address/; s/^server# ((kubectl|helm) )/\1/p" "$here/../../docs/guides/k3s.md")
 value=$(echo "$steps" | grep -o -- '--set options.*')
 
 sh -ec "$(echo "$steps" | sed '/ wait /d; s/--set options.*//')"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# run.sh DIR: tests the release that deploy/release/build.sh wrote to DIR on real k3s, in the layout of docs/k3s.md. Needs root,
+# run.sh DIR: tests the release that deploy/release/build.sh wrote to DIR on real k3s, in the layout of docs/guides/k3s.md. Needs root,
 # Docker, Docker Hub, skopeo, helm and kubectl. It changes kernel settings, so use a machine that you throw away.
 #
 #     server 203.0.113.1 --- 203.0.113.2 NAT 192.168.77.1 --- home1 192.168.77.11, home2 192.168.77.12
@@ -62,8 +62,8 @@ nsenter --net --target "$(docker inspect --format '{{.State.Pid}}' "$prefix-nat"
   iptables -t nat -A POSTROUTING -d 203.0.113.0/24 -j MASQUERADE
   iptables -A INPUT -s 203.0.113.0/24 -j DROP'
 
-start server internet $server "exec k3s $(sed -n '/^server# curl /,/[^\\]$/{s/.* sh -s - //;p;}' docs/k3s.md)"
-agent_flags=$(sed -n 's/^home1# .* sh -s - //p' docs/k3s.md)
+start server internet $server "exec k3s $(sed -n '/^server# curl /,/[^\\]$/{s/.* sh -s - //;p;}' docs/guides/k3s.md)"
+agent_flags=$(sed -n 's/^home1# .* sh -s - //p' docs/guides/k3s.md)
 eventually docker cp "$prefix-server:/etc/rancher/k3s/k3s.yaml" "$KUBECONFIG"
 sed -i "s/127.0.0.1/$server/" "$KUBECONFIG"
 eventually kubectl get node server

@@ -1,4 +1,4 @@
-/** The two setups of docs/bgp.md, with its files and a real bird on the hosts and on the upstream router. */
+/** The two setups of docs/guides/bgp.md, with its files and a real bird on the hosts and on the upstream router. */
 import { spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -20,14 +20,14 @@ import { unpacked } from "./unpacked.ts";
 
 const bird = join(unpacked, "usr/sbin/bird");
 const birdc = join(unpacked, "usr/sbin/birdc");
-const guide = readFileSync(new URL("../../docs/bgp.md", import.meta.url), "utf8");
+const guide = readFileSync(new URL("../../docs/guides/bgp.md", import.meta.url), "utf8");
 const network = "192.168.9.0/24";
 const client = "192.168.9.7";
 
 /** The guide's first block of code with this text. */
 function block(text: string): string {
   const found = guide.split("```\n").find((part, at) => at % 2 === 1 && part.includes(text));
-  if (found === undefined) throw new Error(`docs/bgp.md has no block with ${text}`);
+  if (found === undefined) throw new Error(`docs/guides/bgp.md has no block with ${text}`);
   return found;
 }
 

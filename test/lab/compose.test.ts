@@ -1,4 +1,4 @@
-/** docs/compose.md as a reader follows it, with its own files and lines, on two hosts that were launched after Docker. */
+/** docs/guides/compose.md as a reader follows it, with its own files and lines, on two hosts that were launched after Docker. */
 import { readFileSync } from "node:fs";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ import { busyboxImage, makeBusyboxImage, webImage } from "./podman-host.ts";
 const lab = meshLab({ hosts: 2, containers: 0 });
 const hosts = ["h1", "h2"] as const;
 const [file, start, move, separateFile, separateStart, fixedFile, fixedStart] = blocksOf(
-  readFileSync(new URL("../../docs/compose.md", import.meta.url), "utf8"),
+  readFileSync(new URL("../../docs/guides/compose.md", import.meta.url), "utf8"),
 );
 /** Debian 12 has no `docker compose`. */
 const compose = "/usr/bin/docker-compose";

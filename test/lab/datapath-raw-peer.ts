@@ -1,6 +1,6 @@
 /**
  * A second implementation of the sleeve without our code: a plain UDP socket in a namespace, datagrams built and sealed
- * by tweetnacl from docs/protocol-sleeve.md. As a peer it has keys, as a stranger it does not.
+ * by tweetnacl from docs/design/protocol-sleeve.md. As a peer it has keys, as a stranger it does not.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";

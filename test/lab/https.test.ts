@@ -1,5 +1,5 @@
 /**
- * docs/https.md with real nginx and squid. h1 is public. h2 and h3 have no default route and no DNS, and reach only squid on h5, which
+ * docs/guides/https.md with real nginx and squid. h1 is public. h2 and h3 have no default route and no DNS, and reach only squid on h5, which
  * permits the user robot only port 443. h4 is an ordinary host behind a NAT.
  */
 import { chmodSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -21,7 +21,7 @@ let nginx: LabProgram;
 let token = "";
 
 function writeConfigurations(): void {
-  const guide = blocksOf(readFileSync(new URL("../../docs/https.md", import.meta.url), "utf8"));
+  const guide = blocksOf(readFileSync(new URL("../../docs/guides/https.md", import.meta.url), "utf8"));
   const [stream, site] = guide.filter(({ language }) => language === "nginx").map(({ text }) => text);
   writeFileSync(
     `${folder}/nginx.conf`,

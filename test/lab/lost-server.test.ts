@@ -1,6 +1,6 @@
 /**
  * The README's commands with Docker, on a server and two homes behind NATs that forget after 30 s. The server loses its power for good.
- * The homes go on, also through power cuts of their own, until a new server takes its place as in docs/first-day.md.
+ * The homes go on, also through power cuts of their own, until a new server takes its place as in docs/guides/first-day.md.
  */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -18,7 +18,7 @@ const lab = meshLab({
   hosts: 4,
   bare: { nats: { [home]: "port-restricted", [office]: "port-restricted" }, natTimeoutSeconds: 30 },
 });
-/** The promise of docs/network.md: hosts probe each other at least every 25 s. */
+/** The promise of docs/reference/network.md: hosts probe each other at least every 25 s. */
 const foundWithinMs = 30_000;
 let folder: string;
 

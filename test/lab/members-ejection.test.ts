@@ -1,6 +1,6 @@
 /**
  * Two hosts behind different NATs and a third one join with a token each. The third is ejected and tries to return. The tests
- * build on each other; docs/threats.md describes what the ejected host can still do.
+ * build on each other; docs/reference/threats.md describes what the ejected host can still do.
  */
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";

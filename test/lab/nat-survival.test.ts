@@ -1,5 +1,5 @@
 /**
- * Measures which two homes stay connected when their server is gone, and compares that with the tables in docs/network.md. Each
+ * Measures which two homes stay connected when their server is gone, and compares that with the tables in docs/reference/network.md. Each
  * pair has a lab of its own, because a third home would relay.
  */
 import { readFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { type HomesLab, homesLab, natTimeoutMs } from "./homes-lab.ts";
 
 vi.setConfig({ maxConcurrency: 6, testTimeout: 900_000 });
 
-const page = readFileSync(new URL("../../docs/network.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../docs/reference/network.md", import.meta.url), "utf8");
 const section = page.split("### Without the server")[1]?.split("\n#")[0] ?? "";
 const rows = section.split("\n").map((line) =>
   line

@@ -104,7 +104,7 @@ test("a bridge that another program took down does not affect the default networ
 });
 
 test("CNI: the guide's network is a second interface without a default route; CHECK, DEL and GC", async () => {
-  const guide = blocksOf(readFileSync(new URL("../../docs/cni.md", import.meta.url), "utf8"));
+  const guide = blocksOf(readFileSync(new URL("../../docs/reference/cni.md", import.meta.url), "utf8"));
   const config = {
     ...JSON.parse(guide.find(({ text }) => text.includes('"network"'))?.text ?? ""),
     cniVersion: "1.1.0",

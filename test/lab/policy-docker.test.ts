@@ -313,7 +313,7 @@ test(
 );
 
 test("the guide's policy for a proxy admits visitors, and lets it reach only its server and the internet", async () => {
-  const guide = await readFile(new URL("../../docs/publish.md", import.meta.url), "utf8");
+  const guide = await readFile(new URL("../../docs/guides/publish.md", import.meta.url), "utf8");
   const text = blocksOf(guide).find((block) => block.text.includes("NetworkPolicy"))?.text ?? "";
   const file = join(folder, "proxy.yaml");
   const inLab = text

@@ -132,7 +132,7 @@ test("every container without Kubernetes is in a namespace that selectors find",
 });
 
 test("the guide's policy that forbids web does that", async () => {
-  const guide = await readFile(new URL("../../docs/policy.md", import.meta.url), "utf8");
+  const guide = await readFile(new URL("../../docs/guides/policy.md", import.meta.url), "utf8");
   const file = join(folder, "db.yaml");
   await writeFile(file, blocksOf(guide).find(({ text }) => text.includes("NotIn"))?.text ?? "");
   await lab.ok("h1", "weave", "policy", "apply", file);
@@ -143,7 +143,7 @@ test("the guide's policy that forbids web does that", async () => {
 });
 
 test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-local addresses", async () => {
-  const guide = await readFile(new URL("../../docs/policy.md", import.meta.url), "utf8");
+  const guide = await readFile(new URL("../../docs/guides/policy.md", import.meta.url), "utf8");
   const file = join(folder, "db.yaml");
   await writeFile(file, blocksOf(guide).find(({ text }) => text.includes("kind: ClusterNetworkPolicy"))?.text ?? "");
   const [web, db] = [made.get("web")!, made.get("db")!];

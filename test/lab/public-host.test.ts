@@ -1,4 +1,4 @@
-/** A new host replaces the only public host, which was the admin, as docs/members.md describes. The others are behind NATs that permit no direct path. */
+/** A new host replaces the only public host, which was the admin, as docs/guides/members.md describes. The others are behind NATs that permit no direct path. */
 import { beforeAll, expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 

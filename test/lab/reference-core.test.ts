@@ -4,7 +4,7 @@ import { dockerRelease } from "./docker-host.ts";
 import { scenarios } from "./reference/scenarios.ts";
 import { compareWithBridge, listedDifferences } from "./reference/table.ts";
 
-test("docs/docker.md lists each difference, and no other", () => {
+test("docs/guides/docker.md lists each difference, and no other", () => {
   const differing = scenarios.filter((one) => one.differs !== undefined).map(({ name }) => name);
   expect(listedDifferences().toSorted()).toEqual(differing.toSorted());
 });

@@ -1,4 +1,4 @@
-/** Starts the same containers with each runtime of docs/runtimes.md, as its user would. All runtimes share the hosts of one lab. */
+/** Starts the same containers with each runtime of docs/reference/runtimes.md, as its user would. All runtimes share the hosts of one lab. */
 import { cp, mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { linkLocalAddress } from "../../host/bridge.ts";
@@ -38,7 +38,7 @@ export interface Runtime {
 const healthCheck = "test -e /tmp/healthy";
 const dnsFlags = [`--dns=${linkLocalAddress}`, "--dns-search=weave.internal"];
 
-/** By the headings of the table in docs/runtimes.md. `folder` has busybox.tar. */
+/** By the headings of the table in docs/reference/runtimes.md. `folder` has busybox.tar. */
 export function runtimesOf(lab: MeshLab, folder: string) {
   return {
     "weave attach": attachRuntime(lab),

@@ -1,4 +1,4 @@
-/** The other rows of the table in docs/runtimes.md. */
+/** The other rows of the table in docs/reference/runtimes.md. */
 import { otherRows, testRuntimeTable } from "./runtime-table.ts";
 
 testRuntimeTable(otherRows);

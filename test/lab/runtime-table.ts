@@ -1,5 +1,5 @@
 /**
- * Runs the table of docs/runtimes.md: each runtime with each feature. Servers run on h1, and their clients on h2, which is also
+ * Runs the table of docs/reference/runtimes.md: each runtime with each feature. Servers run on h1, and their clients on h2, which is also
  * the gateway to a site. The cells of a row run at the same time.
  */
 import { mkdtempSync, readFileSync } from "node:fs";
@@ -17,7 +17,7 @@ import { machine, type Site, siteAddressOf, siteNetwork, siteOf } from "./site.t
 
 const hosts = ["h1", "h2"] as const;
 const internet = "203.0.113.7";
-const page = readFileSync(new URL("../../docs/runtimes.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../docs/reference/runtimes.md", import.meta.url), "utf8");
 
 /** One runtime's containers. Their names begin with its id. */
 class Column {

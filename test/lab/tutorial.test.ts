@@ -1,6 +1,6 @@
 /**
- * docs/tutorial.md as a reader follows it: each block of commands in the order of the text, in a lab of its own, and the output
- * that the text shows. Commands whose result takes a moment are repeated, as a reader would. And the script of docs/lab.md.
+ * docs/guides/tutorial.md as a reader follows it: each block of commands in the order of the text, in a lab of its own, and the output
+ * that the text shows. Commands whose result takes a moment are repeated, as a reader would. And the script of docs/guides/lab.md.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -34,7 +34,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const page = (name: string) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), "utf8");
+const page = (name: string) => readFileSync(new URL(`../../docs/guides/${name}.md`, import.meta.url), "utf8");
 const text = page("tutorial").replaceAll("wl-weave-", `wl-${lab}-`).replaceAll("lab weave:", `lab ${lab}:`);
 const blocks = blocksOf(text);
 const steps = blocks.flatMap(({ language, text: commands }, at) => {

@@ -1,4 +1,4 @@
-/** `node test/map/pictures.ts`: makes `docs/map-light.png` and `docs/map-dark.png` again. Install Debian's `fonts-inter` first. */
+/** `node test/map/pictures.ts`: makes `docs/guides/map-light.png` and `docs/guides/map-dark.png` again. Install Debian's `fonts-inter` first. */
 import { fileURLToPath } from "node:url";
 import { openBrowser, visit } from "./browser.ts";
 import { exampleMesh } from "./example-mesh.ts";
@@ -14,7 +14,7 @@ for (const theme of ["light", "dark"]) {
     density: 2,
   });
   await page.getByText("via vps").waitFor();
-  await page.screenshot({ path: fileURLToPath(new URL(`../../docs/map-${theme}.png`, import.meta.url)) });
+  await page.screenshot({ path: fileURLToPath(new URL(`../../docs/guides/map-${theme}.png`, import.meta.url)) });
 }
 await browser.close();
 server.end();

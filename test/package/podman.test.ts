@@ -1,4 +1,4 @@
-/** docs/podman.md and more with the podman 5, netavark and Quadlet of Debian 13, on two machines that have the Debian package. */
+/** docs/guides/podman.md and more with the podman 5, netavark and Quadlet of Debian 13, on two machines that have the Debian package. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -89,7 +89,7 @@ afterAll(async () => {
 
 test("the guide's lines and Quadlet files do what it says", { timeout: 10 * minute }, async () => {
   expect(await ok("host1", "podman --version")).toMatch(/ 5\./);
-  const guide = readFileSync(new URL("../../docs/podman.md", import.meta.url), "utf8");
+  const guide = readFileSync(new URL("../../docs/guides/podman.md", import.meta.url), "utf8");
   const blocks = blocksOf(guide.replaceAll("IMAGE", webImage));
   expect(blocks.length).toBeGreaterThan(5);
   for (const { language, text } of blocks) {

@@ -1,5 +1,5 @@
 /**
- * Draws `docs/scale/*.svg` from `docs/scale/results.jsonl`, one report of `./test/scale/run --json` a line: bytes and
+ * Draws `docs/design/scale/*.svg` from `docs/design/scale/results.jsonl`, one report of `./test/scale/run --json` a line: bytes and
  * processor time of a host in each phase, by the number of hosts, both axes logarithmic. `node test/scale/plot.ts`.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -16,7 +16,7 @@ interface Series {
   readonly holds: (result: Result) => boolean;
 }
 
-const folder = path.resolve(import.meta.dirname, "../../docs/scale");
+const folder = path.resolve(import.meta.dirname, "../../docs/design/scale");
 const width = 640;
 const height = 400;
 const margin = { left: 70, right: 150, top: 40, bottom: 50 };

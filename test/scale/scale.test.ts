@@ -1,7 +1,7 @@
 /**
  * Properties of a large mesh, in a size that takes seconds: it converges, a newcomer is known to all in time, and its
  * arrival costs each host bytes in proportion to the hosts, not to their square. Larger ones are measured by hand
- * (docs/scale.md).
+ * (docs/design/scale.md).
  */
 import { describe, expect, it } from "vitest";
 import { LargeMesh, reachesExactly, viewOf } from "./large-mesh.ts";

@@ -194,15 +194,15 @@ function connectionFinding(connection: ConnectionView, status: StatusView): Find
       what,
       "traffic to the host needs a relay, or fails",
       failedAtTlsAddress(connection)
-        ? "check the proxy, and nginx or HAProxy on the other host, against docs/https.md"
-        : `check that the other router runs and that the firewalls allow TCP ${status.router.port}. If this network permits only HTTPS, see docs/https.md`,
+        ? "check the proxy, and nginx or HAProxy on the other host, against docs/guides/https.md"
+        : `check that the other router runs and that the firewalls allow TCP ${status.router.port}. If this network permits only HTTPS, see docs/guides/https.md`,
     );
   if (state === "failed")
     return fail(
       "connection",
       what,
       "the router cannot solve this by itself",
-      "follow the reason; docs/troubleshooting.md has more",
+      "follow the reason; docs/guides/troubleshooting.md has more",
     );
   if (areBehindNats(connection, status))
     return ok("connection", `${name} and this host are both behind NATs; other hosts connect them`);

@@ -1,4 +1,4 @@
-/** Finds services of this host that are set up to undo the router's work (docs/neighbours.md). */
+/** Finds services of this host that are set up to undo the router's work (docs/reference/neighbours.md). */
 import { readFile } from "node:fs/promises";
 import { namePrefix } from "../../host/attachment.ts";
 import { isOverlayDevice } from "../../host/network-devices.ts";

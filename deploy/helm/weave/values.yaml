@@ -16,7 +16,7 @@ options:
 # to them. Do not change this after the installation.
 secondary: false
 
-# For a cluster in several sites (docs/kubernetes-sites.md): the public address of each node that all sites reach, such as
+# For a cluster in several sites (docs/guides/kubernetes-sites.md): the public address of each node that all sites reach, such as
 # `server: 203.0.113.1`. The controller then makes each node's address on the mesh its InternalIP.
 sites: {}
 
@@ -26,7 +26,7 @@ services:
   # A domain that the cluster's DNS serves, of the form NAME.local. Each cluster of a mesh needs its own.
   domain: cluster.local
 
-# For nodes whose network permits only HTTPS (docs/https.md).
+# For nodes whose network permits only HTTPS (docs/guides/https.md).
 https:
   # A Secret in the release's namespace with the keys HTTPS_PROXY and NO_PROXY.
   proxySecret: ""

@@ -8,7 +8,7 @@ import { machine, siteAddressOf } from "../site.ts";
 import type { Engine, Place } from "./place.ts";
 
 export interface Scenario {
-  /** If it has `differs`, this is the first column of its row in docs/docker.md. */
+  /** If it has `differs`, this is the first column of its row in docs/guides/docker.md. */
   readonly name: string;
   see(place: Place): Promise<string>;
   /** The result on a bridge, if dockerd has no options. */

@@ -1,6 +1,6 @@
 /**
  * Runs each scenario on a bridge of the runtime's and on weave, and compares what the programs see. A difference must be one that the
- * scenario names, and docs/docker.md must list exactly those. The hosts h1 and h2 have a site as their internet.
+ * scenario names, and docs/guides/docker.md must list exactly those. The hosts h1 and h2 have a site as their internet.
  */
 import { spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync } from "node:fs";
@@ -22,7 +22,7 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
 /** The first column of the table of differences. */
 export function listedDifferences(): readonly string[] {
-  const page = readFileSync(here("../../../docs/docker.md"), "utf8");
+  const page = readFileSync(here("../../../docs/guides/docker.md"), "utf8");
   const section = /^## Differences from Docker's bridge$(.*?)^## /ms.exec(page)?.[1] ?? "";
   return Array.from(section.matchAll(/^\| (.*?) \|/gm), ([, name = ""]) => name.replaceAll("`", "")).slice(1);
 }

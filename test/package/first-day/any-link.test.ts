@@ -21,7 +21,7 @@ const mappings = async () =>
 const fetchWeb = "docker run --rm --network weave busybox timeout 10 wget -qO- web";
 
 async function startFront(): Promise<void> {
-  const guide = blocksOf(readFileSync(new URL("../../../docs/https.md", import.meta.url), "utf8"));
+  const guide = blocksOf(readFileSync(new URL("../../../docs/guides/https.md", import.meta.url), "utf8"));
   await append("vps", "/etc/nginx/nginx.conf", guide.find(({ language }) => language === "nginx")?.text ?? "");
   await on("vps", "systemctl enable --now nginx; ufw allow 443");
 }

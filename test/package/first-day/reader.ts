@@ -22,9 +22,9 @@ export interface Step {
 /** The time in which a fast user changes to another terminal and pastes a line. */
 const pasteMs = 1_500;
 
-/** The steps of `docs/PAGE.md`, or of its section whose heading begins with `heading`. */
+/** The steps of `docs/guides/PAGE.md`, or of its section whose heading begins with `heading`. */
 export function stepsOf(page: string, heading?: string): readonly Step[] {
-  const markdown = readFileSync(new URL(`../../../docs/${page}.md`, import.meta.url), "utf8");
+  const markdown = readFileSync(new URL(`../../../docs/guides/${page}.md`, import.meta.url), "utf8");
   const part = heading === undefined ? markdown : markdown.split(/^##+ /m).find((one) => one.startsWith(heading));
   const steps = blocksOf(part ?? "").flatMap(({ language, text }) =>
     language === "yaml" ? filesIn(text) : linesIn(text),

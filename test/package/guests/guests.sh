@@ -1,5 +1,5 @@
 #!/bin/sh
-# guests.sh ROOT KERNEL: writes the two guests of docs/virtual-machines.md into a host's files, as they are before weave. Both are
+# guests.sh ROOT KERNEL: writes the two guests of docs/guides/virtual-machines.md into a host's files, as they are before weave. Both are
 # busybox with a web server. KERNEL is a folder of test/kernels/kernel.sh.
 set -eu
 root=$1 kernel=$2

@@ -1,5 +1,5 @@
 /**
- * Follows docs/virtual-machines.md with real cloud-init, LXC and QEMU. The guest of cloud-init is a machine with systemd, and QEMU
+ * Follows docs/guides/virtual-machines.md with real cloud-init, LXC and QEMU. The guest of cloud-init is a machine with systemd, and QEMU
  * emulates its guest in software. Each test continues where the one before ended.
  */
 import { mkdtempSync, rmSync } from "node:fs";
