@@ -1,5 +1,5 @@
 /**
- * The whole mesh as one router sees it, with events and flows. Other hosts describe themselves while a client asks for the map.
+ * The whole mesh as one router sees it, with its flows. Other hosts describe themselves while a client asks for the map.
  * Hosts are identified by their `name`.
  */
 import * as v from "valibot";
@@ -65,24 +65,6 @@ export const MapHostView = v.object({
   behindNat: about(v.boolean(), "Other hosts see it at an address that is not its own."),
 });
 
-export type MapRingView = Json<typeof MapRingView>;
-export const MapRingView = v.object({
-  range: v.string(),
-  parts: about(
-    v.array(
-      v.object({
-        first: v.string(),
-        last: about(v.string(), "Included."),
-        owner: about(v.string(), "The id of a host, which may be gone."),
-        used: about(integer, "Addresses in use, according to the ring's records."),
-        disputed: about(v.boolean(), "The records contradict each other, so no host allocates here."),
-      }),
-    ),
-    "In order, without gaps.",
-  ),
-});
-export type MapRingPartView = MapRingView["parts"][number];
-
 export type MapLinkView = Json<typeof MapLinkView>;
 export const MapLinkView = v.object({
   url: about(v.string(), "For a browser on this host. It works once."),
@@ -124,20 +106,10 @@ export const FlowsView = v.object({
 export type MapFlowView = Json<typeof MapFlowView>;
 const MapFlowView = v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs"]);
 
-export type MapEventView = Json<typeof MapEventView>;
-const MapEventView = v.object({
-  time: about(integer, "Milliseconds since 1970, by the clock of the host that answers."),
-  host: about(v.string(), "The host that reports it."),
-  warning: v.boolean(),
-  text: about(v.string(), "A sentence: `office connected to vps`."),
-});
-
 export type MapView = Json<typeof MapView>;
 export const MapView = v.object({
   self: about(v.string(), "The host that answers."),
   time: about(integer, "Milliseconds since 1970."),
   hosts: v.array(MapHostView),
-  ring: v.nullable(MapRingView),
-  events: about(v.array(MapEventView), "Of the last hour, newest first. Other hosts report their last 16."),
   flows: about(v.array(MapFlowView), "The busiest 64 of each host. Other hosts report them only to an admin."),
 });

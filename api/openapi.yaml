@@ -741,16 +741,6 @@ paths:
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-  /v1/events/past:
-    get:
-      summary: "List the events of the last hour, oldest first: at most 2,000, and 250 with the same name"
-      responses:
-        "200":
-          description: Success
-          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/EventView"}}}}
-        default:
-          description: Failure
-          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/containers:
     get:
       summary: List attached containers, and containers that are gone and still have addresses
@@ -2403,41 +2393,12 @@ components:
         bytesOutPerSecond: {anyOf: [{type: number}, {type: "null"}]}
         encrypted: {type: boolean}
       required: [to, path, via, why, rttMicros, loss, bytesInPerSecond, bytesOutPerSecond, encrypted]
-    MapRingView:
-      type: object
-      properties:
-        range: {type: string}
-        parts:
-          type: array
-          items:
-            type: object
-            properties:
-              first: {type: string}
-              last: {type: string, description: Included.}
-              owner: {type: string, description: "The id of a host, which may be gone."}
-              used: {type: integer, description: "Addresses in use, according to the ring's records."}
-              disputed: {type: boolean, description: "The records contradict each other, so no host allocates here."}
-            required: [first, last, owner, used, disputed]
-          description: In order, without gaps.
-      required: [range, parts]
     MapView:
       type: object
       properties:
         self: {type: string, description: The host that answers.}
         time: {type: integer, description: Milliseconds since 1970.}
         hosts: {type: array, items: {$ref: "#/components/schemas/MapHostView"}}
-        ring: {anyOf: [{$ref: "#/components/schemas/MapRingView"}, {type: "null"}]}
-        events:
-          type: array
-          items:
-            type: object
-            properties:
-              time: {type: integer, description: "Milliseconds since 1970, by the clock of the host that answers."}
-              host: {type: string, description: The host that reports it.}
-              warning: {type: boolean}
-              text: {type: string, description: "A sentence: `office connected to vps`."}
-            required: [time, host, warning, text]
-          description: Of the last hour, newest first. Other hosts report their last 16.
         flows:
           type: array
           items:
@@ -2472,7 +2433,7 @@ components:
                   has ended was allowed."
             required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict]
           description: The busiest 64 of each host. Other hosts report them only to an admin.
-      required: [self, time, hosts, ring, events, flows]
+      required: [self, time, hosts, flows]
     NameApprovalRequest:
       type: object
       properties:

@@ -289,10 +289,6 @@ export const routes = {
     answer: EventView,
     isStream: true,
   },
-  "GET /v1/events/past": {
-    summary: "List the events of the last hour, oldest first: at most 2,000, and 250 with the same name",
-    answer: v.array(EventView),
-  },
 
   "GET /v1/containers": {
     summary: "List attached containers, and containers that are gone and still have addresses",

@@ -180,8 +180,6 @@ export interface RingPart extends Range {
   /** One of the claimants if the part is disputed. */
   readonly owner: PeerKey;
   readonly isDisputed: boolean;
-  /** Addresses that its owner has given out, according to the ring's records. */
-  readonly used: number;
 }
 
 /** An address that containers of several present hosts have, according to their records. */

@@ -9,7 +9,7 @@ import { duplicatesIn } from "./duplicates.ts";
 import { type ExplanationParts, explainAddress, explainPeer } from "./explain.ts";
 import type { ForeignMeshes } from "./foreign-meshes.ts";
 import type { IpamState, IpamStatus, RingPart } from "./ipam-types.ts";
-import { firstEndingAfter, isWithinAny, sizeOf } from "./range.ts";
+import { isWithinAny, sizeOf } from "./range.ts";
 import { usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
@@ -88,20 +88,12 @@ function ownersOf({ replica, present, idOf }: StatusParts): IpamStatus["owners"]
   }));
 }
 
-/** The whole range in order and without gaps: the owner of each part, and how much of it is in use. */
+/** The whole range in order and without gaps: the owner of each part. */
 function ringParts({ ring }: Replica): readonly RingPart[] {
   if (ring === undefined) return [];
   const { owned, disputes } = ring.ownership;
-  const parts = [
+  return [
     ...[...owned].flatMap(([owner, ranges]) => ranges.map((one) => ({ ...one, owner, isDisputed: false }))),
     ...disputes.map(({ start, end, owners }) => ({ start, end, owner: owners[0] as PeerKey, isDisputed: true })),
   ].toSorted((a, b) => a.start - b.start);
-  const used = parts.map(() => 0);
-  for (const [peer, { blocks }] of ring.usages()) {
-    for (const address of blocks.flatMap(usedIn)) {
-      const at = firstEndingAfter(parts, address);
-      if (parts[at]?.owner === peer) used[at] = (used[at] ?? 0) + 1;
-    }
-  }
-  return parts.map((part, at) => ({ ...part, used: used[at] ?? 0 }));
 }

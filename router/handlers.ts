@@ -161,7 +161,6 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
     }),
     "GET /v1/map": () => map.view(),
     "GET /v1/events": () => (take) => log.subscribe(take),
-    "GET /v1/events/past": () => log.past(),
 
     "GET /v1/ring": async (_request, signal) => {
       await context.awaitRing(signal);
@@ -211,16 +210,13 @@ function meshMapOf(
     known: () => ({
       containers: containersByHost(features.directory, features.networks),
       endOf: flowEnds(drive.status(), features.directory),
-      events: parts.log.past(),
     }),
     facts: async () => ({
       mtu: context.mtu,
       fastPath: (await parts.fastPath()) ?? null,
       warnings: (await status()).router.warnings,
       rows: features.table.all(),
-      events: parts.log.past(),
       refusals: await refusals(),
-      time: Date.now(),
       ...ownAddressOf(parts),
       ready: (await features.ready()).ready,
       flows: (await flows())?.flows ?? [],

@@ -23,8 +23,6 @@ export interface RouterLog {
   setLevel(level: LogLevel): void;
   /** Calls `take` for every event, without a rate limit. Returns a function that unsubscribes. */
   subscribe(take: (event: EventView) => void): () => void;
-  /** The events of the last hour, oldest first. */
-  past(): readonly EventView[];
 }
 
 /** Ten megabytes are a month of a quiet mesh; six files bound the space of a noisy one. */
@@ -49,8 +47,7 @@ export function openLog(options: LogOptions): RouterLog {
   const logger = pino({ level: options.level, base: null }, sink);
   const counts = new Map<string, number>();
   const windows = new Map<string, { since: Millis; lines: number; heldBack: number }>();
-  const past = new PastEvents();
-  const subscribers = new Set<(event: EventView) => void>([(event) => past.take(event)]);
+  const subscribers = new Set<(event: EventView) => void>();
   return {
     logger,
     event(now, { level, name, facts }) {
@@ -76,7 +73,6 @@ export function openLog(options: LogOptions): RouterLog {
       subscribers.add(take);
       return () => subscribers.delete(take);
     },
-    past: () => past.list(Date.now()),
     counters: () => Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1))),
   };
 }
@@ -150,32 +146,5 @@ function rotate(file: string): void {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     }
-  }
-}
-
-const eventsMax = 2_000;
-const sameNameMax = 250;
-const keptMs = 3_600_000;
-
-export class PastEvents {
-  /** Oldest first. */
-  readonly #events: EventView[] = [];
-  readonly #counts = new Map<string, number>();
-
-  take(event: EventView): void {
-    const count = (this.#counts.get(event.name) ?? 0) + 1;
-    this.#counts.set(event.name, count);
-    this.#events.push(event);
-    if (count > sameNameMax) this.#drop(this.#events.findIndex(({ name }) => name === event.name));
-    if (this.#events.length > eventsMax) this.#drop(0);
-  }
-
-  /** `now`: wall time in milliseconds. */
-  list(now: number): readonly EventView[] {
-    return this.#events.filter(({ time }) => time > now - keptMs);
-  }
-
-  #drop(at: number): void {
-    for (const { name } of this.#events.splice(at, 1)) this.#counts.set(name, (this.#counts.get(name) ?? 1) - 1);
   }
 }

@@ -23,7 +23,6 @@ const description: Description = {
   cutOff: [],
   paths: [],
   warnings: [],
-  events: [],
   behindNat: false,
   address: null,
   exposed: false,

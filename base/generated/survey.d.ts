@@ -85,7 +85,6 @@ export namespace weave_survey {
         paths: weave_survey.Path.$Properties[];
         warnings: string[];
         morePaths: number;
-        events: weave_survey.Event.$Properties[];
         address?: (number|null);
         behindNat: boolean;
         flows: weave_survey.Flow.$Properties[];
@@ -103,7 +102,6 @@ export namespace weave_survey {
             paths?: (weave_survey.Path.$Properties[]|null);
             warnings?: (string[]|null);
             morePaths?: (number|null);
-            events?: (weave_survey.Event.$Properties[]|null);
             address?: (number|null);
             behindNat?: (boolean|null);
             flows?: (weave_survey.Flow.$Properties[]|null);
@@ -112,30 +110,6 @@ export namespace weave_survey {
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Description.$Properties;
-    }
-
-    interface IEvent extends weave_survey.Event.$Properties {
-    }
-
-    class Event {
-        constructor(properties?: weave_survey.Event.$Properties);
-        $unknowns?: Uint8Array[];
-        ageMs: number;
-        warning: boolean;
-        text: string;
-        static encode(message: weave_survey.Event.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Event & weave_survey.Event.$Shape;
-        static getTypeUrl(prefix?: string): string;
-    }
-
-    namespace Event {
-        interface $Properties {
-            ageMs?: (number|null);
-            warning?: (boolean|null);
-            text?: (string|null);
-            $unknowns?: Uint8Array[];
-        }
-        type $Shape = weave_survey.Event.$Properties;
     }
 
     interface IFlow extends weave_survey.Flow.$Properties {

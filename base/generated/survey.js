@@ -335,7 +335,6 @@ export const weave_survey = $root.weave_survey = (() => {
             this.cutOff = [];
             this.paths = [];
             this.warnings = [];
-            this.events = [];
             this.flows = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
@@ -348,7 +347,6 @@ export const weave_survey = $root.weave_survey = (() => {
         Description.prototype.paths = $util.emptyArray;
         Description.prototype.warnings = $util.emptyArray;
         Description.prototype.morePaths = 0;
-        Description.prototype.events = $util.emptyArray;
         Description.prototype.address = null;
         Description.prototype.behindNat = false;
         Description.prototype.flows = $util.emptyArray;
@@ -383,9 +381,6 @@ export const weave_survey = $root.weave_survey = (() => {
                     writer.uint32(34).string(message.warnings[i]);
             if (message.morePaths != null && $Object.hasOwnProperty.call(message, "morePaths") && message.morePaths !== 0)
                 writer.uint32(48).uint32(message.morePaths);
-            if (message.events != null && message.events.length)
-                for (let i = 0; i < message.events.length; ++i)
-                    $root.weave_survey.Event.encode(message.events[i], writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.address != null && $Object.hasOwnProperty.call(message, "address"))
                 writer.uint32(69).fixed32(message.address);
             if (message.behindNat != null && $Object.hasOwnProperty.call(message, "behindNat") && message.behindNat !== false)
@@ -472,14 +467,6 @@ export const weave_survey = $root.weave_survey = (() => {
                             delete message.morePaths;
                         continue;
                     }
-                case 7: {
-                        if (wireType !== 2)
-                            break;
-                        if (!(message.events && message.events.length))
-                            message.events = [];
-                        message.events.push($root.weave_survey.Event.decode(reader, reader.size(), $undefined, _depth + 1));
-                        continue;
-                    }
                 case 8: {
                         if (wireType !== 5)
                             break;
@@ -546,118 +533,6 @@ export const weave_survey = $root.weave_survey = (() => {
         };
 
         return Description;
-    })();
-
-    weave_survey.Event = (function() {
-
-        const Event = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Event.prototype.ageMs = 0;
-        Event.prototype.warning = false;
-        Event.prototype.text = "";
-
-        Event.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.ageMs != null && $Object.hasOwnProperty.call(message, "ageMs") && message.ageMs !== 0)
-                writer.uint32(8).uint32(message.ageMs);
-            if (message.warning != null && $Object.hasOwnProperty.call(message, "warning") && message.warning !== false)
-                writer.uint32(40).bool(message.warning);
-            if (message.text != null && $Object.hasOwnProperty.call(message, "text") && message.text !== "")
-                writer.uint32(50).string(message.text);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Event.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.weave_survey.Event();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.ageMs = value;
-                        else
-                            delete message.ageMs;
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.bool())
-                            message.warning = value;
-                        else
-                            delete message.warning;
-                        continue;
-                    }
-                case 6: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.text = value;
-                        else
-                            delete message.text;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Event.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/weave_survey.Event";
-        };
-
-        return Event;
     })();
 
     weave_survey.Flow = (function() {

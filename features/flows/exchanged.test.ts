@@ -9,8 +9,8 @@ import type { Flow } from "./flow-table.ts";
 const [here, there] = ["a", "b"] as readonly string[] as readonly [PeerKey, PeerKey];
 const start = parseIpv4("10.32.0.0") as number;
 const parts: readonly RingPart[] = [
-  { start, end: start + 256, owner: here, isDisputed: false, used: 0 },
-  { start: start + 256, end: start + 512, owner: there, isDisputed: false, used: 0 },
+  { start, end: start + 256, owner: here, isDisputed: false },
+  { start: start + 256, end: start + 512, owner: there, isDisputed: false },
 ];
 const flow = (client: string, server: string, out: number, back: number) =>
   ({ client, server, out: { bytes: out }, in: { bytes: back } }) as Flow;

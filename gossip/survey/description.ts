@@ -2,17 +2,14 @@
  * A host's description of itself for the survey. Lists are truncated, so that a large host does not burden the asker or the relays.
  * Its containers are in the directory (`features/containers/directory.ts`).
  */
-import type { MapEventView, MapFlowView, MapHostView, MapPathView } from "../../api/mesh-map.ts";
+import type { MapFlowView, MapHostView, MapPathView } from "../../api/mesh-map.ts";
 import type { Ipv4 } from "../../base/address.ts";
-import type { Millis } from "../../base/time.ts";
 
 export interface Description {
   readonly version: string;
   readonly cutOff: MapHostView["cutOff"];
   readonly paths: readonly MapPathView[];
   readonly warnings: readonly string[];
-  /** The last ones, oldest first. */
-  readonly events: readonly DescribedEvent[];
   readonly behindNat: boolean;
   /** The host's own, on the default network. */
   readonly address: Ipv4 | null;
@@ -25,10 +22,6 @@ export interface Description {
   readonly morePaths: number;
 }
 
-export interface DescribedEvent extends Pick<MapEventView, "warning" | "text"> {
-  readonly ageMs: Millis;
-}
-
 /** The ends are addresses. The asker looks up their names. */
 export interface DescribedFlow extends Omit<MapFlowView, "from" | "to"> {
   readonly from: string;
@@ -38,21 +31,19 @@ export interface DescribedFlow extends Omit<MapFlowView, "from" | "to"> {
 export const pathsMax = 32;
 export const warningsMax = 16;
 export const cutOffMax = 16;
-export const eventsMax = 16;
 export const flowsMax = 64;
 /** Limit of every text field, in characters. */
 export const textLengthMax = 512;
 
 /** The first of each list, and its texts' beginnings. */
 export function bounded(description: Description): Description {
-  const { version, cutOff, paths, warnings, events, flows, morePaths } = description;
+  const { version, cutOff, paths, warnings, flows, morePaths } = description;
   return {
     ...description,
     version: cut(version),
     cutOff: cutOff.slice(0, cutOffMax).map(({ address, reason }) => ({ address, reason: cut(reason) })),
     paths: paths.slice(0, pathsMax).map((path) => ({ ...path, why: cut(path.why) })),
     warnings: warnings.slice(0, warningsMax).map(cut),
-    events: events.slice(-eventsMax).map((event) => ({ ...event, text: cut(event.text) })),
     flows: flows.slice(0, flowsMax),
     morePaths: morePaths + Math.max(0, paths.length - pathsMax),
   };

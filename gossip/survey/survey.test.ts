@@ -79,7 +79,6 @@ class Mesh {
       cutOff: [],
       paths: [],
       warnings: [],
-      events: [],
       behindNat: false,
       address: null,
       exposed: false,

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MapPathView } from "../../api/mesh-map.ts";
 import { fromHex, toHex } from "../../base/bytes.ts";
-import { bounded, cutOffMax, type Description, eventsMax, pathsMax, textLengthMax } from "./description.ts";
+import { bounded, cutOffMax, type Description, pathsMax, textLengthMax } from "./description.ts";
 import { decodeDescription, decodeMessage, encodeDescription, encodeMessage } from "./wire.ts";
 
 const aText = fc.string({ unit: "grapheme", maxLength: 20 });
@@ -19,7 +19,6 @@ const aPath = fc.record<MapPathView>({
   bytesOutPerSecond: aQuantity,
   encrypted: fc.boolean(),
 });
-const anEvent = fc.record({ ageMs: fc.nat(), warning: fc.boolean(), text: aText });
 const aFlow = fc.record({
   from: fc.ipV4(),
   to: fc.ipV6(),
@@ -35,7 +34,6 @@ const aDescription = fc.record<Description>({
   cutOff: fc.array(fc.record({ address: fc.ipV4(), reason: aText }), { maxLength: 5 }),
   paths: fc.array(aPath, { maxLength: 5 }),
   warnings: fc.array(aText, { maxLength: 3 }),
-  events: fc.array(anEvent, { maxLength: 3 }),
   behindNat: fc.boolean(),
   address: fc.option(fc.nat(2 ** 32 - 1)),
   exposed: fc.boolean(),
@@ -57,10 +55,8 @@ test("whatever a host has, what it says can be read, and what is left out is cou
     fc.property(aDescription, fc.constantFrom(0, 1, 300), fc.constantFrom(1, 40), (said, times, length) => {
       const many = <T>(items: readonly T[]) => Array.from({ length: times }, () => items).flat();
       const [cutOff, paths] = [many(said.cutOff), many(said.paths)];
-      const events = many(said.events);
       const warnings = said.warnings.map((text) => text.repeat(length));
-      const read = decodeDescription(encodeDescription(bounded({ ...said, cutOff, paths, warnings, events })));
-      expect(read?.events).toEqual(events.slice(-eventsMax));
+      const read = decodeDescription(encodeDescription(bounded({ ...said, cutOff, paths, warnings })));
       expect(read?.cutOff).toEqual(cutOff.slice(0, cutOffMax));
       expect(read!.morePaths - said.morePaths).toBe(Math.max(0, paths.length - pathsMax));
     }),
@@ -85,7 +81,6 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
     cutOff: [],
     paths: [],
     warnings: [],
-    events: [],
     behindNat: false,
     address: null,
     exposed: false,

@@ -12,10 +12,8 @@ import type { Millis } from "../../base/time.ts";
 import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {
   cutOffMax,
-  type DescribedEvent,
   type DescribedFlow,
   type Description,
-  eventsMax,
   flowsMax,
   pathsMax,
   textLengthMax,
@@ -73,13 +71,12 @@ export function decodeMessage(bytes: Uint8Array): Question | Answer | undefined 
 }
 
 export function encodeDescription(description: Description): Uint8Array {
-  const { cutOff, paths, warnings, events, flows } = description;
+  const { cutOff, paths, warnings, flows } = description;
   const encoded = wire.Description.encode({
     ...description,
     cutOff: [...cutOff],
     paths: paths.map(({ via, ...path }) => ({ ...path, via: via ?? "" })),
     warnings: [...warnings],
-    events: [...events],
     flows: [...flows],
   });
   return plain(encoded.finish());
@@ -89,16 +86,14 @@ export function encodeDescription(description: Description): Uint8Array {
 export function decodeDescription(bytes: Uint8Array): Description | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Description.decode(payload));
   if (!decoded.ok) return undefined;
-  const { version, cutOff, paths, warnings, events, behindNat, flows, morePaths } = decoded.value;
+  const { version, cutOff, paths, warnings, behindNat, flows, morePaths } = decoded.value;
   const isBounded =
     cutOff.length <= cutOffMax &&
     paths.length <= pathsMax &&
-    events.length <= eventsMax &&
     areTexts(warnings, warningsMax) &&
     areTexts([version], 1) &&
     cutOff.every(({ address, reason }) => areTexts([address, reason], 2)) &&
     paths.every(({ to, path, via, why }) => areTexts([to, path, via, why], 4)) &&
-    events.every(({ text }) => areTexts([text], 1)) &&
     flows.length <= flowsMax &&
     flows.every((one) => areTexts([one.from, one.to, one.protocol], 3) && areQuantities(one.bytesOut, one.bytesIn)) &&
     paths.every((path) => areQuantities(path.loss, path.bytesInPerSecond, path.bytesOutPerSecond));
@@ -108,7 +103,6 @@ export function decodeDescription(bytes: Uint8Array): Description | undefined {
     cutOff: cutOff.map(({ address, reason }) => ({ address: address ?? "", reason: reason ?? "" })),
     paths: paths.map(pathOf),
     warnings,
-    events: events.map(eventOf),
     behindNat,
     address: decoded.value.address ?? null,
     exposed: decoded.value.exposed,
@@ -130,10 +124,6 @@ function pathOf(path: wire.Path.$Properties): MapPathView {
     bytesOutPerSecond: path.bytesOutPerSecond ?? null,
     encrypted: path.encrypted ?? false,
   };
-}
-
-function eventOf({ ageMs, warning, text }: wire.Event.$Properties): DescribedEvent {
-  return { ageMs: ageMs ?? 0, warning: warning ?? false, text: text ?? "" };
 }
 
 function flowOf(flow: wire.Flow.$Properties): DescribedFlow {

@@ -28,11 +28,6 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
       disputed: [],
       owners: [],
       allocations: [],
-      range: { address: 0x0a20_0000, prefixLength: 24 },
-      parts: () => [
-        { start: 0x0a20_0000, end: 0x0a20_0080, owner: "2", isDisputed: false, used: 1 },
-        { start: 0x0a20_0080, end: 0x0a20_0100, owner: "1", isDisputed: false, used: 0 },
-      ],
     },
     datapath: {
       asOf,
@@ -49,13 +44,7 @@ const facts = {
   address: null,
   exposed: false,
   ready: true,
-  time: 10_000,
   routed: undefined,
-  events: [
-    { time: 1_000, level: "debug", name: "mac-learned", facts: {} } as const,
-    { time: 8_000, level: "info", name: "host-admitted", facts: { name: "office", by: "h1" } } as const,
-    { time: 9_000, level: "info", name: "direct-path-died", facts: { peer: idOf("2") } } as const,
-  ],
   flows: [],
   refusals: [],
   rows: [],
@@ -94,7 +83,7 @@ test("rates are those of the last two seconds; without two readings, or after a 
   expect(relayed).toMatchObject({ path: "relay", via: idOf("4") });
 });
 
-test("the map has all hosts, what they said and how old that is, with containers and the ring", () => {
+test("the map has all hosts, what they said and how old that is, with containers", () => {
   const flow = {
     from: "10.32.0.8",
     protocol: "tcp",
@@ -109,7 +98,6 @@ test("the map has all hosts, what they said and how old that is, with containers
     cutOff: [],
     paths: [],
     warnings: [],
-    events: [{ ageMs: 500, warning: false, text: "h2 started" }],
     behindNat: true,
     address: null,
     exposed: false,
@@ -120,7 +108,6 @@ test("the map has all hosts, what they said and how old that is, with containers
   const db = { id: "b", name: "db", addresses: ["10.32.0.9"], networks: [], names: [] };
   const map = mapView(statusWith(0), {
     time: 10_000,
-    events: facts.events,
     now: 5_000,
     own: new SelfDescription().describe(statusWith(0), 0, facts),
     descriptions: new Map([["2" as PeerKey, { at: 1_000, description: said }]]),
@@ -129,11 +116,6 @@ test("the map has all hosts, what they said and how old that is, with containers
     endOf: (address) => ({ address, name: null, host: idOf(address === "10.32.0.9" ? "2" : "3") }),
   });
   expect(map).toMatchObject({ self: idOf("1"), time: 10_000 });
-  expect(map.events.map(({ time, text }) => [time, text])).toEqual([
-    [9_000, "h1 lost its direct path to h2"],
-    [8_000, "office joined, invited by h1"],
-    [5_500, "h2 started"],
-  ]);
   // The last flow of h2's report is between two addresses of h3.
   expect(map.flows).toMatchObject([{ from: { host: idOf("3") }, to: { address: "10.32.0.9" } }]);
   expect(map.hosts.map(({ name, state, describedMs, version }) => [name, state, describedMs, version])).toEqual([
@@ -147,12 +129,5 @@ test("the map has all hosts, what they said and how old that is, with containers
     connections: [idOf("1")],
     morePaths: 3,
     containers: [db],
-  });
-  expect(map.ring).toEqual({
-    range: "10.32.0.0/24",
-    parts: [
-      { first: "10.32.0.0", last: "10.32.0.127", owner: idOf("2"), used: 1, disputed: false },
-      { first: "10.32.0.128", last: "10.32.0.255", owner: idOf("1"), used: 0, disputed: false },
-    ],
   });
 });

@@ -1,27 +1,17 @@
 /**
- * The whole mesh as this router sees it: its own topology, ring and directory, and the latest descriptions from the other
+ * The whole mesh as this router sees it: its own topology and directory, and the latest descriptions from the other
  * hosts (`gossip/survey/`). Pure, O(hosts + descriptions).
  */
 
-import type {
-  EventView,
-  FlowEndView,
-  MapEventView,
-  MapFlowView,
-  MapHostView,
-  MapRingView,
-  MapView,
-} from "../../api/mesh-map.ts";
-import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
+import type { FlowEndView, MapFlowView, MapHostView, MapView } from "../../api/mesh-map.ts";
+import { formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
 import type { ContainersByHost } from "../status/directory-view.ts";
-import type { Named } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { namesIn } from "../status/status-view.ts";
-import { aboutMesh, inSentences } from "./event-sentences.ts";
 
 export interface MapFacts {
   /** Wall time. */
@@ -33,18 +23,15 @@ export interface MapFacts {
   readonly descriptions: SurveyStatus["descriptions"];
   readonly containers: ContainersByHost;
   readonly endOf: (address: string) => FlowEndView;
-  /** This host's events of the last hour. */
-  readonly events: readonly EventView[];
 }
 
-/** A host's description, and when it arrived. */
+/** A host's description. */
 interface Report {
   readonly host: string;
-  readonly at: Millis;
   readonly description: Description;
 }
 
-/** The limit of events and of flows. */
+/** The limit of flows. */
 const listedMax = 500;
 
 export function mapView(status: RouterStatus, facts: MapFacts): MapView {
@@ -56,7 +43,7 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
   const hosts = [...new Set([...mesh.peers.keys(), ...containers.keys()])].map((key): MapHostView => {
     const [peer, { id, name }] = [mesh.peers.get(key), named(key)];
     const said = key === mesh.key ? own && { at: now, description: own } : descriptions.get(key);
-    if (said) reports.push({ ...said, host: id });
+    if (said) reports.push({ host: id, description: said.description });
     const { version, cutOff, paths, warnings, address, exposed, behindNat, morePaths } =
       said?.description ?? nothingSaid;
     return {
@@ -81,19 +68,8 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
     self: mesh.id,
     time,
     hosts: hosts.toSorted(inOrder),
-    ring: ringView(status, named),
-    events: eventsIn(reports, status, facts),
     flows: flowsIn(reports, status, facts),
   };
-}
-
-function eventsIn(reports: readonly Report[], status: RouterStatus, facts: MapFacts): readonly MapEventView[] {
-  const { time, now } = facts;
-  const common = { host: status.mesh.id, at: now, description: { events: inSentences(aboutMesh, facts, status) } };
-  const events = [common, ...reports].flatMap(({ host, at, description }) =>
-    description.events.map(({ ageMs, ...event }) => ({ ...event, host, time: Math.round(time - (now - at) - ageMs) })),
-  );
-  return events.toSorted((a, b) => b.time - a.time).slice(0, listedMax);
 }
 
 /** The hosts of both ends report a flow, and it is listed once. A report about two other hosts is ignored. */
@@ -125,20 +101,6 @@ const nothingSaid = {
 function stateOf(peer: PeerView | undefined): MapHostView["state"] {
   if (peer?.stale) return "stale";
   return peer?.reachable ? "reachable" : "away";
-}
-
-function ringView({ ipam }: RouterStatus, named: (key: PeerView["key"]) => Named): MapRingView | null {
-  if (ipam.range === undefined) return null;
-  return {
-    range: formatCidr(ipam.range),
-    parts: ipam.parts().map(({ start, end, owner, isDisputed, used }) => ({
-      first: formatIpv4(start),
-      last: formatIpv4(end - 1),
-      owner: named(owner).id,
-      used,
-      disputed: isDisputed,
-    })),
-  };
 }
 
 /** A stable order, so that hosts do not move between refreshes. */

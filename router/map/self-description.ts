@@ -1,7 +1,7 @@
 /** Describes this host for the map of the mesh, on this host and on others that ask. */
 
 import { pathTo } from "../../api/host-path.ts";
-import type { EventView, FlowView, MapPathView } from "../../api/mesh-map.ts";
+import type { FlowView, MapPathView } from "../../api/mesh-map.ts";
 import { version } from "../../api/version.ts";
 import type { Millis } from "../../base/time.ts";
 import { addressesOn, type EndpointRow, idOf } from "../../features/containers/endpoint-row.ts";
@@ -10,17 +10,12 @@ import type { Exchanged } from "../../features/flows/exchanged.ts";
 import type { DescribedFlow, Description } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
-import { aboutHost, inSentences } from "./event-sentences.ts";
 
 export interface SelfFacts
   extends Pick<ShellFacts, "mtu" | "fastPath" | "warnings">,
     Pick<Description, "address" | "exposed" | "ready"> {
   readonly rows: readonly EndpointRow[];
   readonly refusals: readonly Refusal[];
-  /** The last hour's events, oldest first. */
-  readonly events: readonly EventView[];
-  /** Wall time, as in the events. */
-  readonly time: number;
   /** The busiest first. */
   readonly flows: readonly FlowView[];
   /** Traffic on plain routes, taken from flows, because the kernel does not count it by peer. */
@@ -80,7 +75,6 @@ export class SelfDescription {
       cutOff: cutOffIn(facts),
       paths: paths.toSorted((a, b) => weightOf(b) - weightOf(a)),
       warnings: facts.warnings,
-      events: inSentences(aboutHost, facts, status),
       address: facts.address,
       exposed: facts.exposed,
       ready: facts.ready,

@@ -51,17 +51,6 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("the map of a large mesh"
     expect(faults).toEqual([]);
     server.end();
   });
-
-  test("shows the pairs of 1,000 hosts as a matrix, and reads them out", async () => {
-    const server = serveMesh(() => generatedMesh({ hosts: 1_000, containersEach: 4 }));
-    const { page, faults } = await visit(browser, await server.link());
-    await page.getByRole("heading", { name: "1,000 hosts" }).waitFor();
-    await page.getByRole("link", { name: "Matrix" }).click();
-    await page.getByRole("application").press("ArrowRight");
-    await page.getByRole("heading", { name: /^ams-1 → ams-2/ }).waitFor();
-    expect(faults).toEqual([]);
-    server.end();
-  });
 });
 
 /** The size of the page's JavaScript heap, in bytes. */

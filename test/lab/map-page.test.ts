@@ -47,10 +47,6 @@ test("the graph has the admin, the NAT, a separate network and a route; flows of
   await card(/^h1 admin (?!behind)/);
   await card(/^h2 behind NAT/);
   await card(/^h3 (?!admin|behind).* shop .* route, unapproved 192.168.77.0\/24$/);
-  await page.getByRole("link", { name: "Flows" }).click();
-  await page.getByRole("row", { name: /on h2 .*on h3 icmp/ }).waitFor();
-  await page.getByRole("row", { name: /^h2 [\d.]+ .*on h3 icmp/ }).waitFor();
-  await page.getByRole("link", { name: "Graph" }).click();
 });
 
 test("a cut shows as a way over the third host, until it is healed", async () => {
@@ -75,21 +71,5 @@ test("a page whose router dies says so, and goes on with the next one", async ()
   await lab.lab("start", "h1");
   await page.getByText("The router does not answer").waitFor({ state: "detached" });
   await shows("Hosts", "this host");
-  expect(looking.faults).toEqual([]);
-});
-
-test("members, invitations and an ejection show, and no token does", async () => {
-  const row = (name: RegExp) => page.getByRole("row", { name }).waitFor();
-  const { id, token } = await lab.json<{ id: string; token: string }>("h1", "invite");
-  const answer = page.waitForResponse(/\/v1\/members$/);
-  await page.getByRole("link", { name: "Members" }).click();
-  await row(/^h1 admin appointed by the recovery phrase/);
-  await row(/^h3 .* admitted by h1/);
-  await row(new RegExp(`^${id} one host h1`));
-  expect(await (await answer).text()).not.toContain(token);
-  await lab.ok("h1", "weave", "host", "rm", "h3");
-  await row(/^h3 .* ejected by h1/);
-  await page.getByRole("link", { name: "Events" }).click();
-  await shows("Events", "h1 removed h3 from the mesh");
   expect(looking.faults).toEqual([]);
 });

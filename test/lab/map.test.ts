@@ -8,7 +8,7 @@ const lab = meshLab({ hosts: 3 });
 
 const hostIn = ({ hosts }: MapView, name: string) => hosts.find((host) => host.name === name) as MapHostView;
 
-test("who looks at one host sees containers, paths and rates of all, and the ring", async () => {
+test("who looks at one host sees containers, paths and rates of all", async () => {
   const stream = lab.start("h2c1", "ping", "-i0.01", "-s1000", lab.address("h3c1"));
   const client = lab.client("h1");
   const first = await client.call("GET /v1/map");
@@ -31,9 +31,6 @@ test("who looks at one host sees containers, paths and rates of all, and the rin
   }
   const path = hostIn(map, "h2").paths.find(({ to }) => to === hostIn(map, "h3").id);
   expect(path).toMatchObject({ path: "sleeve", encrypted: true, loss: 0, why: expect.stringMatching(/\w/) });
-  const parts = map.ring?.parts ?? [];
-  expect([parts[0]?.first, parts.at(-1)?.last]).toEqual(["10.32.0.0", "10.47.255.255"]);
-  expect(new Set(parts.map(({ owner }) => owner))).toEqual(new Set(map.hosts.map(({ id }) => id)));
 });
 
 test("a cut between two other hosts is told by an event, without asking again and again", async () => {
@@ -55,12 +52,6 @@ test("a cut between two other hosts is told by an event, without asking again an
     { what: "an event after which the way from h2 to h3 is another" },
   );
   await events.stop();
-  await until(
-    async () => (await client.call("GET /v1/map")).events.some(({ text }) => text === "h2 lost its direct path to h3"),
-    {
-      what: "h2 to tell what happened there",
-    },
-  );
   await lab.lab("heal", "h2", "h3");
 });
 
@@ -78,9 +69,4 @@ test("what a host that is gone said last is shown, with its age", async () => {
     { what: "h3 to be away", timeoutMs: 60_000, everyMs: 500 },
   );
   expect(gone.containers).toHaveLength(1);
-});
-
-test("what happened within the last hour is told afterwards", async () => {
-  const names = (await lab.client("h2").call("GET /v1/events/past")).map(({ name }) => name);
-  expect(names).toContain("connection-up");
 });

@@ -5,8 +5,8 @@ import { counting, type MeshLab, meshLab } from "./mesh-lab.ts";
 
 const ping = (lab: MeshLab, ...flags: string[]) => lab.ok("h2c1", "ping", ...flags, lab.address("h1c1"));
 const deaths = async (lab: MeshLab) => {
-  const events = await Promise.all(["h1", "h2"].map((host) => lab.client(host).call("GET /v1/events/past")));
-  return JSON.stringify(events).match(/direct-path-died|endpoint-changed/g) ?? [];
+  const reports = await Promise.all(["h1", "h2"].map((host) => lab.client(host).call("GET /v1/report")));
+  return reports.flatMap(({ events }) => [events["direct-path-died"], events["endpoint-changed"]]);
 };
 
 /** `arrived`: counts the datagrams with h1's answers. */

@@ -22,8 +22,8 @@ describe("with a round trip of 5 s", () => {
       status: 0,
       stdout: expect.not.stringContaining("cannot be dialled"),
     });
-    const events = JSON.stringify(await lab.client("h2").call("GET /v1/events/past"));
-    expect(events.match(/connection-(up|down)/g)).toEqual(["connection-up"]);
+    const { events } = await lab.client("h2").call("GET /v1/report");
+    expect([events["connection-up"], events["connection-down"]]).toEqual([1, undefined]);
   });
 });
 

@@ -53,14 +53,9 @@ export function exampleMesh(warnings: readonly string[] = []): MeshAnswers {
     { ...flow, from: endOf(0, 0), to: endOf(1, 0), port: 80, verdict: "allowed" },
     { ...flow, from: endOf(3, 0), to: endOf(2, 0), port: 22, verdict: "denied", bytesOut: 180, bytesIn: 0 },
   ] as const;
-  const events = [
-    "office became the gateway to 192.168.5.0/24",
-    "office joined, invited by vps",
-    "vps became an admin",
-  ].map((text, at) => ({ text, time: map.time - 90_000 * at, host: map.self, warning: at === 2 }));
   const office = { id: idOf(2), name: "office" };
   return {
-    map: { ...map, hosts, flows, events },
+    map: { ...map, hosts, flows },
     members: {
       ...members,
       members: members.members.map((one, at) => ({ ...one, name: names[at] ?? "old", by: one.by && "vps" })),

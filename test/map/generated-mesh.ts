@@ -4,7 +4,7 @@
  */
 import type { RouteView } from "../../api/announced-routes.ts";
 import type { MembersView } from "../../api/members.ts";
-import type { MapContainerView, MapHostView, MapPathView, MapRingPartView, MapView } from "../../api/mesh-map.ts";
+import type { MapContainerView, MapHostView, MapPathView, MapView } from "../../api/mesh-map.ts";
 import type { NetworkView } from "../../api/networks.ts";
 
 /** The answers of a router that the page reads. */
@@ -33,11 +33,9 @@ export function generatedMesh({
     self: idOf(0),
     time,
     hosts: numbers.map((number) => hostOf(number, hosts, containersEach, time)),
-    ring: { range: "10.32.0.0/12", parts: numbers.map((number) => partOf(number, hosts, containersEach)) },
-    events: [],
     flows: [],
   };
-  const networks = [{ name: "weave", number: 0, subnet: map.ring.range, ipv6: false, hosts: null, warnings: [] }];
+  const networks = [{ name: "weave", number: 0, subnet: "10.32.0.0/12", ipv6: false, hosts: null, warnings: [] }];
   return { map, members: membersOf(hosts, time), networks, routes: [] };
 }
 
@@ -145,19 +143,6 @@ const reasons: Readonly<Record<string, string>> = {
   sleeve: "it answers directly",
   idle: "nothing was sent for a minute",
 };
-
-function partOf(number: number, hosts: number, containersEach: number): MapRingPartView {
-  const size = Math.floor(2 ** 20 / hosts);
-  const last = number === hosts - 1 ? 2 ** 20 - 1 : (number + 1) * size - 1;
-  const used = Math.min(size, containersEach + ((number * 7_919) % size));
-  return {
-    first: addressOf(number * size),
-    last: addressOf(last),
-    owner: idOf(number),
-    used,
-    disputed: number === 17,
-  };
-}
 
 export function idOf(number: number): string {
   return `02:00:00:00:${[number >> 8, number & 255].map((byte) => byte.toString(16).padStart(2, "0")).join(":")}`;

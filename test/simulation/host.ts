@@ -397,7 +397,6 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       cutOff: [],
       paths: [],
       warnings: [],
-      events: [],
       behindNat: false,
       address: null,
       exposed: false,

@@ -1,27 +1,17 @@
 /** The page's frame: the connection to the router, the views, the list of hosts and the selected host's page. */
 import type { ComponentType } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { Events } from "./events.tsx";
-import { Flows } from "./flows.tsx";
 import { formatTime } from "./format.ts";
 import { Graph } from "./graph.tsx";
 import { HostPage } from "./host-page.tsx";
 import { Hosts } from "./hosts.tsx";
 import { mesh, standing } from "./live.ts";
-import { Matrix } from "./matrix.tsx";
-import { Members } from "./members.tsx";
 import { type Mesh, titleOf } from "./mesh.ts";
 import { addressOf, open, search, type View, view, views } from "./place.ts";
-import { Addresses } from "./ring.tsx";
 import { theme, themes } from "./theme.ts";
 
 const pages: Readonly<Record<View, readonly [string, ComponentType<{ readonly mesh: Mesh }>]>> = {
   graph: ["Graph", Graph],
-  matrix: ["Matrix", Matrix],
-  members: ["Members", Members],
-  addresses: ["Addresses", Addresses],
-  flows: ["Flows", Flows],
-  events: ["Events", Events],
 };
 
 export function App() {

@@ -3,17 +3,7 @@ import type { MapContainerView, MapHostView } from "../../../api/mesh-map.ts";
 import { count, formatAge } from "./format.ts";
 import { stateTexts } from "./hosts.tsx";
 import { mesh } from "./live.ts";
-import {
-  byName,
-  containerTitle,
-  type Mesh,
-  type Pair,
-  pairId,
-  rangeOf,
-  routesOf,
-  tones,
-  withShortIds,
-} from "./mesh.ts";
+import { byName, containerTitle, type Mesh, type Pair, pairId, routesOf, tones, withShortIds } from "./mesh.ts";
 import { Fact, PathBadge, PathFigures } from "./pair-text.tsx";
 import { addressOf, open, selected } from "./place.ts";
 import { HostTags, NetworkTags } from "./tags.tsx";
@@ -39,7 +29,6 @@ export function HostPage() {
 
 function About({ host, mesh }: { readonly host: MapHostView; readonly mesh: Mesh }) {
   const pairs = [...mesh.hosts.keys()].flatMap((other) => mesh.pairs.get(pairId(host.id, other)) ?? []);
-  const ranges = mesh.view.ring?.parts.filter(({ owner }) => owner === host.id) ?? [];
   return (
     <>
       <dl class="facts">
@@ -49,7 +38,6 @@ function About({ host, mesh }: { readonly host: MapHostView; readonly mesh: Mesh
         <Fact name="Seen at" value={host.underlay ?? "not known"} />
         <Fact name="Version" value={host.version ?? "not known"} />
         <Fact name="Last report" value={host.describedMs === null ? "never" : `${formatAge(host.describedMs)} ago`} />
-        {ranges.length > 0 && <Fact name="Owns" value={ranges.slice(0, 4).map(rangeOf).join(", ")} />}
         {routesOf(mesh, host).map(({ network, state }) => (
           <Fact key={network} name="Route" value={`${network}, ${state}`} />
         ))}

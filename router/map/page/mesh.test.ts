@@ -39,7 +39,7 @@ function host(id: string, paths: readonly Partial<MapPathView>[], rest: Partial<
 }
 
 function mesh(...hosts: readonly MapHostView[]) {
-  const view: MapView = { self: "a", time: 0, hosts, ring: null, events: [], flows: [] };
+  const view: MapView = { self: "a", time: 0, hosts, flows: [] };
   return meshOf({ view, members: { members: [] } as unknown as MembersView, networks: [], routes: [] });
 }
 

@@ -4,7 +4,7 @@
  */
 import type { RouteView } from "../../../api/announced-routes.ts";
 import type { MembersView } from "../../../api/members.ts";
-import type { MapContainerView, MapHostView, MapPathView, MapRingPartView, MapView } from "../../../api/mesh-map.ts";
+import type { MapContainerView, MapHostView, MapPathView, MapView } from "../../../api/mesh-map.ts";
 import type { NetworkView } from "../../../api/networks.ts";
 import { formatMicros, formatShare } from "./format.ts";
 
@@ -183,12 +183,6 @@ function troublesOf({ view, routes }: Answers, pairs: Mesh["pairs"]): readonly T
   }
   for (const { network, host, state } of routes)
     if (state === "unapproved") add(host.id, `The route to ${network} needs an admin's approval`, false);
-  for (const part of view.ring?.parts ?? [])
-    if (part.disputed) add(part.owner, `${rangeOf(part)} is disputed: no host assigns its addresses`, true);
   for (const host of view.hosts) for (const warning of host.warnings) add(host.id, `${host.name}: ${warning}`, false);
   return troubles.toSorted((one, other) => Number(other.isGrave) - Number(one.isGrave));
-}
-
-export function rangeOf({ first, last }: MapRingPartView): string {
-  return first === last ? first : `${first} – ${last}`;
 }

@@ -1,7 +1,7 @@
 /** The page's state: the view, the host whose page is open, and the search text. The address contains the first two. */
 import { signal } from "@preact/signals";
 
-export const views = ["graph", "matrix", "members", "addresses", "flows", "events"] as const;
+export const views = ["graph"] as const;
 export type View = (typeof views)[number];
 
 export const view = signal<View>("graph");
