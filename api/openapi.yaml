@@ -1876,21 +1876,11 @@ components:
           description: Since the packet thread last answered. It answers every second.
         starts: {type: integer, description: How often this router started the process.}
         macs: {type: integer}
-        spoofed:
-          anyOf: [{type: integer}, {type: "null"}]
-          description: Frames from containers that were dropped because their source address belongs to another one.
-        stormed:
-          anyOf: [{type: integer}, {type: "null"}]
-          description: Broadcast and multicast frames that were dropped because a container sent too many.
-        fastPath:
-          anyOf:
-            - type: object
-              properties:
-                strangers: {type: integer, description: From hosts without an agreed fast path.}
-                unconsented: {type: integer, description: To hosts without an agreed fast path.}
-              required: [strangers, unconsented]
-            - {type: "null"}
-          description: "Dropped VXLAN packets; null: the fast path is off."
+        drops:
+          type: object
+          propertyNames: {type: string}
+          additionalProperties: {type: number}
+          description: Packets that weave's rules, programs, queues and datapath process dropped, by reason.
         floodFilter:
           type: object
           properties:
@@ -1926,9 +1916,7 @@ components:
           answeredMs,
           starts,
           macs,
-          spoofed,
-          stormed,
-          fastPath,
+          drops,
           floodFilter,
           suites,
           cryptoLibrary,

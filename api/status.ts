@@ -292,23 +292,7 @@ export const DatapathView = v.object({
   answeredMs: about(v.nullable(v.number()), "Since the packet thread last answered. It answers every second."),
   starts: about(integer, "How often this router started the process."),
   macs: integer,
-  spoofed: about(
-    v.nullable(integer),
-    "Frames from containers that were dropped because their source address belongs to another one.",
-  ),
-  stormed: about(
-    v.nullable(integer),
-    "Broadcast and multicast frames that were dropped because a container sent too many.",
-  ),
-  fastPath: about(
-    v.nullable(
-      v.object({
-        strangers: about(integer, "From hosts without an agreed fast path."),
-        unconsented: about(integer, "To hosts without an agreed fast path."),
-      }),
-    ),
-    "Dropped VXLAN packets; null: the fast path is off.",
-  ),
+  drops: about(counters, "Packets that weave's rules, programs, queues and datapath process dropped, by reason."),
   floodFilter: FloodFilterView,
   suites: about(v.array(v.string()), "The ciphers that this host accepts, best first."),
   cryptoLibrary: about(

@@ -67,11 +67,14 @@ export const dropPrefix = /^drop(?=[A-Z])/;
 export const snake = (name: string) => name.replace(/(?<=.)[A-Z]/g, (letter) => `_${letter}`).toLowerCase();
 export const seconds = (ms: number | null) => (ms === null ? null : ms / 1_000);
 
-/** Drops by reason, of all or of one peer. */
-export function drops(counts: Readonly<Record<string, number>>): readonly Sample[] {
-  return Object.entries(counts)
-    .filter(([name]) => dropPrefix.test(name))
-    .map(([name, count]) => [count, { reason: snake(name.replace(dropPrefix, "")) }]);
+/** The drops among the counters of the datapath process, by reason. */
+export function dropsIn(counts: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
+  const drops = Object.entries(counts).filter(([name]) => dropPrefix.test(name));
+  return Object.fromEntries(drops.map(([name, count]) => [snake(name.replace(dropPrefix, "")), count]));
+}
+
+export function byReason(counts: Readonly<Record<string, number>>): readonly Sample[] {
+  return Object.entries(counts).map(([reason, count]) => [count, { reason }]);
 }
 
 export function bothWays(inwards: number | undefined, outwards: number | undefined): readonly Sample[] {

@@ -1,4 +1,5 @@
 /** Attaching, detaching and anti-spoofing with real namespaces and packets; needs root. */
+
 import { describe, expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
@@ -9,8 +10,9 @@ import { kernelOf } from "./kernel/reconciler.ts";
 import { getLink } from "./netlink/link.ts";
 import { run } from "./run.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
-import { readPortDrops, restorePorts } from "./spoof.ts";
+import { restorePorts } from "./spoof.ts";
 import { attachOn } from "./testing/attached-on.ts";
+import { droppedFor } from "./testing/dropped.ts";
 
 const bridgeMac = "02:00:00:00:00:01";
 
@@ -40,7 +42,7 @@ function requestFor(container: ScratchNamespace, last: number, more: Partial<Att
   };
 }
 
-const spoofedAt = async (netns: string) => (await readPortDrops(netns)).spoofed;
+const spoofedAt = (netns: string) => droppedFor("spoofed", netns);
 const ping = (from: ScratchNamespace, ...args: string[]) => from.run("ping", "-c1", "-W0.3", ...args);
 
 test("two attached containers reach each other by IPv4, IPv6 and link-local address at once", async () => {
@@ -224,9 +226,8 @@ test("a container that broadcasts without end is limited to its share, and other
 s=socket.socket(socket.AF_PACKET,socket.SOCK_RAW);s.bind(("ethwe",0))
 for _ in range(60000): s.send(bytes.fromhex("${arp}"))`;
   expect((await a.run("python3", "-c", storm)).status).toBe(0);
-  const { spoofed, stormed } = await readPortDrops(host.path);
-  expect(spoofed).toBe(0);
-  expect(stormed).toBeGreaterThan(100);
+  expect(await spoofedAt(host.path)).toBe(0);
+  expect(await droppedFor("storm", host.path)).toBeGreaterThan(100);
   expect((await ping(b, "10.32.0.1")).status).toBe(0);
   await attachOn(host, requestFor(b, 2));
 });

@@ -15,7 +15,6 @@ import {
   accept,
   add,
   assign,
-  counterNamed,
   drop,
   type Element,
   goto,
@@ -87,7 +86,7 @@ const toLinkLocal = match("ip daddr", "==", linkLocalAddress);
 const fromOwnMac = mayUse("ether saddr", macs);
 const arpFromOwnMac = mayUse("arp saddr ether", macs);
 /** Only this host answers for its link-local address. */
-const claimsLinkLocal: Rule = [isArp, match("arp saddr ip", "==", linkLocalAddress), drop];
+const claimsLinkLocal: Rule = [isArp, match("arp saddr ip", "==", linkLocalAddress), drop("forged_source")];
 /** IEEE 802.1Q and 802.1ad. */
 const vlanTags = [0x8100, 0x88a8];
 const hopByHop = 0;
@@ -122,17 +121,16 @@ const chains = {
   /** From other hosts. */
   remote: [
     [isIpv4, match("ip saddr", "!=", linkLocalAddress), accept],
-    [isIpv4, match("ip saddr", "==", linkLocalAddress), drop],
+    [isIpv4, match("ip saddr", "==", linkLocalAddress), drop("forged_source")],
     claimsLinkLocal,
     // Receivers ignore a VLAN tag with id 0, but it would hide the packet from these rules and from policies.
-    [match("ether type", "==", vlanTags), drop],
+    [match("ether type", "==", vlanTags), drop("local_only")],
   ],
   checked: [
     [
       match("meta pkttype", "==", ["broadcast", "multicast"]),
       update(storms.name, "iifname", limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true })),
-      counterNamed("stormed"),
-      drop,
+      drop("storm"),
     ],
     [fromOwnMac, goto("addressed")],
     [goto("refused")],
@@ -152,7 +150,7 @@ const chains = {
     // the same address then gives it up, so only for its own.
     [isArp, arpFromOwnMac, match("arp saddr ip", "==", "0.0.0.0"), mayUse("arp daddr ip", addresses4), accept],
     [isArp, arpFromOwnMac, match("arp saddr ip", "==", "0.0.0.0"), mayUse("arp daddr ip", networks4), accept],
-    [match("arp saddr ip", "==", "0.0.0.0"), counterNamed("spoofed"), drop],
+    [match("arp saddr ip", "==", "0.0.0.0"), drop("spoofed")],
     [isIpv6, mayUse("ip6 saddr", addresses6), goto("sent6")],
     [isIpv6, mayUse("ip6 saddr", networks6), goto("sent6")],
     [match("ip6 saddr", "==", "::"), goto("unaddressed6")],
@@ -163,12 +161,12 @@ const chains = {
     [match("icmpv6 type", "==", ["nd-router-solicit", "mld-listener-report", "mld2-listener-report"]), accept],
     [match("icmpv6 type", "==", "nd-neighbor-solicit"), mayUse("@th,64,128", addresses6), accept],
     [match("icmpv6 type", "==", "nd-neighbor-solicit"), mayUse("@th,64,128", networks6), accept],
-    [counterNamed("spoofed"), drop],
+    [drop("spoofed")],
   ],
   /** A query could make the bridge forget other containers' groups, and a report that it does not snoop could suppress theirs. */
   igmp: [
     [match("meta pkttype", "==", "multicast"), match("igmp type", "!=", "membership-query"), accept],
-    [counterNamed("spoofed"), drop],
+    [drop("spoofed")],
   ],
   /** All but answers of a DHCP server, and errors about packets that were not for this port. Only the first fragment has ports. */
   sent4: [
@@ -185,10 +183,10 @@ const chains = {
   /** Everything but claims to others' addresses, errors as above, and packets that only routers and DHCP servers send. */
   sent6: [
     // The bridge looks for MLD behind an authentication header, and these rules cannot.
-    [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), counterNamed("spoofed"), drop],
+    [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop("spoofed")],
     [match("meta l4proto", "!=", ["icmpv6", "udp"]), accept],
     [match("udp dport", "!=", dhcpv6Client), accept],
-    [match("icmpv6 type", "==", "mld-listener-query"), counterNamed("spoofed"), drop],
+    [match("icmpv6 type", "==", "mld-listener-query"), drop("spoofed")],
     [match("icmpv6 type", "!=", [...errors6, "nd-neighbor-advert", "nd-router-advert", "nd-redirect"]), accept],
     [match("icmpv6 type", "==", errors6), mayUse("@th,256,128", addresses6), accept],
     [match("icmpv6 type", "==", errors6), mayUse("@th,256,128", networks6), accept],
@@ -204,7 +202,7 @@ const chains = {
     [isIpv4, add("refused4", "iifname", ["ether saddr", "ip saddr"])],
     [isArp, add("refused4", "iifname", ["ether saddr", "arp saddr ip"])],
     [isIpv6, add("refused6", "iifname", ["ether saddr", "ip6 saddr"])],
-    [counterNamed("spoofed"), drop],
+    [drop("spoofed")],
   ],
   /** From port to port. */
   returning: [
@@ -215,39 +213,44 @@ const chains = {
       match("iifname", "==", meshPorts),
       match("oifname", "==", meshPorts),
       match("meta priority", "!=", uTurnPriority),
-      drop,
+      drop("loop"),
     ],
   ],
   /** By a container. Policies judge a packet's address, so another MAC must not lead it to another receiver. */
   received: [
     [isAt("ip daddr", "==", addresses4), accept],
     // Its own flooded frames, which a port with hairpin gets back.
-    [match("iifname", "!=", overlayPorts), isAt("ether saddr", "==", macs), isAt("ether daddr", "!=", macs), drop],
+    [
+      match("iifname", "!=", overlayPorts),
+      isAt("ether saddr", "==", macs),
+      isAt("ether daddr", "!=", macs),
+      drop("loop"),
+    ],
     [isIpv6, goto("received6")],
     [match("ether type", "!=", "ip"), accept],
     ...["224.0.0.0/4", "255.255.255.255"].map((group) => [match("ip daddr", "==", group), accept]),
     [isAt("ip daddr", "==", broadcasts4), accept],
     [isAt("ip daddr", "==", networks4), accept],
     [match("meta pkttype", "==", "broadcast"), match("oifname", "==", set(floating4.name)), accept],
-    [drop],
+    [drop("misaddressed")],
   ],
   received6: [
     // Docker's containers accept them, and any member could become their router.
-    [match("icmpv6 type", "==", "nd-router-advert"), isAt("ip6 saddr", "!=", routers6), drop],
+    [match("icmpv6 type", "==", "nd-router-advert"), isAt("ip6 saddr", "!=", routers6), drop("forged_source")],
     [
       match("ip6 daddr", "!=", "ff00::/8"),
       isAt("ip6 daddr", "!=", addresses6),
       isAt("ip6 daddr", "!=", networks6),
-      drop,
+      drop("misaddressed"),
     ],
   ],
   /** To the host itself. Every host has the link-local address, for its own containers only. */
   delivered: [
-    [match("meta priority", "==", misaddressed), drop],
-    [fromOverlay, isArp, match("arp daddr ip", "==", linkLocalAddress), drop],
-    [fromOverlay, isIpv4, toLinkLocal, drop],
+    [match("meta priority", "==", misaddressed), drop("misaddressed")],
+    [fromOverlay, isArp, match("arp daddr ip", "==", linkLocalAddress), drop("local_only")],
+    [fromOverlay, isIpv4, toLinkLocal, drop("local_only")],
     // This source passes the reverse-path filter, so a broadcast would reach the UDP services of a host without an address.
-    [match("ip saddr", "==", "0.0.0.0"), match("meta l4proto", "!=", "igmp"), drop],
+    [match("ip saddr", "==", "0.0.0.0"), match("meta l4proto", "!=", "igmp"), drop("local_only")],
   ],
 } satisfies Record<string, readonly Rule[]>;
 const arriving: Hook = { type: "filter", hook: "prerouting", priority: -300 };
@@ -259,10 +262,10 @@ const hooks: Readonly<Record<string, Hook>> = {
 
 const portRules: readonly Rule[] = [
   [match("meta pkttype", "!=", "host"), jump("flooded")],
-  [fromPort, drop],
-  [fromOverlay, match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop],
+  [fromPort, drop("misaddressed")],
+  [fromOverlay, match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop("local_only")],
   // The kernel takes them where `route_localnet` is set, as kube-proxy does (CVE-2020-8558).
-  [match("ip daddr", "==", "127.0.0.0/8"), match("iifname", "==", anyBridge), drop],
+  [match("ip daddr", "==", "127.0.0.0/8"), match("iifname", "==", anyBridge), drop("local_only")],
   // Before address translation, which would lead to the ports that Docker publishes on all addresses of the host.
   [toLinkLocal, goto("dns")],
 ];
@@ -282,7 +285,7 @@ const dnsRules: readonly Rule[] = [
     match("iifname", "==", anyBridge),
     match("meta l4proto", "==", "udp"),
     update(dnsClients.name, "ip saddr", dnsClientLimit),
-    drop,
+    drop("dns_limited"),
   ],
   // Not from the underlay: the server forwards queries, and reveals the mesh's names.
   ...[overlayBridge, `${separateBridgePrefix}*`, "docker*", "podman*"].map((name) => [
@@ -290,7 +293,7 @@ const dnsRules: readonly Rule[] = [
     ...isDns,
     accept,
   ]),
-  [drop],
+  [drop("local_only")],
 ];
 
 /** `elementsOf`: the elements of each set of identities. */
@@ -315,7 +318,6 @@ export function spoofTables(
     {
       ...spoofTable,
       sets: [...identities, storms, ...Object.values(refusedMaps), ...frames.sets],
-      counters: ["spoofed", "stormed"],
       chains: [...chainsFrom(frameRules, hooks), ...frames.chains],
     },
   ];

@@ -15,8 +15,9 @@ import { kernelOf } from "./kernel/reconciler.ts";
 import { everythingChanged } from "./kernel/watch.ts";
 import { getLink } from "./netlink/link.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
-import { readPortDrops, restorePorts } from "./spoof.ts";
+import { readRefusedSenders, restorePorts } from "./spoof.ts";
 import { attachedOn, attachOn } from "./testing/attached-on.ts";
+import { droppedFor } from "./testing/dropped.ts";
 import { frameMaker } from "./testing/frame-maker.ts";
 
 async function hostWithBridge(): Promise<ScratchNamespace> {
@@ -203,7 +204,7 @@ test("a container does not keep another one from taking its address", async () =
   const before = await arrived();
   await ask(2);
   expect(await arrived()).toEqual(before);
-  expect((await readPortDrops(host.path)).refused).toEqual([]);
+  expect(await readRefusedSenders(host.path)).toEqual([]);
   await ask(1);
   expect(await arrived()).toEqual(before.map((count) => String(Number(count) + 1)));
 });
@@ -260,7 +261,7 @@ test("a container is no router and no DHCP server for others", async () => {
   await sleep(200);
   expect((await b.run("ip", "-6", "route", "show", "default")).stdout).toBe("");
   expect((await b.run("nft", "list", "table", "inet", "t")).stdout).toContain("packets 0");
-  expect((await readPortDrops(host.path)).spoofed).toBe(4);
+  expect(await droppedFor("spoofed", host.path)).toBe(4);
 });
 
 test("another host is the IPv6 router only of containers that may use further addresses", async () => {
@@ -300,7 +301,7 @@ test("a floating address and MAC pass where they are allowed, and what is refuse
   const { mac, hostInterface } = await attach(a, host, 1);
   await takeThem();
   expect(await reach()).toEqual([1, 1]);
-  const { refused } = await readPortDrops(host.path);
+  const refused = await readRefusedSenders(host.path);
   expect(refused.map(({ port, mac }) => [port, mac])).toEqual([
     [hostInterface, floating[2]],
     [hostInterface, floating[2]],

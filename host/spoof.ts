@@ -24,7 +24,7 @@ import { getOrCreate } from "../base/maps.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
 import type { Attachment, WayOut } from "./attachment.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
-import { listCounters, listElements } from "./nftables/listing.ts";
+import { listElements } from "./nftables/listing.ts";
 import type { Element, Value } from "./nftables/rules.ts";
 import { type identitySets, refusedMaps, spoofTable, spoofTables } from "./spoof-rules.ts";
 import type { WayOutPorts } from "./way-out-rules.ts";
@@ -148,29 +148,19 @@ function withoutNested(allowed: readonly string[]): readonly string[] {
   }, []);
 }
 
-/** Counts of containers' dropped frames. */
-export interface PortDrops {
-  /** Frames since the table was made. */
-  readonly spoofed: number;
-  readonly stormed: number;
-  /** For each port that sent such frames within the last two minutes, the first one of each family. */
-  readonly refused: readonly RefusedSender[];
-}
-
 export interface RefusedSender {
   readonly port: string;
   readonly mac: string;
   readonly address: string;
 }
 
-export async function readPortDrops(netns?: string): Promise<PortDrops> {
-  const counters = await listCounters(spoofTable, netns);
-  const packets = (name: string) => counters?.get(name)?.packets ?? 0;
+/** For each port that sent from a wrong address within the last two minutes, the first such frame of each family. */
+export async function readRefusedSenders(netns?: string): Promise<readonly RefusedSender[]> {
   const refused: RefusedSender[] = [];
   for (const map of Object.values(refusedMaps))
     for (const { key, data } of (await listElements(spoofTable, map, netns)) ?? []) {
       const [mac, address] = data as readonly string[];
       refused.push({ port: String(key[0]), mac: String(mac), address: String(address) });
     }
-  return { spoofed: packets("spoofed"), stormed: packets("stormed"), refused };
+  return refused;
 }

@@ -7,17 +7,7 @@ import { familyOf, type IpFamily } from "../base/ip.ts";
 import { namePrefix, type WayOut } from "./attachment.ts";
 import { type ChainSpec, type SetSpec, setOf, type TableSpec } from "./kernel/state.ts";
 import { wayOutBridge } from "./network-devices.ts";
-import {
-  accept,
-  counterNamed,
-  drop,
-  goto,
-  masquerade,
-  match,
-  type NamedSet,
-  type Rule,
-  set,
-} from "./nftables/rules.ts";
+import { accept, drop, goto, masquerade, match, type NamedSet, type Rule, set } from "./nftables/rules.ts";
 
 export interface WayOutPorts {
   readonly ours: readonly WayOut[];
@@ -76,14 +66,14 @@ export function wayOutFrames({ ours, foreign }: WayOutPorts, checked: string): P
     {
       name: "foreign",
       rules: [
-        ...forged.map((claim) => [claim, counterNamed("spoofed"), drop]),
-        [match("icmpv6 type", "==", "nd-neighbor-advert"), match("@th,64,128", "==", ours6), drop],
+        ...forged.map((claim) => [claim, drop("spoofed")]),
+        [match("icmpv6 type", "==", "nd-neighbor-advert"), match("@th,64,128", "==", ours6), drop("forged_source")],
       ],
     },
     {
       name: "sent",
       hook: { type: "filter", hook: "output", priority: -300 },
-      rules: misled.map((destination) => [toForeign, destination, drop]),
+      rules: misled.map((destination) => [toForeign, destination, drop("misaddressed")]),
     },
   ];
   const macsOfOurs = ours.map(({ mac }) => mac);
@@ -98,7 +88,7 @@ export function wayOutFrames({ ours, foreign }: WayOutPorts, checked: string): P
     between: (["iifname", "oifname"] as const).map((port) => [
       match(port, "==", set(ports.name)),
       match("meta pkttype", "!=", "host"),
-      drop,
+      drop("isolated"),
     ]),
   };
 }
@@ -111,8 +101,11 @@ export function wayOutPackets({ ours }: WayOutPorts): Omit<Part, "between"> {
     [match("ct state", "==", ["established", "related"]), accept],
     // To a published port.
     [match("ct status", "==", "dnat"), accept],
-    ...[match("ip daddr", "==", ours4), match("ip6 daddr", "==", ours6)].map((destination) => [destination, drop]),
-    ...[match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [source, drop]),
+    ...[match("ip daddr", "==", ours4), match("ip6 daddr", "==", ours6)].map((destination) => [
+      destination,
+      drop("isolated"),
+    ]),
+    ...[match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [source, drop("isolated")]),
   ];
   // Without docker-proxy a neighbour's connection to a published port keeps its source, and the answer could not be bridged to that.
   const toNeighbour = [match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [
@@ -128,11 +121,11 @@ export function wayOutPackets({ ours }: WayOutPorts): Omit<Part, "between"> {
       { name: "neighbours", hook: { type: "nat", hook: "postrouting", priority: 99 }, rules: toNeighbour },
     ],
     arriving: [
-      [match("iifname", "==", "veth*"), match("iifname", "==", set(ports.name)), drop],
+      [match("iifname", "==", "veth*"), match("iifname", "==", set(ports.name)), drop("misaddressed")],
       ...[match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [
         ...fromElsewhere,
         source,
-        drop,
+        drop("forged_source"),
       ]),
     ],
   };
@@ -153,7 +146,7 @@ export function heldPortsTable(known: readonly string[] | undefined, nowMs: numb
     match(port, "==", "veth*"),
     match(port, "!=", set("known")),
     match("meta pkttype", "==", set(held.name)),
-    drop,
+    drop("labels_unknown"),
   ];
   const chain = (hook: "prerouting" | "postrouting", rule: Rule): ChainSpec => ({
     name: hook,

@@ -19,8 +19,9 @@ import type { HostAddresses } from "../features/host-addresses/feature.ts";
 import { flowsMax } from "../gossip/survey/description.ts";
 import type { SurveyStatus } from "../gossip/survey/survey-types.ts";
 import { overlayBridge } from "../host/bridge.ts";
+import { DropCounts } from "../host/drop-counts.ts";
 import { missingProtections } from "../host/protections.ts";
-import { readPortDrops } from "../host/spoof.ts";
+import { readRefusedSenders } from "../host/spoof.ts";
 import { membersHandlers } from "../mesh/members/handlers.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { checkTarget } from "./config/config.ts";
@@ -44,7 +45,7 @@ import { statusView } from "./status/status-view.ts";
 import { awaitAnswer, traceView } from "./status/trace.ts";
 import { tokenAddressesOf } from "./token-addresses.ts";
 
-const portDropsFreshMs = 1_000;
+const dropsFreshMs = 1_000;
 const flowsFreshMs = 5_000;
 const done = { done: true } as const;
 
@@ -75,8 +76,10 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const { config, log, drive, context, list, ends } = parts;
   const { containers, directory, names, networks, policy, refusedSenders, ready } = parts.features;
   const now = () => context.clock.now();
-  const portDrops = cached(portDropsFreshMs, now, readPortDrops);
-  const refusals = async () => refusedSenders.refusals((await portDrops())?.refused ?? []);
+  const dropCounts = new DropCounts();
+  const kernelDrops = cached(dropsFreshMs, now, () => dropCounts.read());
+  const refused = cached(dropsFreshMs, now, readRefusedSenders);
+  const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const status = async (): Promise<StatusView> =>
     statusView(drive.status(), {
       now: now(),
@@ -93,7 +96,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       features: await list.statusLines(),
       datapathStarts: parts.datapathStarts(),
       longestStallMs: parts.longestStallMs(),
-      portDrops: await portDrops(),
+      kernelDrops: await kernelDrops(),
       floodFilter: await parts.floodFilter(),
       fastPath: (await parts.fastPath()) ?? null,
     });

@@ -30,9 +30,9 @@ export function ownTrafficFeature({ kernel, port }: FeatureContext): Feature {
 export function ownTrafficRules(port: number): TableSpec {
   const toOverlay = match("oifname", "==", anyBridge);
   const rules = [
-    [toOverlay, match("udp sport", "==", port), drop],
+    [toOverlay, match("udp sport", "==", port), drop("loop")],
     // A routed mesh probes its tunnels from inside, at this port.
-    [toOverlay, match("oifname", "!=", "weave-*"), match("udp dport", "==", vxlanPortOf(port)), drop],
+    [toOverlay, match("oifname", "!=", "weave-*"), match("udp dport", "==", vxlanPortOf(port)), drop("loop")],
   ];
   return {
     family: "inet",

@@ -11,7 +11,7 @@ import { familyOf, isLoopback } from "../base/ip.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import type { TableSpec } from "../host/kernel/state.ts";
 import { vxlanPortOf } from "../host/network-devices.ts";
-import { counter, drop, match, type Rule } from "../host/nftables/rules.ts";
+import { drop, match, type Rule } from "../host/nftables/rules.ts";
 import type { RouterConfig } from "./config/config.ts";
 
 type Config = Pick<RouterConfig, "port" | "tlsPort" | "metricsAt">;
@@ -90,7 +90,7 @@ function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[])
     // A packet of VXLAN has any source port, and still belongs to the socket of its content.
     [match("udp sport", "==", port), match("udp dport", "!=", vxlanPortOf(port))],
   ];
-  const rules = answers.map((isAnswer) => [...isAnswer, match("meta skuid", "!=", 0), counter, drop]);
+  const rules = answers.map((isAnswer) => [...isAnswer, match("meta skuid", "!=", 0), drop("forged_source")]);
   return {
     family: "inet",
     name: "weave_listeners",

@@ -1,4 +1,5 @@
 /** `weave status VIEW` as text. Pure functions of the API's answers. */
+
 import { hostLabels } from "../api/host-label.ts";
 import { type HostPath, pathText, pathTo } from "../api/host-path.ts";
 import type {
@@ -10,6 +11,8 @@ import type {
   StatusView,
   TrafficView,
 } from "../api/status.ts";
+import { type DropReason, dropReasons } from "../base/drop-reasons.ts";
+import { dropPrefix } from "../base/metric.ts";
 import { agoText, areBehindNats, hasDatagramLink, isBeyondTunnel, isReachable } from "./connection-troubles.ts";
 import { relayingText } from "./relay-text.ts";
 import { bytes, duration, labelled, roundTrip, table } from "./render.ts";
@@ -30,18 +33,6 @@ function datapathSummary(datapath: DatapathView): string {
       ["Ciphers", datapath.suites.join(", ")],
       ["Crypto", datapath.cryptoLibrary ?? undefined],
       ["MACs", datapath.running ? String(datapath.macs) : undefined],
-      [
-        "Spoofed",
-        datapath.spoofed ? `dropped ${datapath.spoofed} frames with a source address of another container` : undefined,
-      ],
-      [
-        "Floods",
-        datapath.floodFilter.dropped ? `dropped ${datapath.floodFilter.dropped} packets from strangers` : undefined,
-      ],
-      [
-        "Storms",
-        datapath.stormed ? `dropped ${datapath.stormed} frames of containers that sent too many broadcasts` : undefined,
-      ],
     ],
     width,
   );
@@ -261,11 +252,15 @@ export function datapathText({ datapath }: StatusView): string {
     one.why,
   ]);
   const totals = Object.entries(datapath.totals)
-    .filter(([, count]) => count > 0)
+    .filter(([name, count]) => count > 0 && !dropPrefix.test(name))
     .map(([name, count]) => [name, String(count)]);
+  const drops = Object.entries(datapath.drops)
+    .filter(([, count]) => count > 0)
+    .map(([reason, count]) => [String(count), reason, dropReasons[reason as DropReason] ?? "in the datapath process"]);
   const blocks = [datapathSummary(datapath)];
   if (rows.length > 0)
     blocks.push(table([["HOST", "PATH", "SUITE", "RTT", "IN", "OUT", "RELAYED-TO", "RELAYED-FOR", "WHY"], ...rows]));
+  if (drops.length > 0) blocks.push(table([["DROPPED", "REASON", "WHY"], ...drops]));
   if (totals.length > 0) blocks.push(table(totals));
   return blocks.join("\n\n");
 }

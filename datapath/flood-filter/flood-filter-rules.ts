@@ -16,6 +16,7 @@ import {
   accept,
   counterNamed,
   drop,
+  dropCounter,
   goto,
   type Limit,
   limitPerSecond,
@@ -30,7 +31,7 @@ import { addressType } from "../../host/nftables/types.ts";
 
 export const floodTable: Table = { family: "inet", name: "weave_flood" };
 /** `excess`: packets beyond `budgets.flood`. */
-export const floodCounters = { dropped: "dropped", excess: "excess" } as const;
+export const floodCounters = { dropped: dropCounter("flood"), excess: "excess" } as const;
 
 export interface FloodPorts {
   /** TCP of control connections, UDP of the sleeve. */
@@ -80,7 +81,7 @@ const families = ipFamilies.map(
 export const floodedSets: readonly NamedSet[] = families.map(({ flooded }) => flooded);
 
 const over = (limit: Limit) => limitPerSecond({ ...limit, isOver: true });
-const dropped = [counterNamed(floodCounters.dropped), drop];
+const dropped = [drop("flood")];
 
 const isUdp = match("meta l4proto", "==", "udp");
 const isTcp = match("meta l4proto", "==", "tcp");

@@ -22,10 +22,10 @@ import {
   vxlanDevicesOf,
 } from "../../host/network-devices.ts";
 import { commit } from "../../host/nftables/kernel.ts";
-import { type Counts, type ListedElement, listCounters, listElements } from "../../host/nftables/listing.ts";
+import { type Counts, hasTable, type ListedElement, listElements } from "../../host/nftables/listing.ts";
 import type { Element, NamedSet } from "../../host/nftables/rules.ts";
 import { type Table, Transaction } from "../../host/nftables/transaction.ts";
-import { droppedCounters, guardTable, live, macsOf, setsOf, steeringTable } from "./fast-path-rules.ts";
+import { guardTable, live, macsOf, setsOf, steeringTable } from "./fast-path-rules.ts";
 import { macIn, splitMac } from "./network-mac.ts";
 
 export interface FastPathEntries {
@@ -43,10 +43,6 @@ export interface FastPathCounters {
   /** VXLAN datagrams, by the peer's underlay address, since it is in the set; probes are among them. A super-frame counts once. */
   readonly sent: ReadonlyMap<string, Counts>;
   readonly received: ReadonlyMap<string, Counts>;
-  /** VXLAN datagrams of strangers, dropped. */
-  readonly strangers: number;
-  /** VXLAN datagrams that would have left to a host that does not consent, dropped. */
-  readonly unconsented: number;
 }
 
 /** Reads the entries from the kernel. */
@@ -104,13 +100,10 @@ export async function countSteered(netns?: string): Promise<ReadonlyMap<number, 
 
 /** Undefined while the table is not there. */
 export async function countFastPath(netns?: string): Promise<FastPathCounters | undefined> {
-  const dropped = await listCounters(guardTable, netns);
-  if (dropped === undefined) return undefined;
+  if (!(await hasTable(guardTable, netns))) return undefined;
   return {
     sent: countsOf<string>(await guardElements("receivers", netns)),
     received: countsOf<string>(await guardElements("senders", netns)),
-    strangers: dropped.get(droppedCounters.arriving)?.packets ?? 0,
-    unconsented: dropped.get(droppedCounters.leaving)?.packets ?? 0,
   };
 }
 

@@ -16,7 +16,7 @@ import {
   addToMark,
   assign,
   counter,
-  counterNamed,
+  discard,
   drop,
   forwardTo,
   goto,
@@ -65,9 +65,6 @@ export const live: NamedSet = {
   timeoutMs: 60_000,
 };
 
-/** Counters of the VXLAN datagrams that the guard dropped, by direction. */
-export const droppedCounters = { arriving: "strangers", leaving: "unconsented" } as const;
-
 /** EtherType of the frames by which the datapath process changes `live`. */
 const flipEtherType = 0x88b6;
 
@@ -95,7 +92,7 @@ const otherControlPorts = {
  */
 export function hostPortsRules(controlPort: number, vxlanPort: number, others?: readonly Endpoint[]): TableSpec {
   const isTcpOrUdp = match("meta l4proto", "==", ["tcp", "udp"]);
-  const toHosts = [isTcpOrUdp, match("th dport", "==", [controlPort, vxlanPort]), drop];
+  const toHosts = [isTcpOrUdp, match("th dport", "==", [controlPort, vxlanPort]), drop("loop")];
   const toOtherHost = (ip: "ip" | "ip6") => match([`${ip} daddr`, "th dport"], "==", set(otherControlPorts[ip].name));
   const bridges = [overlayBridge, `${separateBridgePrefix}*`];
   const rules = {
@@ -104,8 +101,8 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
       [
         [match("oifname", "==", name), accept],
         toHosts,
-        [isTcpOrUdp, toOtherHost("ip"), drop],
-        [isTcpOrUdp, toOtherHost("ip6"), drop],
+        [isTcpOrUdp, toOtherHost("ip"), drop("loop")],
+        [isTcpOrUdp, toOtherHost("ip6"), drop("loop")],
       ].map((rest) => [match("iifname", "==", name), ...rest]),
     ),
     translated: [
@@ -116,7 +113,7 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
         match("meta iif", "!=", 0),
         match("iifname", "!=", "weave-*"),
         match("fib saddr type", "==", "local"),
-        drop,
+        drop("loop"),
       ],
     ],
   };
@@ -147,22 +144,21 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
   const isOfUser = [match("meta priority", "!=", steeredPriority), match("meta skuid", "!=", 0)];
   const rules = {
     arriving: [
-      ...(hasDevices ? [[isVxlan, hasNoWayBack, counterNamed(droppedCounters.arriving), drop]] : []),
+      ...(hasDevices ? [[isVxlan, hasNoWayBack, drop("stranger")]] : []),
       [isVxlan, match("ip saddr", "==", set(ipv4.senders.name)), accept],
       [isVxlan, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
-      [isVxlan, counterNamed(droppedCounters.arriving), drop],
+      [isVxlan, drop("stranger")],
     ],
     leaving: [
-      [isVxlan, ...isOfUser, counterNamed(droppedCounters.leaving), drop],
+      [isVxlan, ...isOfUser, drop("unconsented")],
       [isVxlan, match("ip daddr", "==", set(ipv4.receivers.name)), accept],
       [isVxlan, match("ip6 daddr", "==", set(ipv6.receivers.name)), accept],
-      [isVxlan, counterNamed(droppedCounters.leaving), drop],
+      [isVxlan, drop("unconsented")],
     ],
   };
   const sets = [ipv4.senders, ipv4.receivers, ipv6.senders, ipv6.receivers];
   return {
     ...guardTable,
-    counters: Object.values(droppedCounters),
     sets: forgetPeers ? sets.map((one) => setOf(one, [])) : sets,
     chains: chainsFrom(rules, { arriving: filter("input", -300), leaving: filter("output", -300) }),
   };
@@ -185,9 +181,9 @@ export function steeringRules(networks: readonly SteeredNetwork[]): TableSpec {
   ];
   const flips = [
     [match("ether type", "!=", flipEtherType), accept],
-    [...flipFrom("02:00:00:00:00:01"), update(live.name, "meta mark", counter), drop],
-    [...flipFrom("02:00:00:00:00:02"), remove(live.name, "meta mark"), drop],
-    [drop],
+    [...flipFrom("02:00:00:00:00:01"), update(live.name, "meta mark", counter), discard],
+    [...flipFrom("02:00:00:00:00:02"), remove(live.name, "meta mark"), discard],
+    [drop("local_only")],
   ];
   return {
     ...steeringTable,

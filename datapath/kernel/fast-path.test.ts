@@ -10,6 +10,7 @@ import { everythingChanged } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { ensureTap } from "../../host/tap.ts";
+import { droppedFor } from "../../host/testing/dropped.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import {
   closeHostPorts,
@@ -179,8 +180,8 @@ test("frames take the device only between a flip that renews and one that ends, 
   expect((await countSteered(path)).get(7)?.packets).toBeGreaterThanOrEqual(1);
   const onUnderlay = await sentPackets(host, "u0");
   expect(onUnderlay).toBeGreaterThan(0);
-  const { sent, unconsented } = (await countFastPath(path)) ?? {};
-  expect(unconsented).toBe(0);
+  const { sent } = (await countFastPath(path)) ?? {};
+  expect(await droppedFor("unconsented", path)).toBe(0);
   // The frame of 64 bytes with the outer headers but the Ethernet one.
   expect(sent?.get("10.99.0.2")).toEqual({ packets: 1, bytes: 64 + 36 });
   // Another's address is not in the set, so the datagram is dropped on its way out and counted.
@@ -188,7 +189,7 @@ test("frames take the device only between a flip that renews and one that ends, 
   await host.run("ip", "neigh", "add", "10.99.0.3", "lladdr", "02:00:00:00:00:98", "dev", "u0");
   await reach();
   expect(await sentPackets(host, "u0")).toBe(onUnderlay);
-  expect(await countFastPath(path)).toMatchObject({ unconsented: 1 });
+  expect(await droppedFor("unconsented", path)).toBe(1);
   await sendFrame(host, "weave-tap", flip("end"));
   expect(await reach()).toBe(0);
 });
@@ -211,7 +212,7 @@ test("a guard alone has no device and lets no VXLAN in or out", async () => {
   // Everything else passes.
   expect((await host.run("python3", "-c", program.replace("6784", "6785"))).status).toBe(0);
   expect((await host.run("ping", "-c1", "-W2", "127.0.0.1")).status).toBe(0);
-  expect(await countFastPath(host.path)).toMatchObject({ unconsented: 1, strangers: 0 });
+  expect([await droppedFor("unconsented", host.path), await droppedFor("stranger", host.path)]).toEqual([1, 0]);
   await ensureFastPath({ ...settings, mode: "off" }, host.path);
   expect(await countFastPath(host.path)).toBeUndefined();
 });
@@ -253,8 +254,8 @@ test("no VXLAN of another network of the host leaves with the host's address, wh
   const asOther = `import socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(("10.99.0.2", 0)); s.sendto(b"x", ("10.99.0.1", 6784))`;
   for (const from of [inner, outer]) expect((await from.run("python3", "-c", asOther)).status).toBe(0);
   await sleep(100);
-  const { received, strangers } = (await countFastPath(host.path)) ?? {};
-  expect([received?.get("10.99.0.2")?.packets, strangers]).toEqual([1, 1]);
+  const { received } = (await countFastPath(host.path)) ?? {};
+  expect([received?.get("10.99.0.2")?.packets, await droppedFor("stranger", host.path)]).toEqual([1, 1]);
 });
 
 test("another program's port is left to it, without a guard that would drop its datagrams", async () => {

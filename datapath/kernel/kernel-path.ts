@@ -172,8 +172,8 @@ export class KernelPath {
 
   async counters(): Promise<FastPathCounters | undefined> {
     if (!this.#routed) return this.#vxlan.counters();
-    const drops = await this.#routed.drops();
-    return drops && { sent: new Map(), received: new Map(), ...drops };
+    this.#routed.noteStatus();
+    return undefined;
   }
 }
 

@@ -29,11 +29,9 @@ import { type NextHop, owns } from "./route-plan.ts";
 import { RouteProbes } from "./route-probes.ts";
 import { type Attempt, routeStateOf } from "./route-reason.ts";
 import {
-  countRoutedDrops,
   countRoutedPackets,
   ensureRouted,
   guardRouted,
-  type RoutedDrops,
   type RoutedSettings,
   routedHolds,
   setHostAddress,
@@ -196,10 +194,9 @@ export class RoutedShell {
     await this.#inTurn(async () => this.#routes?.withdraw());
   }
 
-  /** For the status, which also shows the ways. So idle ones are probed again. */
-  drops(): Promise<RoutedDrops | undefined> {
+  /** The status shows the ways, so idle ones are probed again. */
+  noteStatus(): void {
     this.#probes.noteUse(performance.now());
-    return countRoutedDrops();
   }
 
   async #openSocket(carrier: Carrier): Promise<void> {

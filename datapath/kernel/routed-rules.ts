@@ -54,7 +54,7 @@ function guardChains(port: number): readonly ChainSpec[] {
   const toAgreedHop = match(["oifname", "rt ip nexthop"], "==", set(nextHops.name));
   const isFrom = ({ name }: NamedSet) => match("ip saddr", "==", set(name));
   const filter = (hook: Hook["hook"]): Hook => ({ type: "filter", hook, priority: -300 });
-  const refused = [counterNamed("strangers"), drop];
+  const refused = [drop("stranger")];
   return [
     {
       name: "forwarded",
@@ -65,7 +65,7 @@ function guardChains(port: number): readonly ChainSpec[] {
         [fromContainers, match("ip daddr", "==", set(blocks.name)), toAgreedHop, accept],
         [fromContainers, toTunnel, match("ip daddr", "==", set(tunnelBlocks.name)), toAgreedHop, accept],
         [fromContainers, match("ip daddr", "==", set(outside.name)), accept],
-        [fromContainers, counterNamed("unconsented"), drop],
+        [fromContainers, drop("unconsented")],
         [fromOtherHosts, toContainers, accept],
         [fromOtherHosts, ...refused],
         [isFrom(blocks), fromSegment, toContainers, accept],
@@ -82,9 +82,9 @@ function guardChains(port: number): readonly ChainSpec[] {
       rules: [
         // spoof-rules.ts has dropped all but DNS.
         [fromContainers, match("ip daddr", "==", linkLocalAddress), accept],
-        [match("iifname", "==", ours), drop],
+        [match("iifname", "==", ours), drop("not_exposed")],
         [isFrom(hosts), match("udp dport", "==", port), accept],
-        [fromOtherHosts, drop],
+        [fromOtherHosts, drop("not_exposed")],
         [isFrom(blocks), ...refused],
         [isFrom(formerBlocks), ...refused],
       ],
@@ -93,9 +93,14 @@ function guardChains(port: number): readonly ChainSpec[] {
       name: "leaving",
       hook: filter("output"),
       rules: [
-        [toContainers, match("icmp type", "==", "redirect"), drop],
+        [toContainers, match("icmp type", "==", "redirect"), drop("local_only")],
         // A local user can bind the port of probes while the router restarts.
-        [match("udp sport", "==", port), match("udp dport", "==", port), match("meta skuid", "!=", 0), drop],
+        [
+          match("udp sport", "==", port),
+          match("udp dport", "==", port),
+          match("meta skuid", "!=", 0),
+          drop("forged_source"),
+        ],
       ],
     },
   ];
@@ -107,7 +112,7 @@ export function routedGuard(port: number, tunnelChains: readonly ChainSpec[], fo
   return {
     ...routedTable,
     sets: [...(forget ? agreements.map((one) => setOf(one, [])) : agreements), outside],
-    counters: ["sent", "unconsented", "strangers"],
+    counters: ["sent"],
     chains: [...guardChains(port), ...tunnelChains],
   };
 }

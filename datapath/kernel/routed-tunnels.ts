@@ -12,7 +12,7 @@ import type { ChainSpec } from "../../host/kernel/state.ts";
 import { addLink, deleteLink, getLink, getLinkOfKind, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
-import { accept, counterNamed, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
+import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { Hook } from "../../host/nftables/transaction.ts";
 import { switchOffIpv6, writeSysctls } from "../../host/sysctl.ts";
 import { vxlanOptions } from "./fast-path.ts";
@@ -47,7 +47,7 @@ export function tunnelChains(
     present.map((tunnel) => [match("meta nfproto", "==", "ipv4"), selected[tunnel], ...rest]);
   const isPeer = (end: "ip saddr" | "ip daddr", { name }: NamedSet) => match([end, "meta l4proto"], "==", set(name));
   const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
-  const refused = [counterNamed("strangers"), drop];
+  const refused = [drop("stranger")];
   return [
     {
       name: "tunnel_senders",
@@ -72,9 +72,9 @@ export function tunnelChains(
       hook: filter("output", -300),
       rules: [
         // Any user can send UDP. Forwarded packets have no socket, and the router's probes are root's.
-        ...ofTunnels(match("meta skuid", "!=", 0), counterNamed("unconsented"), drop),
+        ...ofTunnels(match("meta skuid", "!=", 0), drop("unconsented")),
         ...ofTunnels(isPeer("ip daddr", agreed.tunnelPeers), accept),
-        ...ofTunnels(counterNamed("unconsented"), drop),
+        ...ofTunnels(drop("unconsented")),
       ],
     },
     {
@@ -85,8 +85,7 @@ export function tunnelChains(
         match("meta iif", "!=", 0),
         match("iifname", "!=", "weave-*"),
         match("fib saddr type", "==", "local"),
-        counterNamed("unconsented"),
-        drop,
+        drop("unconsented"),
       ),
     },
   ];

@@ -10,7 +10,6 @@ import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-name
 import { ensureTap } from "../../host/tap.ts";
 import { declareRoutes, routeOf } from "./host-routes.ts";
 import {
-  countRoutedDrops,
   ensureRouted,
   guardRouted,
   type RoutedConsent,
@@ -53,7 +52,6 @@ test("what was agreed outlives a launch with the same consent, and no other", as
   await guardRouted({ ...settings, consent: "guarded" }, host.path);
   expect(await elements()).not.toContain("10.0.0.2");
   expect(await former()).not.toContain("10.36.0.0");
-  expect(await countRoutedDrops(host.path)).toEqual({ unconsented: 0, strangers: 0 });
 });
 
 test("what was agreed for a while ends by itself, unless it is renewed", async () => {

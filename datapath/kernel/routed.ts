@@ -205,19 +205,6 @@ export async function setOutsideNetworks(intervals: readonly Interval[]): Promis
   await commit(change);
 }
 
-export interface RoutedDrops {
-  readonly unconsented: number;
-  readonly strangers: number;
-}
-
-/** Packets that the guard dropped; undefined while it is not there. */
-export async function countRoutedDrops(netns?: string): Promise<RoutedDrops | undefined> {
-  const counters = await listCounters(routedTable, netns);
-  if (counters === undefined) return undefined;
-  const packets = (name: string) => counters.get(name)?.packets ?? 0;
-  return { unconsented: packets("unconsented"), strangers: packets("strangers") };
-}
-
 /** Packets that containers sent to anything outside this host; undefined without a guard. @throws HOST_NFTABLES_REFUSED */
 export async function countRoutedPackets(): Promise<number | undefined> {
   return (await listCounters(routedTable))?.get("sent")?.packets;

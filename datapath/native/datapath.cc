@@ -30,6 +30,7 @@ void Datapath::removePeer(uint32_t shortId) {
   fastPaths.remove(shortId);
   sessions.forget(*peer);
   macs.forget(*peer);
+  counters.add(Counter::dropUnknownPeer, peer->pending.size());
   sender.forget(*peer);
   delivery.forget(*peer);
   peers.remove(shortId);

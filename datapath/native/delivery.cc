@@ -100,7 +100,10 @@ void Delivery::write(Peer &source, uint16_t network, const Offload &offload, uin
 void Delivery::deliverHeld() {
   for (HeldFrame &held : std::exchange(held_, {})) {
     Peer *source = peers_.find(held.source);
-    if (source == nullptr || !taps_.has(held.network)) continue;
+    if (source == nullptr || !taps_.has(held.network)) {
+      counters_.add(source == nullptr ? Counter::dropUnknownPeer : Counter::dropOtherNetwork);
+      continue;
+    }
     uint8_t *frame = held.body.data() + bodyHeaderBytes;
     const FrameAddresses addresses = readAddresses(ownership_.range, frame, held.body.size() - bodyHeaderBytes);
     if (ownership_.forgedIn(addresses, source->key) != 0) {
@@ -119,6 +122,7 @@ void Delivery::expireHeld() {
 
 void Delivery::forget(const Peer &peer) {
   const auto isOfPeer = [&](const HeldFrame &held) { return held.source == peer.shortId; };
+  counters_.add(Counter::dropUnknownPeer, std::count_if(held_.begin(), held_.end(), isOfPeer));
   held_.erase(std::remove_if(held_.begin(), held_.end(), isOfPeer), held_.end());
 }
 

@@ -12,7 +12,7 @@ namespace weave {
 
 void Flooder::send(uint16_t network, const uint8_t *body, size_t length) {
   const std::vector<uint32_t> *hops = peers_.floodHops(peers_.ownId());
-  if (hops == nullptr) return;
+  if (hops == nullptr) return counters_.add(Counter::dropNoRoute);
   if (!peers_.mayFlood(network)) return sendCopies(network, body, length, Receivers::all);
   const Micros began = monotonicMicros();
   const uint64_t mac = loadMac(body + bodyHeaderBytes + 6);

@@ -43,7 +43,7 @@ void Sender::send(Peer &peer, uint16_t network, const uint8_t *body, size_t leng
 }
 
 void Sender::sendFloodFragment(Peer &hop, const uint8_t *content, size_t length, Micros since) {
-  if (!hop.mayJoin(load16(content + hopNetworkAt))) return;
+  if (!hop.mayJoin(load16(content + hopNetworkAt))) return counters_.drop(Counter::dropConfined, hop.drops);
   if (hop.current == nullptr) {
     hops_.wantSession(hop);
     return queueFrame(hop, load16(content + hopNetworkAt), content, length, true, since);

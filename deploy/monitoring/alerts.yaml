@@ -45,7 +45,7 @@ groups:
           summary: "{{ $labels.instance }} receives packets that are not from the mesh."
           remedy: allow only hosts of the mesh to reach the ports
       - alert: WeaveShortOfProcessor
-        expr: rate(weave_datapath_dropped_packets_total{reason=~"queue_full|tap_write|send"}[5m]) > 10
+        expr: rate(weave_datapath_dropped_packets_total{reason=~"queue_full|tap_queue|tap_write|send"}[5m]) > 10
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -14,7 +14,7 @@ export function closedPortsState(rows: readonly EndpointRow[]): KernelState {
   const chain = (hook: "prerouting" | "postrouting", port: "iifname" | "oifname") => ({
     name: hook,
     hook: { type: "filter", hook, priority } as const,
-    rules: [[match(port, "==", set(closed.name)), drop]],
+    rules: [[match(port, "==", set(closed.name)), drop("labels_unknown")]],
   });
   const ports = rows.filter(({ isPending }) => isPending).map(({ hostInterface }) => hostInterface);
   const table: TableSpec = {

@@ -16,7 +16,6 @@ import {
   accept,
   addToMark,
   assign,
-  counter,
   drop,
   goto,
   type Interval,
@@ -92,7 +91,8 @@ const isReply = match("ct state", "==", ["established", "related"]);
 const isTranslated = match("ct status", "==", "dnat");
 /** RFC 3704. Before Linux 5.19 only the hook `prerouting` can check the reverse path. */
 const hasNoWayBack = match("fib saddr . iif oif", "==", 0);
-const refuse = [counter, drop];
+const notExposed = drop("not_exposed");
+const forged = drop("forged_source");
 /** The packet came from a container's port. Linux clears the marks that a container sets. `sleeveMark` lists other programs' bits. */
 const ownContainerMark = 0x10;
 
@@ -124,8 +124,8 @@ function privateGatewayRules({ gateways, exposed }: EntranceGuard): readonly Rul
     // Replies to the host need neighbour discovery, and the bridge forgets groups whose queries get no answer.
     [fromMesh, match("icmpv6 type", "==", ["nd-neighbor-solicit", "nd-neighbor-advert", "mld-listener-query"]), accept],
     [fromMesh, match("igmp type", "==", "membership-query"), accept],
-    [...isForeign, ...isNotOn(exposed), ...refuse],
-    ...gateways.map(({ address }) => [...isForeign, isTo(address), ...refuse]),
+    [...isForeign, ...isNotOn(exposed), notExposed],
+    ...gateways.map(({ address }) => [...isForeign, isTo(address), notExposed]),
   ];
 }
 
@@ -138,17 +138,17 @@ function arrivingRules(guard: EntranceGuard): readonly Rule[] {
     [match("iifname", "==", "lo"), accept],
     ...guard.ranges.flatMap((range) =>
       guard.delegated.length === 0
-        ? [[isFrom(range), hasNoWayBack, ...refuse]]
+        ? [[isFrom(range), hasNoWayBack, forged]]
         : // With br_netfilter, the frames of other plugins' bridges pass here too, and need no route.
           [
-            [isFrom(range), toLocal, hasNoWayBack, ...refuse],
+            [isFrom(range), toLocal, hasNoWayBack, forged],
             [isFrom(range), hasNoWayBack, notrack],
           ],
     ),
     ...guard.ranges.flatMap((range) =>
       named
         .filter((network) => protocolOf(network) === protocolOf(range))
-        .map((network) => [isFrom(network), isTo(range), hasNoWayBack, ...refuse]),
+        .map((network) => [isFrom(network), isTo(range), hasNoWayBack, forged]),
     ),
   ];
 }
@@ -177,18 +177,18 @@ function forwardedRules(guard: EntranceGuard): readonly Rule[] {
     [fromMesh, goto("leaving")],
     // With br_netfilter, bridged frames pass this hook too.
     ...guard.openedBridges.map((name) => [match("iifname", "==", name), match("oifname", "==", name), accept]),
-    [isIpv4, match("iifname", "==", set(openedSet.name)), toOutside, ...refuse],
+    [isIpv4, match("iifname", "==", set(openedSet.name)), toOutside, notExposed],
     [toOutside, accept],
     ...guard.ranges.flatMap((range) =>
       delegatedIn(range).length === 0
-        ? [[isFrom(range), ...refuse]]
+        ? [[isFrom(range), notExposed]]
         : [
-            [isFrom(range), match(`${protocolOf(range)} saddr`, "!=", delegatedIn(range)), ...refuse],
-            [isFrom(range), match("meta mark &", "!=", sleeveMark), ...refuse],
+            [isFrom(range), match(`${protocolOf(range)} saddr`, "!=", delegatedIn(range)), notExposed],
+            [isFrom(range), match("meta mark &", "!=", sleeveMark), notExposed],
           ],
     ),
     // Neighbour discovery is never routed (RFC 4861).
-    [match("icmpv6 type", "==", { from: "nd-router-solicit", to: "nd-redirect" }), ...refuse],
+    [match("icmpv6 type", "==", { from: "nd-router-solicit", to: "nd-redirect" }), notExposed],
     [addToMark(sleeveMark)],
     [isReply, accept],
     [isTranslated, accept],
@@ -197,7 +197,7 @@ function forwardedRules(guard: EntranceGuard): readonly Rule[] {
     ),
     // route-guard.ts has checked their reverse path.
     ...guard.twoWay.map((network) => [match("oifname", "==", overlayBridge), match("ip saddr", "==", network), accept]),
-    refuse,
+    [notExposed],
   ];
 }
 
@@ -207,7 +207,7 @@ function leavingRules(guard: EntranceGuard): readonly Rule[] {
   return [
     [match("oifname", "==", anyBridge), accept],
     [isReply, accept],
-    ...guard.hidden.map((address) => [...wasTo(address), ...refuse]),
+    ...guard.hidden.map((address) => [...wasTo(address), notExposed]),
     ...gatewayClientRules(guard, [isOwnContainer]),
     // Not the ports that are published only at 127.0.0.1 or in the LAN, and not ClusterIPs, which each pod's own node translates.
     ...[...guard.exposed, ...(guard.isNode ? guard.gateways : [])].map(({ bridge, address }) => [
@@ -223,7 +223,7 @@ function leavingRules(guard: EntranceGuard): readonly Rule[] {
       match(`${protocol} daddr`, "==", addresses),
       accept,
     ]),
-    refuse,
+    [notExposed],
   ];
 }
 
@@ -235,19 +235,19 @@ function deliveredRules(guard: EntranceGuard): readonly Rule[] {
     // spoof-rules.ts has dropped all but DNS.
     [isTo(linkLocalAddress), accept],
     ...guard.sites.map((network) => [fromDefault, ...wasTo(network), accept]),
-    [fromMesh, ...isNotOn([...guard.exposed, ...guard.gateways]), ...refuse],
+    [fromMesh, ...isNotOn([...guard.exposed, ...guard.gateways]), notExposed],
     ...(hasPrivateGateway(guard) ? privateGatewayRules(guard) : []),
-    ...guard.hidden.map((address) => [isTo(address), ...refuse]),
+    ...guard.hidden.map((address) => [isTo(address), notExposed]),
     [isTranslated, accept],
     [match("fib daddr . iif type", "==", ["local", "broadcast", "multicast"]), accept],
     ...Object.values(guard.origins)
       .flat()
       .map((origin) => [isOutside, isFromOrigin(origin), accept]),
     ...guard.twoWay.map((network) => [isOutside, match("ip saddr", "==", network), accept]),
-    ...guard.ranges.map((range) => [isTo(range), ...refuse]),
+    ...guard.ranges.map((range) => [isTo(range), notExposed]),
     [isOutside, accept],
     ...gatewayClientRules(guard, guard.isNode ? [] : [isOwnContainer]),
-    refuse,
+    [notExposed],
   ];
 }
 
@@ -258,7 +258,7 @@ function sentRules({ ranges, delegated }: EntranceGuard): readonly Rule[] {
   // After the translation of a Service's address, this hook still sees the interface of the first route.
   return ipv6.flatMap((range) => [
     [isTo(range), isTranslated, accept],
-    [isTo(range), ...elsewhere, resetTcp],
+    [isTo(range), ...elsewhere, resetTcp("not_exposed")],
   ]);
 }
 
@@ -270,7 +270,7 @@ const tailscaleLoopRule: Rule = [
   match("meta mark", "==", 0x8_0000),
   match("oifname", "==", anyBridge),
   match("meta l4proto", "==", "udp"),
-  drop,
+  drop("loop"),
 ];
 
 /** Origins have a route to the mesh's range, but none to the DNS server's link-local address. */

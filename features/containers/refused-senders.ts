@@ -14,7 +14,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import { sameAddress } from "../../host/inside.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
-import { type RefusedSender, readPortDrops } from "../../host/spoof.ts";
+import { type RefusedSender, readRefusedSenders } from "../../host/spoof.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
 
@@ -87,7 +87,7 @@ export class RefusedSenders {
 
   /** Only logs the refusals. */
   async #logRefusals(): Promise<void> {
-    this.refusals((await readPortDrops()).refused);
+    this.refusals(await readRefusedSenders());
   }
 
   refusals(refused: readonly RefusedSender[]): readonly Refusal[] {

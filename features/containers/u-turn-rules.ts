@@ -6,7 +6,7 @@
 import { sleeveMark, uTurnPriority } from "../../host/bridge.ts";
 import type { ChainSpec } from "../../host/kernel/state.ts";
 import { meshPorts } from "../../host/network-devices.ts";
-import { accept, addToMark, assign, counter, drop, match, type Rule } from "../../host/nftables/rules.ts";
+import { accept, addToMark, assign, drop, match, type Rule } from "../../host/nftables/rules.ts";
 import { overlayTap } from "../../host/tap.ts";
 
 /**
@@ -31,7 +31,7 @@ export function uTurnChains(
     [match("meta priority", "!=", uTurnPriority), accept],
     // Without a masquerade the reply would not return by this node.
     ...destinations.map((wasTo) => [match("ct status", "==", "snat"), ...wasTo, accept]),
-    [counter, drop],
+    [drop("loop")],
   ];
   return {
     // Before spoof-rules.ts.

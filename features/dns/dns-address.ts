@@ -81,7 +81,7 @@ const answerOfUser: Rule = [
   match("meta l4proto", "==", ["tcp", "udp"]),
   match("th sport", "==", [dnsPort, socketPort, excessPort]),
   match("meta skuid", "!=", 0),
-  drop,
+  drop("forged_source"),
 ];
 
 /** Connection tracking and the host's firewall see port 53. Destination NAT does not: Docker's would take the packet to a container. */

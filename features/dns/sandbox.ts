@@ -12,7 +12,7 @@ import { loadAddon } from "../../host/addon.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
 import { commitBy, openOwner } from "../../host/nftables/kernel.ts";
-import { drop, match, type NamedSet, set, update } from "../../host/nftables/rules.ts";
+import { discard, drop, match, type NamedSet, set, update } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { datagramSocketOn } from "./datagram-socket.ts";
 import { changePort, dnsPort } from "./dns-address.ts";
@@ -154,8 +154,8 @@ function diversion(ports: Readonly<Record<"udp" | "tcp", number>>): Transaction 
     const isHeartbeat = [...isFromServer, match("ip daddr", "==", dockersResolver), match("th dport", "==", dnsPort)];
     const isForServer = [isIn, match("ip saddr", "!=", forwarder), match("ip daddr", "==", set(alive.name))];
     // Here, because the container's own rules may change the mark later.
-    transaction.addRule("questions", [...isFromServer, match("meta mark", "!=", ownMark), drop]);
-    if (protocol === "udp") transaction.addRule("questions", [...isHeartbeat, update(alive.name, "ip daddr"), drop]);
+    transaction.addRule("questions", [...isFromServer, match("meta mark", "!=", ownMark), drop("forged_source")]);
+    if (protocol === "udp") transaction.addRule("questions", [...isHeartbeat, update(alive.name, "ip daddr"), discard]);
     transaction.addRule("questions", [...isForServer, ...changePort("to", dockersResolver, dnsPort, port)]);
     transaction.addRule("answers", [isIn, ...changePort("from", dockersResolver, port, dnsPort)]);
   }

@@ -17,6 +17,7 @@ import { chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import {
   accept,
   assign,
+  discard,
   drop,
   goto,
   limitPerSecond,
@@ -101,22 +102,22 @@ const says = (role: LanRole) => match("@ll,112,32", "==", helloHeader(role));
 /** Drops frames that must not cross the port in either direction. */
 function localRules({ sharesDhcp }: LanFilter): readonly Rule[] {
   const addressAssignment = [
-    [match("udp dport", "==", [67, 68, 546, 547]), drop],
-    [match("icmpv6 type", "==", "nd-router-advert"), drop],
+    [match("udp dport", "==", [67, 68, 546, 547]), drop("local_only")],
+    [match("icmpv6 type", "==", "nd-router-advert"), drop("local_only")],
   ];
   return [
     // A VLAN tag would hide the packet from these rules and from policies. The last type switches the fast path.
-    [match("ether type", "==", [0x8100, 0x88a8, 0x88b6]), drop],
+    [match("ether type", "==", [0x8100, 0x88a8, 0x88b6]), drop("local_only")],
     // Spanning tree, LACP, LLDP and 802.1X (IEEE 802.1Q, 8.6.3).
-    [match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop],
+    [match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop("local_only")],
     ...(["ip saddr", "ip daddr", "arp saddr ip", "arp daddr ip"] as const).map((field) => [
       match(field, "==", linkLocalAddress),
-      drop,
+      drop("local_only"),
     ]),
     ...(sharesDhcp ? [] : addressAssignment),
     ...tunnelEndSets.flatMap(({ header, name }) => [
-      [isTcpOrUdp, match([`${header} saddr`, "th sport"], "==", set(name)), drop],
-      [isTcpOrUdp, match([`${header} daddr`, "th dport"], "==", set(name)), drop],
+      [isTcpOrUdp, match([`${header} saddr`, "th sport"], "==", set(name)), drop("loop")],
+      [isTcpOrUdp, match([`${header} daddr`, "th dport"], "==", set(name)), drop("loop")],
     ]),
   ];
 }
@@ -144,37 +145,37 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
   const storm = limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true });
   return {
     hello_received: [
-      [says("standby"), drop],
+      [says("standby"), discard],
       [match("iifname", "!=", set(leased.name)), remove(open.name, "iifname")],
-      [drop],
+      [discard],
     ],
     hello_sent: [
       // It came through the bridge.
-      [match("meta mark", "!=", sleeveMark), drop],
+      [match("meta mark", "!=", sleeveMark), drop("local_only")],
       [says("standby"), remove(open.name, "oifname"), remove(leased.name, "oifname"), accept],
       [says("claiming"), remove(open.name, "oifname"), update(leased.name, "oifname"), accept],
       // A router that was delayed between its claim and this hello does not open the port.
       [match("oifname", "==", set(leased.name)), update(open.name, "oifname"), update(leased.name, "oifname"), accept],
       [match("oifname", "==", set(open.name)), update(leased.name, "oifname"), accept],
-      [drop],
+      [discard],
     ],
     arriving: [
       [isHello, goto("hello_received")],
-      [match("iifname", "!=", set(open.name)), drop],
+      [match("iifname", "!=", set(open.name)), drop("lan_standby")],
       ...localRules(filter),
-      ...[meshMacs, containers].map(({ name }) => [match("ether saddr", "==", set(name)), drop]),
-      ...fromMesh.map((isFromMesh) => [isFromMesh, drop]),
+      ...[meshMacs, containers].map(({ name }) => [match("ether saddr", "==", set(name)), drop("forged_source")]),
+      ...fromMesh.map((isFromMesh) => [isFromMesh, drop("forged_source")]),
       [match("meta protocol", "==", "ip6"), goto("ipv6")],
       [match("meta l4proto", "==", "igmp"), goto("igmp")],
       // This source passes the reverse-path filter, so a broadcast would reach the UDP services of all hosts.
       [isUnaddressed, match("udp dport", "==", dhcpServer), goto("admitted")],
-      [isUnaddressed, drop],
+      [isUnaddressed, drop("local_only")],
       [goto("admitted")],
     ],
     /** Uses rules that accept, because a rule that drops would miss a first fragment that ends before its field. */
     ipv6: [
       // The bridge would filter the containers' groups after a query (decision 0044). It also finds one behind this header.
-      [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop],
+      [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop("local_only")],
       [match("meta l4proto", "!=", ["icmpv6", "udp"]), goto("admitted")],
       [match("udp dport", "!=", 0), goto("admitted")],
       [match("icmpv6 type", "!=", ["mld-listener-query", "nd-neighbor-advert"]), goto("admitted")],
@@ -184,16 +185,16 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
         goto("admitted"),
       ],
       [match("frag frag-off", "==", 0xfff8), goto("admitted")],
-      [drop],
+      [drop("local_only")],
     ],
     /** As for containers (spoof-rules.ts). A general query ends no membership, and a switch that snoops needs the answers. */
     igmp: [
       [match("meta pkttype", "==", "multicast"), match("igmp type", "!=", "membership-query"), goto("admitted")],
       [match("igmp type", "==", "membership-query"), transportHas(4, [0, 0, 0, 0]), goto("admitted")],
-      [drop],
+      [drop("local_only")],
     ],
     admitted: [
-      [match("meta pkttype", "==", ["broadcast", "multicast"]), storm, drop],
+      [match("meta pkttype", "==", ["broadcast", "multicast"]), storm, drop("storm")],
       [
         update(devices.name, "ether saddr"),
         remove(remotes.name, "ether saddr"),
@@ -201,11 +202,11 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
         accept,
       ],
       // The set of devices is full.
-      [drop],
+      [drop("lan_full")],
     ],
     leaving: [
       [isHello, goto("hello_sent")],
-      [match("oifname", "!=", set(open.name)), drop],
+      [match("oifname", "!=", set(open.name)), drop("lan_standby")],
       ...localRules(filter),
       ...fromMesh.map((isFromMesh) => [isFromMesh, update(containers.name, "ether saddr")]),
       [remove(devices.name, "ether saddr"), update(remotes.name, "ether saddr")],

@@ -17,7 +17,11 @@ const same: NamedSet = { name: "same", key: ["ifname", "ifname"] };
  * Containers on the bridges of Docker and podman can forge any source address, and the server would send its answer to that address.
  * The reverse-path filter of those bridges is loose on most distributions.
  */
-const forgedQuestions: Rule = [match("ip daddr", "==", linkLocalAddress), match("fib saddr . iif oif", "==", 0), drop];
+const forgedQuestions: Rule = [
+  match("ip daddr", "==", linkLocalAddress),
+  match("fib saddr . iif oif", "==", 0),
+  drop("forged_source"),
+];
 
 /**
  * @param networks those that have a bridge on this host
@@ -31,10 +35,10 @@ export function isolationState(networks: readonly number[], hasDocker: boolean):
     [match(["iifname", "oifname"], "==", set(same.name)), accept],
     [...between(overlayBridge, clientDevice), accept],
     [...between(clientDevice, overlayBridge), accept],
-    [...between(anyBridge, anyBridge), drop],
+    [...between(anyBridge, anyBridge), drop("isolated")],
     ...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []),
-    [...between(anyBridge, wayOutBridge), drop],
-    [...between(wayOutBridge, anyBridge), drop],
+    [...between(anyBridge, wayOutBridge), drop("isolated")],
+    [...between(wayOutBridge, anyBridge), drop("isolated")],
   ];
   const pairs = networks.map((network) => [bridgeOf(network), bridgeOf(network)]);
   const chains: readonly ChainSpec[] = [

@@ -68,15 +68,15 @@ function stateOf(prefixes: ReadonlyMap<number, string>, addressed: readonly stri
   const filter = { type: "filter", priority: -35 } as const;
   const chains = chainsFrom(
     {
-      input: [[...isClosed("iifname"), drop]],
+      input: [[...isClosed("iifname"), drop("not_exposed")]],
       forward: [
-        [...isClosed("iifname"), match("oifname", "!=", anyBridge), drop],
-        [...isClosed("oifname"), match("iifname", "!=", anyBridge), drop],
+        [...isClosed("iifname"), match("oifname", "!=", anyBridge), drop("not_exposed")],
+        [...isClosed("oifname"), match("iifname", "!=", anyBridge), drop("not_exposed")],
       ],
       // A program of the host that tries a name's IPv6 address must get to the IPv4 address at once.
       output: [
-        [...isClosed("oifname"), match("meta l4proto", "==", "tcp"), resetTcp],
-        [...isClosed("oifname"), drop],
+        [...isClosed("oifname"), match("meta l4proto", "==", "tcp"), resetTcp("not_exposed")],
+        [...isClosed("oifname"), drop("not_exposed")],
       ],
     },
     {

@@ -27,18 +27,18 @@ const receiving = (isMesh: boolean): readonly Rule[] => [
   [match("oifname", "!=", set(closed.name)), accept],
   [match(["oifname", "ip daddr"], "==", set(own4.name)), accept],
   [match(["oifname", "ip6 daddr"], "==", set(own6.name)), accept],
-  [match("ip daddr", "!=", "224.0.0.0/4"), drop],
-  ...(isMesh ? [[match("ip6 daddr", "!=", "ff00::/8"), drop]] : []),
-  [match("ip daddr", "==", "224.0.0.1"), match("meta l4proto", "==", "udp"), drop],
+  [match("ip daddr", "!=", "224.0.0.0/4"), drop("policy_ingress")],
+  ...(isMesh ? [[match("ip6 daddr", "!=", "ff00::/8"), drop("policy_ingress")]] : []),
+  [match("ip daddr", "==", "224.0.0.1"), match("meta l4proto", "==", "udp"), drop("policy_ingress")],
   [match("ip6 daddr", "==", allNodes), match("meta l4proto", "==", "icmpv6"), accept],
-  [match("ip6 daddr", "==", allNodes), drop],
+  [match("ip6 daddr", "==", allNodes), drop("policy_ingress")],
 ];
 
 /** DHCP and duplicate address detection send without an address. */
 const arriving: readonly Rule[] = [
   [match("iifname", "!=", set(restricted.name)), accept],
-  [match("ip saddr", "!=", "0.0.0.0"), match(["iifname", "ip saddr"], "!=", set(own4.name)), drop],
-  [match("ip6 saddr", "!=", "::"), match(["iifname", "ip6 saddr"], "!=", set(own6.name)), drop],
+  [match("ip saddr", "!=", "0.0.0.0"), match(["iifname", "ip saddr"], "!=", set(own4.name)), drop("policy_egress")],
+  [match("ip6 saddr", "!=", "::"), match(["iifname", "ip6 saddr"], "!=", set(own6.name)), drop("policy_egress")],
 ];
 
 export interface Guarded {

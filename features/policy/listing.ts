@@ -86,7 +86,7 @@ function enteredBy(rules: readonly ListedRule[]): Copy {
 
 /** Without the letter of its copy. */
 export function ownName(name: string): string {
-  return name.slice(2);
+  return name.replace(/^[ab]_/, "");
 }
 
 async function tableOf({ name, key, isInterval, data }: ListedSet, netns?: string): Promise<Table> {

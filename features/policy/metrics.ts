@@ -20,15 +20,6 @@ export const policyMetrics: readonly Metric<PolicyReading>[] = [
     used(({ state }) => [[Number(state === "in-force")]]),
   ),
   counter(
-    "policy_dropped_connections_total",
-    "Connection attempts denied by policy, from this host's pods (egress) and to them (ingress).",
-    ["side"],
-    used(({ dropped }) => [
-      [dropped.egress, { side: "egress" }],
-      [dropped.ingress, { side: "ingress" }],
-    ]),
-  ),
-  counter(
     "policy_allowed_connections_total",
     "Connections of this host's pods allowed by each rule, for the 1,000 rules with the most connections.",
     ["policy", "rule"],

@@ -1,4 +1,5 @@
 /** The views of NetworkPolicy for the API and the log. */
+
 import { apiError } from "../../api/error.ts";
 import type {
   PolicyAppliedView,
@@ -12,6 +13,7 @@ import type {
 } from "../../api/policy.ts";
 import { type PolicyName, policyIdOf, undecidedBy } from "../../api/policy-types.ts";
 import type { EventOutput } from "../../base/machine.ts";
+import { dropCounter } from "../../host/nftables/rules.ts";
 import { counterOf } from "./compiler/classes.ts";
 import { byPrecedence, namespaceOf, policiesOn } from "./compiler/subjects.ts";
 import type { LoggedPacket } from "./logged-packet.ts";
@@ -51,7 +53,7 @@ export function policyStatusView(
   return {
     ...state,
     ...(uncovered.length > 0 && { uncovered }),
-    dropped: { egress: countOf("denied_egress"), ingress: countOf("denied_ingress") },
+    dropped: { egress: countOf(dropCounter("policy_egress")), ingress: countOf(dropCounter("policy_ingress")) },
     policies: [...cluster.policies.values()]
       .sort(byPrecedence)
       .map((policy) => policyView(policy, selectedBy(policy, here, cluster), (rule) => countOf(counterOf(rule)))),

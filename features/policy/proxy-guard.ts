@@ -23,7 +23,7 @@ const published: readonly Rule[] = [
   ...proxied.map((name) => [match("iifname", "==", name), accept]),
   // The DNS server, while a container publishes port 53.
   [match("ip daddr", "==", linkLocalAddress), accept],
-  [drop],
+  [drop("policy_ingress")],
 ];
 
 export function proxyGuard(ports: readonly PublishedPort[]): TableSpec {

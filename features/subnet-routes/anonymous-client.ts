@@ -92,14 +92,14 @@ function tablesOf(address: string, services: readonly string[]): readonly TableS
       ]),
     ],
     // The bridge would answer for every address of the host.
-    delivered: [[match("arp daddr ip", "==", address), drop]],
+    delivered: [[match("arp daddr ip", "==", address), drop("local_only")]],
   };
   const packets = {
     marks: [[match("meta priority", "==", visitor), addToMark(visitorMark)]],
-    forwarded: [[fromClient, match("ct state", "!=", ["established", "related"]), drop]],
+    forwarded: [[fromClient, match("ct state", "!=", ["established", "related"]), drop("no_gateway")]],
     delivered: [
-      [fromClient, drop],
-      [match("ip daddr", "==", address), drop],
+      [fromClient, drop("no_gateway")],
+      [match("ip daddr", "==", address), drop("not_exposed")],
     ],
   };
   const filter = <const Name>(hook: Name, priority: number) => ({ type: "filter", hook, priority }) as const;

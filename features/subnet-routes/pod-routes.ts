@@ -47,5 +47,7 @@ export function podMarkingRules(pods: readonly RoutedPod[], range: string): read
 
 /** For packets that leave by the node's own routes. They do not depend on the marks or the routing rules, which other programs may change. */
 export function podFallbackRules(pods: readonly RoutedPod[]): readonly Rule[] {
-  return pods.length === 0 ? [] : [[isTranslated, accept], ...chosenBy(pods).map((chosen) => [...chosen, drop])];
+  return pods.length === 0
+    ? []
+    : [[isTranslated, accept], ...chosenBy(pods).map((chosen) => [...chosen, drop("no_gateway")])];
 }

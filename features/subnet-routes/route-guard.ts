@@ -8,7 +8,7 @@ import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { type ChainSpec, setOf } from "../../host/kernel/state.ts";
 import { anyBridge } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
-import { accept, drop, type Interval, masquerade, match, resetTcp, set } from "../../host/nftables/rules.ts";
+import { accept, answerWithReset, drop, type Interval, masquerade, match, set } from "../../host/nftables/rules.ts";
 import type { Hook, Table } from "../../host/nftables/transaction.ts";
 import { podFallbackRules, podMarkingRules, type RoutedPod } from "./pod-routes.ts";
 
@@ -41,7 +41,7 @@ const filter = (hook: Hook["hook"]): Hook => ({ type: "filter", hook, priority: 
  */
 function forgeryChain(twoWay: keyof RouteGuardSets, range: string): ChainSpec {
   const entering = [match("iifname", "!=", anyBridge), isIn("ip saddr", twoWay), match("ip daddr", "==", range)];
-  const rules = [[...entering, match("fib saddr . iif oif", "==", 0), drop]];
+  const rules = [[...entering, match("fib saddr . iif oif", "==", 0), drop("forged_source")]];
   return { name: "entering", hook: filter("prerouting"), rules };
 }
 
@@ -59,16 +59,16 @@ export function setBridgedGuard(
     match("ct status", "==", "dnat"),
     match("ct original ip daddr", "==", set("forwarded")),
   ];
-  const arriving = [[fromMesh, match("ip daddr", "==", address), match("tcp dport", "==", probePort), resetTcp]];
+  const arriving = [[fromMesh, match("ip daddr", "==", address), match("tcp dport", "==", probePort), answerWithReset]];
   const forwarding = [
     [toMesh, accept],
     [isIn("ip daddr", "forwarded"), accept],
     [...isPublished, accept],
-    [fromMesh, isIn("ip saddr", "routed"), drop],
+    [fromMesh, isIn("ip saddr", "routed"), drop("no_gateway")],
     ...podFallbackRules(pods ?? []),
   ];
   // A container that learned the gateway's address would keep it after a failover.
-  const leaving = [[toMesh, match("icmp type", "==", "redirect"), drop]];
+  const leaving = [[toMesh, match("icmp type", "==", "redirect"), drop("local_only")]];
   const translating = [
     // The container may be on the mesh too, and would reply there.
     [fromMesh, toOutside, ...isPublished, translate],
@@ -91,7 +91,7 @@ export function setBridgedGuard(
 /** A routed mesh has its own guard (routed-rules.ts). This one adds the `ports` of hosts in announced networks, and forgeries. */
 export function setRoutedGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): Promise<void> {
   const toPorts = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", ports)];
-  const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop]];
+  const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop("loop")]];
   const chains = [forgeryChain("forwarded", range), { name: "forwarding", hook: filter("forward"), rules }];
   return setGuard({ forwarded }, chains);
 }

@@ -57,7 +57,7 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
   }),
   ct: rule(rules.match("ct state", "==", "new")),
   fib: rule(rules.match("fib daddr type", "==", "local")),
-  reject: rule(rules.resetTcp),
+  reject: rule(rules.resetTcp("not_exposed")),
   limit: rule(rules.limitPerSecond({ packets: 1, burst: 1 })),
   log: rule(rules.log("sample", 0, 0)),
   nat: rule(rules.translateTo("192.0.2.1")),

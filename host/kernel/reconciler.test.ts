@@ -1,7 +1,7 @@
 /** The reconciler on a real kernel. test/lab/repair.test.ts damages the tables of a whole router. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { accept, counterNamed, drop, jump, match, set } from "../nftables/rules.ts";
+import { accept, counterNamed, discard, jump, match, set } from "../nftables/rules.ts";
 import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
 import { scratchProgram } from "../scratch-program.ts";
 import { kernelOf, Reconciler } from "./reconciler.ts";
@@ -17,7 +17,7 @@ const table: TableSpec = {
   chains: chainsFrom(
     {
       arriving: [[match("tcp dport", "==", set("allowed")), accept], [jump("refusing")]],
-      refusing: [[counterNamed("refused"), drop]],
+      refusing: [[counterNamed("refused"), discard]],
     },
     { arriving: input },
   ),
@@ -101,7 +101,7 @@ test("any sequence of declarations leaves what the last one alone would leave", 
       const hasPorts = ports.length > 0;
       const rules = [
         [match("ip saddr", "==", set("networks")), accept],
-        ...(hasPorts ? [[match("tcp dport", "==", set("ports")), drop]] : []),
+        ...(hasPorts ? [[match("tcp dport", "==", set("ports")), discard]] : []),
       ];
       return {
         family: "ip",

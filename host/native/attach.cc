@@ -25,6 +25,8 @@
  *
  * To give an interface the programs of the gate: `id N`, `gate`, `outside NAME`, `ingress PROGRAM`, `egress PROGRAM`, with the names of
  * `Programs` or `none`. The answer is `N done gated`, or `N done ungated` if the kernel refused one.
+ *
+ * To count the frames that these programs dropped: `id N`, `drops`. The answer is `N done`, and a number for each `Drop`.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -239,6 +241,12 @@ void gate(const Words &words, const Programs &programs) {
   answer((hasIngress && hasEgress) || if_nametoindex(device.c_str()) == 0 ? "done gated" : "done ungated");
 }
 
+void answerDrops() {
+  std::string text = "done";
+  for (uint64_t count : weave::readDropCounts()) text += " " + std::to_string(count);
+  answer(text);
+}
+
 /** For a port without the guard: the inner end then writes each checksum before the host reads the frame. This is slower. */
 void endChecksumOffload(const std::string &inside) {
   ethtool_value setting{ETHTOOL_STXCSUM, 0};
@@ -408,6 +416,8 @@ int main() {
           remove(words);
         else if (words.count("gate") > 0)
           gate(words, programs);
+        else if (words.count("drops") > 0)
+          answerDrops();
         else
           attach(words, programs);
         return 0;

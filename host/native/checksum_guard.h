@@ -121,7 +121,9 @@ inline std::vector<bpf_insn> checksumGuardInstructions(const FrameLayout &layout
   to.label("pass");
   to.exit(TC_ACT_UNSPEC);
   to.label("drop");
-  to.exit(TC_ACT_SHOT);
+  addDrop(to, Drop::checksumOffload);
+  to.label("localOnly");
+  addDrop(to, Drop::localOnly);
   return to.instructions();
 }
 

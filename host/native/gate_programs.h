@@ -12,6 +12,7 @@
 #include <cstddef>
 
 #include "bpf_assembler.h"
+#include "drop_counts.h"
 
 namespace weave {
 
@@ -20,7 +21,7 @@ constexpr int32_t kGateTag = 6783;
 constexpr int32_t kAcceptedMark = 0x20;
 
 /**
- * Tags the frame in register 1, which it keeps, and continues with the following instructions. It jumps to "drop" with IP packets for
+ * Tags the frame in register 1, which it keeps, and continues with the following instructions. It jumps to "localOnly" with IP packets for
  * the addresses that no bridge forwards (IEEE 802.1Q, 8.6.3): they would reach the port's own IP stack, past all exits. For
  * little-endian machines.
  */
@@ -32,7 +33,7 @@ inline void addEntrance(BpfAssembler &to) {
   to.load(BPF_W, end, frame, offsetof(__sk_buff, data_end));
   to.withRegister(BPF_MOV, value, start);
   to.withValue(BPF_ADD, value, ETH_ALEN);
-  to.jumpIfRegister(value, BPF_JGT, end, "drop");
+  to.jumpIfRegister(value, BPF_JGT, end, "localOnly");
   // 01:80:c2:00:00:0X
   to.load(BPF_W, value, start, 0);
   to.jumpIf(value, BPF_JNE, 0x00c28001, "entered");
@@ -40,7 +41,7 @@ inline void addEntrance(BpfAssembler &to) {
   to.jumpIf(value, BPF_JSET, 0xf0ff, "entered");
   to.load(BPF_W, value, frame, offsetof(__sk_buff, protocol));
   for (int protocol : {ETH_P_IP, ETH_P_IPV6, ETH_P_ARP, ETH_P_8021Q, ETH_P_8021AD})
-    to.jumpIf(value, BPF_JEQ, htons(protocol), "drop");
+    to.jumpIf(value, BPF_JEQ, htons(protocol), "localOnly");
   to.label("entered");
 }
 
@@ -48,8 +49,8 @@ inline std::vector<bpf_insn> entranceInstructions() {
   BpfAssembler to;
   addEntrance(to);
   to.exit(TC_ACT_UNSPEC);
-  to.label("drop");
-  to.exit(TC_ACT_SHOT);
+  to.label("localOnly");
+  addDrop(to, Drop::localOnly);
   return to.instructions();
 }
 
@@ -66,7 +67,7 @@ inline std::vector<bpf_insn> exitInstructions(bool isStrict) {
   }
   to.load(BPF_W, value, frame, offsetof(__sk_buff, mark));
   to.jumpIf(value, BPF_JSET, kAcceptedMark, "accepted");
-  to.exit(TC_ACT_SHOT);
+  addDrop(to, Drop::rulesMissing);
   to.label("accepted");
   to.withValue(BPF_XOR, value, kAcceptedMark);
   to.store(BPF_W, frame, offsetof(__sk_buff, mark), value);

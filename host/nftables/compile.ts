@@ -5,6 +5,7 @@
 import type { Data, Expression } from "./expressions.ts";
 import { verdicts } from "./expressions.ts";
 import type { Element, Operand, Operator, Rule, Selection, SetReference, Source, Statement, Value } from "./rules.ts";
+import { dropCounter } from "./rules.ts";
 import { type Header, headers, metaKeys, type Selected, type Selector, selectors, trackedKeys } from "./selectors.ts";
 import { bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
 import { boundsOf } from "./values.ts";
@@ -139,9 +140,13 @@ class RuleCompiler {
     } else if ("forwardTo" in statement) {
       this.#load("integer", statement.forwardTo);
       this.#put({ name: "fwd", sregDev: first });
-    } else if ("reject" in statement) {
+    } else if ("refuse" in statement) {
+      // Without `fullName`, so that all rules of a table share the counter.
+      if (statement.reason !== undefined) this.#put(plain({ counter: dropCounter(statement.reason) }, String));
+      if (statement.refuse === "drop")
+        this.#put({ name: "immediate", dreg: verdictRegister, data: { code: verdicts.drop } });
       // NFT_REJECT_TCP_RST
-      this.#put({ name: "reject", type: 1, code: 0 });
+      else this.#put({ name: "reject", type: 1, code: 0 });
     } else this.#put(plain(statement, fullName));
   }
 

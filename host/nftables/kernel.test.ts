@@ -5,7 +5,7 @@ import { run } from "../run.ts";
 import { scratchNamespace } from "../scratch-namespace.ts";
 import { check, commit } from "./kernel.ts";
 import { hasTable, listChains, listCounters, listElements, listRules, listSets } from "./listing.ts";
-import { accept, counterNamed, drop, goto, match, type NamedSet, set } from "./rules.ts";
+import { accept, counterNamed, discard, goto, match, type NamedSet, set } from "./rules.ts";
 import { Transaction } from "./transaction.ts";
 
 const table = { family: "inet", name: "ours" } as const;
@@ -62,7 +62,7 @@ test("a rule that the kernel does not support names the option and the module", 
   const to = new Transaction("bridge", "ours");
   to.addTable();
   to.addChain("in");
-  to.addRule("in", [match("fib saddr type", "==", "local"), drop]);
+  to.addRule("in", [match("fib saddr type", "==", "local"), discard]);
   await expect(commit(to, host.path)).rejects.toThrow("kernel has CONFIG_NFT_FIB_INET (module nft_fib_inet)");
 });
 
@@ -82,7 +82,7 @@ test("what was written is read again", async () => {
   to.addElements(blocks, [{ key: "10.0.0.0/8" }, { key: "255.255.255.0/24" }]);
   to.addElements(pairs, [{ key: ["eth0", "fd00::1"], timeoutMs: 60_000 }]);
   to.addElements(marks, [{ key: "02:00:00:00:00:01", data: 7 }]);
-  to.addRule("arriving", [match("ip saddr", "==", set("blocks")), counterNamed("dropped"), drop]);
+  to.addRule("arriving", [match("ip saddr", "==", set("blocks")), counterNamed("dropped"), discard]);
   await commit(to, host.path);
   expect(await listChains(host.path)).toEqual([
     {

@@ -135,17 +135,27 @@ export async function listSets(table: Table, netns?: string): Promise<readonly L
   });
 }
 
+/** The counters of all tables, or of one. */
+export async function listAllCounters(
+  where?: Table,
+  netns?: string,
+): Promise<readonly (Counts & { readonly table: Table; readonly name: string })[]> {
+  const all = await listed(inTable(get.object, where), netns);
+  return (all ?? [])
+    .filter(({ attributes }) => attributes.number(nfta.obj.type) === counterObject)
+    .map((message) => ({
+      table: tableOf(message),
+      name: message.attributes.text(nfta.obj.name) ?? "",
+      ...countsIn(message.attributes.nested(nfta.obj.data)),
+    }));
+}
+
 /** By name; undefined: there is no such table. */
 export async function listCounters(table: Table, netns?: string): Promise<ReadonlyMap<string, Counts> | undefined> {
-  const all = await listed(
-    inTable(get.object, table, (to) => to.u32(nfta.obj.type, counterObject)),
-    netns,
-  );
+  const all = await listAllCounters(table, netns);
   // The kernel lists nothing of a table that is not there.
-  if (all === undefined || (all.length === 0 && !(await hasTable(table, netns)))) return undefined;
-  return new Map(
-    all.map(({ attributes }) => [attributes.text(nfta.obj.name) ?? "", countsIn(attributes.nested(nfta.obj.data))]),
-  );
+  if (all.length === 0 && !(await hasTable(table, netns))) return undefined;
+  return new Map(all.map(({ name, packets, bytes }) => [name, { packets, bytes }]));
 }
 
 /** Undefined: there is no such table or set. */

@@ -13,11 +13,12 @@ import {
   accept,
   add,
   addToMark,
+  answerWithReset,
   assign,
   counter,
   counterNamed,
   decide,
-  drop,
+  discard,
   type Element,
   forwardTo,
   goto,
@@ -29,7 +30,6 @@ import {
   type NamedSet,
   type Rule,
   remove,
-  resetTcp,
   set,
   translateTo,
   update,
@@ -103,31 +103,31 @@ const inet: TableCase = {
   rules: [
     ['iifname "weave" accept', [match("iifname", "==", "weave"), accept]],
     ['iifname "weave-*" accept', [match("iifname", "==", "weave-*"), accept]],
-    ['oifname != "weave" counter drop', [match("oifname", "!=", "weave"), counter, drop]],
-    ['oifname { "weave", "weave-tap" } drop', [match("oifname", "==", ["weave", "weave-tap"]), drop]],
+    ['oifname != "weave" counter drop', [match("oifname", "!=", "weave"), counter, discard]],
+    ['oifname { "weave", "weave-tap" } drop', [match("oifname", "==", ["weave", "weave-tap"]), discard]],
     ["ip saddr 10.0.0.1 accept", [match("ip saddr", "==", "10.0.0.1"), accept]],
     ["ip saddr 10.0.0.0/8 accept", [match("ip saddr", "==", "10.0.0.0/8"), accept]],
     ["ip saddr != 10.128.0.0/9 accept", [match("ip saddr", "!=", "10.128.0.0/9"), accept]],
     ["ip6 saddr fd00:1::/33 accept", [match("ip6 saddr", "==", "fd00:1::/33"), accept]],
     [
       "ip daddr != { 10.32.0.0/12, 224.0.0.0/4 } drop",
-      [match("ip daddr", "!=", ["10.32.0.0/12", "224.0.0.0/4"]), drop],
+      [match("ip daddr", "!=", ["10.32.0.0/12", "224.0.0.0/4"]), discard],
     ],
     [
       "ip6 daddr { ff02::1, ff02::1:ff00:0-ff02::1:ffff:ffff } meta l4proto udp drop",
       [
         match("ip6 daddr", "==", ["ff02::1", { from: "ff02::1:ff00:0", to: "ff02::1:ffff:ffff" }]),
         match("meta l4proto", "==", "udp"),
-        drop,
+        discard,
       ],
     ],
     [
       "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept",
       [match("icmpv6 type", "==", ["nd-neighbor-solicit", "nd-neighbor-advert"]), accept],
     ],
-    ["tcp flags syn drop", [match("tcp flags", "==", "syn"), drop]],
-    ["ip saddr & 0.0.0.255 @senders drop", [match("ip saddr & last byte", "==", set("senders")), drop]],
-    ["icmp type redirect drop", [match("icmp type", "==", "redirect"), drop]],
+    ["tcp flags syn drop", [match("tcp flags", "==", "syn"), discard]],
+    ["ip saddr & 0.0.0.255 @senders drop", [match("ip saddr & last byte", "==", set("senders")), discard]],
+    ["icmp type redirect drop", [match("icmp type", "==", "redirect"), discard]],
     ["ct state established,related accept", [match("ct state", "==", ["established", "related"]), accept]],
     ["ct state new counter name total", [match("ct state", "==", "new"), counterNamed("total")]],
     ["meta mark set meta mark | 0x40", [addToMark(0x40)]],
@@ -156,13 +156,13 @@ const inet: TableCase = {
       ],
     ],
     [
-      "meta l4proto udp ct reply proto-src vmap { 80 : accept, 100-200 : goto aside, 65000-65535 : drop }",
+      "meta l4proto udp ct reply proto-src vmap { 80 : accept, 100-200 : goto aside, 65000-65535 : accept }",
       [
         match("meta l4proto", "==", "udp"),
         decide("ct reply proto-src", [
           { key: 80, data: accept },
           { key: { from: 100, to: 200 }, data: goto("aside") },
-          { key: { from: 65_000, to: 65_535 }, data: drop },
+          { key: { from: 65_000, to: 65_535 }, data: accept },
         ]),
       ],
     ],
@@ -172,13 +172,13 @@ const inet: TableCase = {
     ],
     [
       "meta iif != 0 fib saddr type local drop",
-      [match("meta iif", "!=", 0), match("fib saddr type", "==", "local"), drop],
+      [match("meta iif", "!=", 0), match("fib saddr type", "==", "local"), discard],
     ],
-    ["fib daddr type local drop", [match("fib daddr type", "==", "local"), drop]],
-    ["fib saddr . iif oif missing drop", [match("fib saddr . iif oif", "==", 0), drop]],
+    ["fib daddr type local drop", [match("fib daddr type", "==", "local"), discard]],
+    ["fib saddr . iif oif missing drop", [match("fib saddr . iif oif", "==", 0), discard]],
     [
       "meta l4proto { tcp, udp } th dport { 6783, 6784 } drop",
-      [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", [6783, 6784]), drop],
+      [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", [6783, 6784]), discard],
     ],
     [
       'limit rate 20/second burst 40 packets log prefix "ingress" group 6783 snaplen 128',
@@ -223,7 +223,7 @@ const nat: TableCase = {
       [match("ip saddr", "==", "10.0.0.1"), match("udp dport", "==", 3), accept],
     ],
     ["icmp type echo-request accept", [match("icmp type", "==", "echo-request"), accept]],
-    ["tcp dport 9 reject with tcp reset", [match("tcp dport", "==", 9), resetTcp]],
+    ["tcp dport 9 reject with tcp reset", [match("tcp dport", "==", 9), answerWithReset]],
   ],
 };
 
@@ -338,13 +338,13 @@ const bridge: TableCase = {
         match("meta pkttype", "==", ["broadcast", "multicast"]),
         update("storms", "iifname", limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true })),
         counterNamed("total"),
-        drop,
+        discard,
       ],
     ],
-    ["iifname . ether saddr != @macs drop", [match(["iifname", "ether saddr"], "!=", set("macs")), drop]],
+    ["iifname . ether saddr != @macs drop", [match(["iifname", "ether saddr"], "!=", set("macs")), discard]],
     [
       "ether type arp iifname . arp saddr ether != @macs drop",
-      [match("ether type", "==", "arp"), match(["iifname", "arp saddr ether"], "!=", set("macs")), drop],
+      [match("ether type", "==", "arp"), match(["iifname", "arp saddr ether"], "!=", set("macs")), discard],
     ],
     [
       "ether type arp arp saddr ip 0.0.0.0 accept",
@@ -369,7 +369,7 @@ const bridge: TableCase = {
     ],
     [
       "ip daddr 224.0.0.1 meta l4proto udp drop",
-      [match("ip daddr", "==", "224.0.0.1"), match("meta l4proto", "==", "udp"), drop],
+      [match("ip daddr", "==", "224.0.0.1"), match("meta l4proto", "==", "udp"), discard],
     ],
     ["iifname . ip daddr @networks4 accept", [match(["iifname", "ip daddr"], "==", set("networks4")), accept]],
     [
@@ -384,7 +384,7 @@ const bridge: TableCase = {
     ],
     [
       "ether daddr 01:80:c2:00:00:00-01:80:c2:00:00:0f drop",
-      [match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop],
+      [match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), discard],
     ],
     ["icmpv6 type echo-reply accept", [match("icmpv6 type", "==", "echo-reply"), accept]],
     [
@@ -422,10 +422,10 @@ const netdev: TableCase = {
         match("meta skuid", "==", 0),
         assign("meta mark", { select: "@ll,112,32" }),
         update("live", "meta mark", counter),
-        drop,
+        discard,
       ],
     ],
-    ["delete @live { meta mark } drop", [remove("live", "meta mark"), drop]],
+    ["delete @live { meta mark } drop", [remove("live", "meta mark"), discard]],
     [
       'meta mark set ether daddr map @macs meta mark @live meta mark set 0 fwd to "lan0"',
       [
@@ -527,7 +527,7 @@ test("addresses at a place that has no name are compared with a set of addresses
   to.addRule("checked", [
     match("icmpv6 type", "==", "nd-neighbor-advert"),
     match(["iifname", "@th,64,128"], "!=", set("targets")),
-    drop,
+    discard,
   ]);
   await commit(to, ours!.path);
   for (const nft of versions)

@@ -1,8 +1,9 @@
 /**
  * Rules as values, in nft's own terms (nft(8)). All of it is plain data, so two rules are the same when their JSON is:
  *
- *     [match("iifname", "==", "eth0"), match(["iifname", "ether saddr"], "!=", set("macs")), counterNamed("spoofed"), drop]
+ *     [match("iifname", "==", "eth0"), match(["iifname", "ether saddr"], "!=", set("macs")), drop("spoofed")]
  */
+import type { DropReason } from "../../base/drop-reasons.ts";
 import type { verdicts } from "./expressions.ts";
 import type { Selector } from "./selectors.ts";
 import type { Scalar, TypeName } from "./types.ts";
@@ -38,7 +39,7 @@ export type Source =
     };
 
 export interface VerdictStatement {
-  readonly verdict: keyof typeof verdicts;
+  readonly verdict: Exclude<keyof typeof verdicts, "drop">;
   readonly chain?: string;
 }
 
@@ -85,7 +86,7 @@ export type Statement =
   | { readonly translateTo: string }
   | { readonly forwardTo: number }
   | { readonly notrack: true }
-  | { readonly reject: "tcp reset" };
+  | { readonly refuse: "drop" | "tcp reset"; readonly reason?: DropReason };
 
 /** A set or a map that has a name. */
 export interface NamedSet {
@@ -113,11 +114,16 @@ export interface Element {
 }
 
 export const accept: VerdictStatement = { verdict: "accept" };
-export const drop: VerdictStatement = { verdict: "drop" };
+/** Drops the packet, and counts it in the table's `dropCounter`, which the rule creates. */
+export const drop = (reason: DropReason): Statement => ({ refuse: "drop", reason });
+export const dropCounter = (reason: DropReason): string => `dropped_${reason}`;
 /** Hides a packet from connection tracking, in a chain that comes before it. */
 export const notrack: Statement = { notrack: true };
-/** Drops a TCP segment and answers with a reset. */
-export const resetTcp: Statement = { reject: "tcp reset" };
+/** As `drop`, for a TCP segment, which it answers with a reset. */
+export const resetTcp = (reason: DropReason): Statement => ({ refuse: "tcp reset", reason });
+/** These two count nothing. They end weave's own messages to rules; test/drops.test.ts lists the files that may use them. */
+export const discard: Statement = { refuse: "drop" };
+export const answerWithReset: Statement = { refuse: "tcp reset" };
 export const jump = (chain: string): VerdictStatement => ({ verdict: "jump", chain });
 export const goto = (chain: string): VerdictStatement => ({ verdict: "goto", chain });
 

@@ -6,7 +6,7 @@ import { counterObject, endOfInterval, nfta, tableAttribute } from "./attributes
 import { compile, type Family, plain, type RuleContext, verdictOf } from "./compile.ts";
 import { type Data, verdicts, writeData, writeExpression } from "./expressions.ts";
 import { optionsOfHook, optionsOfRule, optionsOfTable } from "./kernel-options.ts";
-import { counter, type Element, type NamedSet, type Rule, type Value } from "./rules.ts";
+import { counter, dropCounter, type Element, type NamedSet, type Rule, type Value } from "./rules.ts";
 import { bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
 import { type Bounds, boundsOf, neighbourOf } from "./values.ts";
 
@@ -170,6 +170,7 @@ export class Transaction {
       fullName,
       anonymous: (key, data, elements) => this.#addAnonymousSet(key, data, elements, fullName),
     };
+    for (const one of rule) if ("refuse" in one && one.reason !== undefined) this.addCounter(dropCounter(one.reason));
     const expressions = compile(rule, context);
     this.#message("rule", "add", chain);
     this.#needs(optionsOfRule(expressions));
@@ -207,6 +208,7 @@ export class Transaction {
     this.#changeElements("delete", set, elements, String);
   }
 
+  /** An existing counter keeps its value. */
   addCounter(name: string): void {
     this.#message("counter", "add", name);
     this.#to.u32(nfta.obj.type, counterObject);

@@ -18,7 +18,7 @@ import { getLink } from "../netlink/link.ts";
 import { describeErrno } from "../netlink/socket.ts";
 import { commit, commitOwned } from "../nftables/kernel.ts";
 import { listTables } from "../nftables/listing.ts";
-import { assign, drop, jump, match, type Rule, transportHas } from "../nftables/rules.ts";
+import { assign, discard, jump, match, type Rule, transportHas } from "../nftables/rules.ts";
 import { Transaction } from "../nftables/transaction.ts";
 import { echoTypes, ethernetFrame, ipPacket, type Packet, protocolNumber, tokenOffset } from "./packet.ts";
 import { type RulePlace, type TraceStep, takeSteps } from "./trace.ts";
@@ -178,7 +178,7 @@ function tracing(family: "inet" | "bridge", table: string, watched: readonly Wat
   to.addChain("discard");
   for (const { rule, isDiscarded } of watched) {
     to.addRule("mark", [...rule, assign("meta nftrace", 1)]);
-    if (isDiscarded) to.addRule("discard", [...rule, drop]);
+    if (isDiscarded) to.addRule("discard", [...rule, discard]);
   }
   const chain = (name: string, hook: HookName, priority: number, target?: string) => {
     to.addChain(name, { type: "filter", hook, priority });

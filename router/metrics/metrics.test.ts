@@ -65,9 +65,7 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
       answeredMs: 500,
       starts: 1,
       macs: 3,
-      spoofed: null,
-      stormed: null,
-      fastPath: { strangers: 4, unconsented: 0 },
+      drops: { no_route: 2 },
       totals: { framesFromTap: 7, dropNoRoute: 2, macsLearned: 5 },
       peers,
     },
@@ -155,10 +153,9 @@ const policyLines = (of: Reading) =>
     .text.split("\n")
     .filter((line) => line.startsWith("weave_policy_"));
 
-test("policies are counted by rule where they select a pod of this host, and what they dropped by side", () => {
+test("policies are counted by rule where they select a pod of this host", () => {
   expect(policyLines(policyReading(2))).toEqual([
     "weave_policy_in_force 1",
-    'weave_policy_dropped_connections_total{side="ingress"} 5',
     'weave_policy_allowed_connections_total{policy="shop/here",rule="ingress 2"} 1',
     'weave_policy_allowed_connections_total{policy="shop/here",rule="ingress 1"} 0',
     "weave_policy_rules_omitted 0",

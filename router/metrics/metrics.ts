@@ -9,9 +9,9 @@
 
 import {
   bothWays,
+  byReason,
   counter,
   dropPrefix,
-  drops,
   gauge,
   type Metric,
   seconds,
@@ -114,30 +114,6 @@ export const metrics: readonly Metric<Reading>[] = [
     ({ status }) => status.datapath.starts,
   ),
   singleGauge("datapath_macs", "Entries in the MAC table.", ({ status }) => status.datapath.macs),
-  singleCounter(
-    "datapath_spoofed_frames_total",
-    "Frames from containers dropped because of a forged source address.",
-    ({ status }) => status.datapath.spoofed,
-  ),
-  singleCounter(
-    "datapath_stormed_frames_total",
-    "Broadcast and multicast frames from containers dropped by the rate limit.",
-    ({ status }) => status.datapath.stormed,
-  ),
-  singleCounter(
-    "flood_filter_dropped_packets_total",
-    "Packets from unknown senders to weave's ports dropped by the flood filter.",
-    ({ status }) => status.datapath.floodFilter.dropped,
-  ),
-  counter(
-    "fast_path_dropped_datagrams_total",
-    "VXLAN datagrams dropped because no fast path is agreed with the sender (stranger) or receiver (unconsented).",
-    ["reason"],
-    ({ status: { datapath } }) => [
-      [datapath.fastPath?.strangers ?? null, { reason: "stranger" }],
-      [datapath.fastPath?.unconsented ?? null, { reason: "unconsented" }],
-    ],
-  ),
   counter(
     "datapath_frames_total",
     "Ethernet frames from containers (out) and to them (in). A frame can be up to 64 KiB.",
@@ -162,8 +138,8 @@ export const metrics: readonly Metric<Reading>[] = [
     ["direction"],
     ({ status: { datapath } }) => bothWays(datapath.totals["bytesIn"], datapath.totals["bytesOut"]),
   ),
-  counter("datapath_dropped_packets_total", "Packets dropped, by reason.", ["reason"], ({ status }) =>
-    drops(status.datapath.totals),
+  counter("datapath_dropped_packets_total", "Packets that weave dropped, by reason.", ["reason"], ({ status }) =>
+    byReason(status.datapath.drops),
   ),
   counter("datapath_events_total", "Other events of the packet thread, by name.", ["event"], ({ status }) =>
     Object.entries(status.datapath.totals)

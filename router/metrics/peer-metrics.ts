@@ -2,7 +2,17 @@
  * The metrics of each peer. Series exist for the `peersMax` peers with the most traffic; one gauge counts the rest.
  */
 import type { DatapathPeerView, StatusView } from "../../api/status.ts";
-import { bothWays, counter, drops, gauge, type Metric, type Sample, seconds, singleGauge } from "../../base/metric.ts";
+import {
+  bothWays,
+  byReason,
+  counter,
+  dropsIn,
+  gauge,
+  type Metric,
+  type Sample,
+  seconds,
+  singleGauge,
+} from "../../base/metric.ts";
 import type { Reading } from "./reading.ts";
 
 export const peersMax = 256;
@@ -102,7 +112,7 @@ export const peerMetrics: readonly Metric<Reading>[] = [
     },
   ),
   peerCounter("peer_dropped_packets_total", "Dropped packets from or to the peer, by reason.", ["reason"], (peer) =>
-    drops(peer.drops),
+    byReason(dropsIn(peer.drops)),
   ),
   singleGauge("peers_omitted", "Peers left out of the weave_peer_* metrics because there are too many.", ({ status }) =>
     Math.max(0, status.datapath.peers.length - peersMax),

@@ -25,9 +25,9 @@ import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, isLoopback } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
+import { dropsIn } from "../../base/metric.ts";
 import type { DatapathPeerStatus, DatapathStatus, FastPathProbes } from "../../datapath/datapath-types.ts";
 import type { FastPathCounters } from "../../datapath/kernel/fast-path-entries.ts";
-import type { PortDrops } from "../../host/spoof.ts";
 import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
 import { duplicateWarnings } from "./duplicate-warnings.ts";
 import { exclusionOf } from "./exclusion.ts";
@@ -55,7 +55,7 @@ export interface ShellFacts
   readonly datapathStarts: number;
   /** The longest time of the last ten minutes that the router was held up. */
   readonly longestStallMs: number;
-  readonly portDrops: PortDrops | undefined;
+  readonly kernelDrops: Readonly<Record<string, number>> | undefined;
   readonly floodFilter: FloodFilterView;
   /** Null without a guard. */
   readonly fastPath: FastPathCounters | null;
@@ -344,10 +344,9 @@ function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key
     answeredMs: agedMs(datapath.process?.answeredMs, sinceStep),
     starts: facts.datapathStarts,
     macs: datapath.macs,
-    spoofed: facts.portDrops?.spoofed ?? null,
+    // The flood filter's count includes its XDP program.
+    drops: { ...dropsIn(datapath.totals), ...facts.kernelDrops, flood: facts.floodFilter.dropped },
     floodFilter: facts.floodFilter,
-    stormed: facts.portDrops?.stormed ?? null,
-    fastPath: facts.fastPath && { strangers: facts.fastPath.strangers, unconsented: facts.fastPath.unconsented },
     suites: datapath.suites,
     cryptoLibrary: datapath.process?.cryptoLibrary ?? null,
     relayKbits: datapath.relayKbits ?? null,

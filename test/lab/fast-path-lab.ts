@@ -103,7 +103,7 @@ export function pathBecomes(lab: MeshLab, path: string, ...pairs: readonly (read
 }
 
 export async function counter(lab: MeshLab, host: string, name: string): Promise<number> {
-  const words = ["-j", "list", "counter", "inet", "weave_fast_path", name];
+  const words = ["-j", "list", "counter", "inet", "weave_fast_path", `dropped_${name}`];
   const { nftables } = JSON.parse((await run("nft", words, { netns: netnsOf(lab, host) })).stdout) as {
     nftables: { counter?: { packets: number } }[];
   };

@@ -175,11 +175,11 @@ describe("a mesh without encryption", () => {
   test("takes no VXLAN from strangers", async () => {
     const device = /^\d+: (\S+)\s+inet 10\.99\./m.exec(await lab.ok("h3", "ip", "-o", "addr"))?.[1] ?? "";
     await lab.ok("h3", "ip", "addr", "replace", "10.99.0.77/16", "dev", device);
-    const before = await counter(lab, "h1", "strangers");
+    const before = await counter(lab, "h1", "stranger");
     await lab.ok("h3", "python3", "-c", vxlanSender("10.99.0.77", addressOf(lab, "h1"), vxlanPort));
-    expect(await counter(lab, "h1", "strangers")).toBe(before + 1);
+    expect(await counter(lab, "h1", "stranger")).toBe(before + 1);
     await until(
-      async () => (await lab.json<DatapathView>("h1", "status", "datapath")).fastPath?.strangers === before + 1,
+      async () => (await lab.json<DatapathView>("h1", "status", "datapath")).drops["stranger"] === before + 1,
       { what: "the status to count the stranger's datagram" },
     );
   });

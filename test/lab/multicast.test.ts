@@ -94,7 +94,7 @@ test("a container cannot send queries, and its forged leave ends no membership",
   const group = "239.1.1.3";
   const stream = startStream(lab, "h1c1", group);
   const listener = await listen(lab, "h2c1", group);
-  const spoofed = async () => (await lab.client("h2").call("GET /v1/status")).datapath.spoofed ?? 0;
+  const spoofed = async () => (await lab.client("h2").call("GET /v1/status")).datapath.drops["spoofed"] ?? 0;
   const before = await spoofed();
   await lab.ok("h2c2", "python3", "-c", forgedQueries, lab.address("h2c2"), group);
   await listener.receives(350);

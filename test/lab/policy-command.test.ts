@@ -81,7 +81,7 @@ test("allowed and denied connections are shown as packets find them, and counted
   expect(policies).toMatch(/^shop\/db +ingress +1 +[1-9]\nshop\/web +ingress +0 +0$/m);
   expect(policies).toMatch(/^refused on this host: 0 connections .*, [1-9]/m);
   expect(status).toMatch(/Policy: in force$/m);
-  expect(metrics).toMatch(/^weave_policy_dropped_connections_total\{side="ingress"\} [1-9]/m);
+  expect(metrics).toMatch(/^weave_datapath_dropped_packets_total\{reason="policy_ingress"\} [1-9]/m);
   expect(metrics).toMatch(/^weave_policy_allowed_connections_total\{policy="shop\/db",rule="ingress 1"\} [1-9]$/m);
 });
 

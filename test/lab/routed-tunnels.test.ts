@@ -60,8 +60,8 @@ const routedBy = (device: string) =>
     { what: `routes by ${device}`, everyMs: 300 },
   );
 
-async function dropped(host: string, counter: "strangers" | "unconsented"): Promise<number> {
-  const listed = await lab.ok(host, "nft", "list", "counter", "inet", "weave_routed", counter);
+async function dropped(host: string, counter: "stranger" | "unconsented"): Promise<number> {
+  const listed = await lab.ok(host, "nft", "list", "counter", "inet", "weave_routed", `dropped_${counter}`);
   return Number(/packets (\d+)/.exec(listed)?.[1]);
 }
 
@@ -125,17 +125,17 @@ describe.each(tunnels)("%s", (tunnel) => {
 
   test("accepts packets from the peer, and not from strangers or containers", async () => {
     const [peer, before] = [addressOf(lab, "h1"), await echoRequestsOf(lab, "h2c1")];
-    const isDropped = async (host: string, counter: "strangers" | "unconsented", send: () => Promise<void>) => {
+    const isDropped = async (host: string, counter: "stranger" | "unconsented", send: () => Promise<void>) => {
       const count = await dropped(host, counter);
       await send();
       await until(async () => (await dropped(host, counter)) > count, { what: `${host} to drop the packet` });
     };
-    await isDropped("h2", "strangers", () => forge(tunnel, routerNetns(lab), routerAddress));
+    await isDropped("h2", "stranger", () => forge(tunnel, routerNetns(lab), routerAddress));
     // A container that may use any source address could send this one by a plain route.
     const [, inRange = ""] =
       /inet ([0-9.]+)/.exec(await lab.ok("h2", "ip", "-4", "address", "show", "weave-tap")) ?? [];
     await ipBatch([`route add ${inRange} via ${addressOf(lab, "h2")}`], routerNetns(lab));
-    await isDropped("h2", "strangers", () => forge(tunnel, routerNetns(lab), peer, inRange));
+    await isDropped("h2", "stranger", () => forge(tunnel, routerNetns(lab), peer, inRange));
     await ipBatch([`route del ${inRange}`], routerNetns(lab));
     const ownContainer = `/run/netns/${lab.containers()[0]?.netns}`;
     await lab.ok(
@@ -153,7 +153,7 @@ describe.each(tunnels)("%s", (tunnel) => {
     await isDropped("h1", "unconsented", () => forge(tunnel, ownContainer, lab.address("h1c1")));
     {
       await using beside = await otherContainer("h2");
-      await isDropped("h2", "strangers", () => forge(tunnel, beside.path, peer));
+      await isDropped("h2", "stranger", () => forge(tunnel, beside.path, peer));
     }
     await using translated = await otherContainer("h1");
     const masquerade = "chain out { type nat hook postrouting priority 100; ip saddr 172.17.0.2 masquerade; }";

@@ -101,7 +101,7 @@ describe("a mesh that routes, without encryption", () => {
     await lab.ok("h1c1", "ip", "route", "add", underlay, "via", linkLocalAddress, "dev", containerInterface, "onlink");
     for (const address of [hostAddress, underlay])
       expect([address, (await lab.exec("h1c1", "ping", "-c1", "-W1", address)).status]).toEqual([address, 1]);
-    expect(await lab.ok("h1", "nft", "list", "counter", "inet", "weave_routed", "unconsented")).toMatch(
+    expect(await lab.ok("h1", "nft", "list", "counter", "inet", "weave_routed", "dropped_unconsented")).toMatch(
       /packets [1-9]/,
     );
 
@@ -190,7 +190,7 @@ describe("a mesh that routes, with encryption", () => {
     const route = ["route", "replace", `${lab.address("h2c1")}/32`, "via", addressOf(lab, "h2"), "dev", "eth0"];
     await run("ip", route, { netns });
     expect(await pings(lab, "h1c1", "h2c1")).toBe(false);
-    const { stdout } = await run("nft", ["list", "counter", "inet", "weave_routed", "unconsented"], { netns });
+    const { stdout } = await run("nft", ["list", "counter", "inet", "weave_routed", "dropped_unconsented"], { netns });
     expect(stdout).toMatch(/packets [1-9]/);
     await run("ip", ["route", "del", `${lab.address("h2c1")}/32`], { netns });
     expect(await pings(lab, "h1c1", "h2c1")).toBe(true);

@@ -33,8 +33,13 @@ function walk(rules: Whole, probe: Probe, name: string, depth: number): "accept"
 }
 
 /** Undefined where a statement does not match, or none decides. */
-function verdictOf(rules: Whole, probe: Probe, rule: Rule): VerdictStatement | undefined {
+function verdictOf(
+  rules: Whole,
+  probe: Probe,
+  rule: Rule,
+): { readonly verdict: string; readonly chain?: string } | undefined {
   for (const statement of rule) {
+    if ("refuse" in statement) return { verdict: statement.refuse };
     if ("verdict" in statement) return statement;
     if ("decide" in statement) return decision(rules, probe, statement);
     if ("match" in statement) {

@@ -16,7 +16,7 @@ import { commit } from "../../host/nftables/kernel.ts";
 import {
   accept,
   assign,
-  drop,
+  discard,
   masquerade,
   match,
   type Rule,
@@ -148,6 +148,6 @@ const peculiarities: Readonly<Partial<Record<NatKind, Peculiarity>>> = {
   "symmetric-sequential": {
     source: [[...isOutbound, masquerade({ port: { select: { sequence: sequence.length }, map: sequence } })]],
   },
-  "udp-blocked": { passing: [[...isOutbound, drop]] },
+  "udp-blocked": { passing: [[...isOutbound, discard]] },
   "no-firewall": { own: [[accept]] },
 };

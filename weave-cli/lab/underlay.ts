@@ -12,7 +12,7 @@ import { deleteLink } from "../../host/netlink/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listElements } from "../../host/nftables/listing.ts";
-import { counter, drop, match, type NamedSet, set } from "../../host/nftables/rules.ts";
+import { counter, discard, match, type NamedSet, set } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";
 import { hasIpv6, readSysctl, writeSysctls } from "../../host/sysctl.ts";
@@ -50,10 +50,10 @@ function switchRules(): Transaction {
   for (const one of [pairSet("apart"), pairSet("cut"), left4, left6]) to.addSet(one);
   to.addChain("passing", { type: "filter", hook: "forward", priority: 0 });
   to.replaceRules("passing", [
-    [match(["iifname", "oifname"], "==", set("apart")), counter, drop],
-    [match(["iifname", "oifname"], "==", set("cut")), counter, drop],
-    [match("ip daddr", "==", set("left4")), counter, drop],
-    [match("ip6 daddr", "==", set("left6")), counter, drop],
+    [match(["iifname", "oifname"], "==", set("apart")), counter, discard],
+    [match(["iifname", "oifname"], "==", set("cut")), counter, discard],
+    [match("ip daddr", "==", set("left4")), counter, discard],
+    [match("ip6 daddr", "==", set("left6")), counter, discard],
   ]);
   return to;
 }

@@ -9,17 +9,7 @@
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { linkLocalAddress } from "../../../host/bridge.ts";
 import { anyBridge, clientDevice, wayOutBridge } from "../../../host/network-devices.ts";
-import {
-  accept,
-  counterNamed,
-  drop,
-  goto,
-  jump,
-  limitPerSecond,
-  log,
-  match,
-  set,
-} from "../../../host/nftables/rules.ts";
+import { accept, drop, goto, jump, limitPerSecond, log, match, set } from "../../../host/nftables/rules.ts";
 import type { Hook } from "../../../host/nftables/transaction.ts";
 import { addressOf, version } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
@@ -90,7 +80,7 @@ const resolverQuestions: Chain = ipFamilies.map((family) => [
 export function frameOf(isLogging: boolean, judgesHost: boolean): RuleGroup {
   const denied = (direction: Direction): readonly [string, Chain] => {
     const sample = [limitPerSecond({ packets: 20, burst: 40 }), log(direction, dropGroup, 128)];
-    return [`denied_${direction}`, [...(isLogging ? [sample] : []), [counterNamed(`denied_${direction}`), drop]]];
+    return [`denied_${direction}`, [...(isLogging ? [sample] : []), [drop(`policy_${direction}`)]]];
   };
   const subjects = (direction: Direction, subject: "client" | "server"): readonly [string, Chain] => [
     direction,
@@ -127,19 +117,19 @@ export function frameOf(isLogging: boolean, judgesHost: boolean): RuleGroup {
     [
       "outside",
       [
-        [match("ip saddr", "==", set("ingress_subjects4")), ...unlessWayOut("ip saddr"), drop],
-        [match("ip6 saddr", "==", set("ingress_subjects6")), ...unlessWayOut("ip6 saddr"), drop],
+        [match("ip saddr", "==", set("ingress_subjects4")), ...unlessWayOut("ip saddr"), drop("forged_source")],
+        [match("ip6 saddr", "==", set("ingress_subjects6")), ...unlessWayOut("ip6 saddr"), drop("forged_source")],
         [
           match("oifname", "!=", anyBridge),
           match("ip daddr", "==", set("egress_subjects4")),
           ...unlessWayOut("ip daddr"),
-          drop,
+          drop("forged_source"),
         ],
         [
           match("oifname", "!=", anyBridge),
           match("ip6 daddr", "==", set("egress_subjects6")),
           ...unlessWayOut("ip6 daddr"),
-          drop,
+          drop("forged_source"),
         ],
       ],
     ],
@@ -160,7 +150,7 @@ export function frameOf(isLogging: boolean, judgesHost: boolean): RuleGroup {
     denied("egress"),
     denied("ingress"),
   ];
-  return { counters: ["denied_egress", "denied_ingress"], chains };
+  return { chains };
 }
 
 /** Judges connections to a Kubernetes node itself. `senders`: the addresses of pods that have a Deny rule for egress. */

@@ -1,0 +1,75 @@
+/** The packets that the kernel dropped for weave, by reason: in rules, in the gate's programs, and in the queues of TAP devices. */
+
+import { type DropReason, dropReasons } from "../base/drop-reasons.ts";
+import { carryOutAttach } from "./attach-program.ts";
+import { isOwnTable } from "./kernel/watch.ts";
+import { listLinks } from "./netlink/link.ts";
+import { attributesOf, dump, struct } from "./netlink/rtnetlink.ts";
+import { isOverlayDevice } from "./network-devices.ts";
+import { listAllCounters } from "./nftables/listing.ts";
+import { dropCounter } from "./nftables/rules.ts";
+import { readText } from "./text-file.ts";
+import { oneAtATime } from "./turns.ts";
+
+/** One of the kernel's counters. `source` tells apart those of one reason. */
+type Counted = readonly [reason: DropReason, source: string, packets: number];
+type Totals = Readonly<Record<DropReason, number>>;
+
+const reasons = Object.keys(dropReasons) as readonly DropReason[];
+/** In the order of `Drop` in native/drop_counts.h. */
+const reasonsOfPrograms = ["local_only", "rules_missing", "checksum_offload"] as const;
+
+export class DropCounts {
+  readonly #totals = Object.fromEntries(reasons.map((reason) => [reason, 0])) as Record<DropReason, number>;
+  #before = new Map<string, number>();
+  readonly #inTurn = oneAtATime();
+
+  /**
+   * The totals never fall, although the kernel's counters end with their table or device.
+   * @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED, HOST_COMMAND_FAILED
+   */
+  read(): Promise<Totals> {
+    return this.#inTurn(() => this.#read());
+  }
+
+  async #read(): Promise<Totals> {
+    const present = new Map<string, number>();
+    for (const [reason, source, packets] of (await Promise.all([ofRules(), ofPrograms(), ofTapQueues()])).flat()) {
+      const before = this.#before.get(`${reason} ${source}`) ?? 0;
+      this.#totals[reason] += packets < before ? packets : packets - before;
+      present.set(`${reason} ${source}`, packets);
+    }
+    this.#before = present;
+    return { ...this.#totals };
+  }
+}
+
+async function ofRules(): Promise<readonly Counted[]> {
+  const byCounter = new Map(reasons.map((reason) => [dropCounter(reason), reason]));
+  return (await listAllCounters()).flatMap(({ table, name, packets }): readonly Counted[] => {
+    const reason = byCounter.get(name);
+    return reason !== undefined && isOwnTable(table.name) ? [[reason, `${table.family} ${table.name}`, packets]] : [];
+  });
+}
+
+async function ofPrograms(): Promise<readonly Counted[]> {
+  const counts = (await carryOutAttach(["drops"], undefined)).split(" ");
+  return reasonsOfPrograms.map((reason, at) => [reason, "programs", Number(counts[at])]);
+}
+
+/** A frame passes the device's queueing discipline, and then waits in the device's own queue. Either may be full. */
+async function ofTapQueues(): Promise<readonly Counted[]> {
+  const [RTM_GETQDISC, TC_H_ROOT, TCA_STATS, tcmsgBytes] = [38, 0xffff_ffff, 3, 20];
+  const disciplines = await dump({ what: "read the queues", type: RTM_GETQDISC, header: struct(tcmsgBytes, []) });
+  const devices = readText("/proc/self/net/dev")?.split("\n") ?? [];
+  const taps = (await listLinks("tun")).filter(({ name }) => isOverlayDevice(name));
+  return taps.flatMap(({ name, index }): readonly Counted[] => {
+    const root = disciplines.find(({ body }) => body.readUInt32LE(4) === index && body.readUInt32LE(12) === TC_H_ROOT);
+    const inDiscipline = root && attributesOf(root, tcmsgBytes).bytes(TCA_STATS)?.readUInt32LE(12);
+    const inDevice = devices.map((line) => line.trim().split(/[\s:]+/)).find(([one]) => one === name)?.[12];
+    return [
+      ["tap_queue", `discipline ${index}`, inDiscipline ?? 0],
+      ["tap_queue", `device ${index}`, Number(inDevice ?? 0)],
+    ];
+  });
+}

@@ -1,0 +1,26 @@
+/** The product has few ways to drop a packet without counting it, and each may be used only where it is listed here. */
+import { execFileSync } from "node:child_process";
+import { expect, test } from "vitest";
+
+const product = ["*.ts", "*.c", "*.cc", "*.h", ":!*.test.ts", ":!test", ":!*/testing/*", ":!weave-cli/lab"];
+
+test.each([
+  [
+    // They end weave's own messages: switches of the fast path, heartbeats, hellos and probes.
+    "\\b(discard|answerWithReset)\\s*[],]",
+    [
+      "datapath/kernel/fast-path-rules.ts",
+      "features/dns/sandbox.ts",
+      "features/lan/lan-rules.ts",
+      "features/subnet-routes/route-guard.ts",
+      "host/probe/probe.ts",
+    ],
+  ],
+  ['(refuse|policy): "(drop|tcp reset)"', ["host/nftables/rules.ts"]],
+  ["\\bTC_ACT_SHOT\\b", ["host/native/drop_counts.h"]],
+  // It has a counter of its own.
+  ["\\bXDP_DROP\\b", ["host/native/flood-filter.bpf.c"]],
+])("%s", (pattern, files) => {
+  const found = execFileSync("git", ["grep", "--untracked", "-lE", pattern, "--", ...product], { encoding: "utf8" });
+  expect(found.trim().split("\n")).toEqual(files);
+});
