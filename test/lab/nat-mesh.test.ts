@@ -1,7 +1,7 @@
 /**
  * Meshes across NATs of every kind, with one public host that may die: every two containers reach each other, directly
  * within 5 s where the two NATs let them, and a host that moves stays connected. A sample; with WEAVE_TEST_FULL=1 every
- * kind with every kind, and a table of the ways and times (docs/reference/network.md has one).
+ * kind with every kind, and a table of the ways and times.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
