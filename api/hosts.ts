@@ -1,12 +1,11 @@
 /** The hosts of the mesh as users see them: the table of `weave status`, and `weave ps --all`. */
 import * as v from "valibot";
-import { MapContainerView } from "./mesh-map.ts";
+import { ListedHostView, MapContainerView } from "./mesh-map.ts";
 import { about, integer, type Json } from "./schema.ts";
 
 export type HostView = Json<typeof HostView>;
 export const HostView = v.object({
-  id: v.string(),
-  name: v.string(),
+  ...ListedHostView.entries,
   path: about(
     v.picklist(["self", "direct", "relayed", "tcp", "idle", "unreachable", "down"]),
     "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs, but no packets arrive; down: nothing answers.",
@@ -27,8 +26,6 @@ export const HostView = v.object({
 
 export type HostContainersView = Json<typeof HostContainersView>;
 export const HostContainersView = v.object({
-  id: v.string(),
-  name: v.string(),
-  connected: about(v.boolean(), "False: the containers are those that the host published last."),
-  containers: v.array(MapContainerView),
+  ...ListedHostView.entries,
+  containers: about(v.array(MapContainerView), "Of a host that is down: those that it published last."),
 });

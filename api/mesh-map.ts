@@ -22,6 +22,23 @@ export const MapContainerView = v.object({
   addresses: texts,
   networks: about(texts, "The names of its networks."),
   names: about(texts, "In the mesh's DNS."),
+  health: about(
+    v.picklist(["ok", "unhealthy", "cut-off", "address-lost", "unknown"]),
+    "unhealthy: its health check fails or has not passed yet; cut-off: its host drops its packets; address-lost: another host owns one of its addresses; unknown: its host is down.",
+  ),
+  bytesIn: about(v.nullable(integer), "Received on the mesh since it was attached. Null: its host did not report it."),
+  bytesOut: v.nullable(integer),
+});
+
+/** The fields that all lists of hosts have. */
+export const ListedHostView = v.object({
+  id: v.string(),
+  name: v.string(),
+  downSince: about(
+    v.nullable(integer),
+    "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does.",
+  ),
+  ephemeral: v.boolean(),
 });
 
 export type MapPathView = Json<typeof MapPathView>;
@@ -39,8 +56,7 @@ export const MapPathView = v.object({
 
 export type MapHostView = Json<typeof MapHostView>;
 export const MapHostView = v.object({
-  id: v.string(),
-  name: v.string(),
+  ...ListedHostView.entries,
   state: about(
     v.picklist(["self", "reachable", "stale", "away"]),
     "stale: its router does not answer, its datapath does.",

@@ -594,6 +594,11 @@ paths:
                   properties:
                     id: {type: string}
                     name: {type: string}
+                    downSince:
+                      anyOf: [{type: integer}, {type: "null"}]
+                      description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it
+                        does."
+                    ephemeral: {type: boolean}
                     path:
                       enum: [self, direct, relayed, tcp, idle, unreachable, down]
                       type: string
@@ -623,13 +628,29 @@ paths:
                           description: The ids of the first 16.
                       required: [count, pairs]
                       description: The pairs of other hosts that lose each other if this host fails. At most 8 hosts have some.
-                  required: [id, name, path, via, encrypted, rttMicros, connected, address, exposed, ready, containers, dependents]
+                  required:
+                    [
+                      id,
+                      name,
+                      downSince,
+                      ephemeral,
+                      path,
+                      via,
+                      encrypted,
+                      rttMicros,
+                      connected,
+                      address,
+                      exposed,
+                      ready,
+                      containers,
+                      dependents
+                    ]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/hosts/containers:
     get:
-      summary: List the containers of all hosts
+      summary: List the containers of all hosts. Asks the hosts for their traffic, for up to 2 s
       responses:
         "200":
           description: Success
@@ -642,9 +663,16 @@ paths:
                   properties:
                     id: {type: string}
                     name: {type: string}
-                    connected: {type: boolean, description: "False: the containers are those that the host published last."}
-                    containers: {type: array, items: {$ref: "#/components/schemas/MapContainerView"}}
-                  required: [id, name, connected, containers]
+                    downSince:
+                      anyOf: [{type: integer}, {type: "null"}]
+                      description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it
+                        does."
+                    ephemeral: {type: boolean}
+                    containers:
+                      type: array
+                      items: {$ref: "#/components/schemas/MapContainerView"}
+                      description: "Of a host that is down: those that it published last."
+                  required: [id, name, downSince, ephemeral, containers]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -2295,6 +2323,16 @@ components:
           otherMeshes,
           owners
         ]
+    ListedHostView:
+      type: object
+      properties:
+        id: {type: string}
+        name: {type: string}
+        downSince:
+          anyOf: [{type: integer}, {type: "null"}]
+          description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does."
+        ephemeral: {type: boolean}
+      required: [id, name, downSince, ephemeral]
     MapContainerView:
       type: object
       properties:
@@ -2303,12 +2341,25 @@ components:
         addresses: {type: array, items: {type: string}}
         networks: {type: array, items: {type: string}, description: The names of its networks.}
         names: {type: array, items: {type: string}, description: In the mesh's DNS.}
-      required: [id, name, addresses, networks, names]
+        health:
+          enum: [ok, unhealthy, cut-off, address-lost, unknown]
+          type: string
+          description: "unhealthy: its health check fails or has not passed yet; cut-off: its host drops its packets;
+            address-lost: another host owns one of its addresses; unknown: its host is down."
+        bytesIn:
+          anyOf: [{type: integer}, {type: "null"}]
+          description: "Received on the mesh since it was attached. Null: its host did not report it."
+        bytesOut: {anyOf: [{type: integer}, {type: "null"}]}
+      required: [id, name, addresses, networks, names, health, bytesIn, bytesOut]
     MapHostView:
       type: object
       properties:
         id: {type: string}
         name: {type: string}
+        downSince:
+          anyOf: [{type: integer}, {type: "null"}]
+          description: "When this host found that it does not reach the other's router, in milliseconds since 1970. Null: it does."
+        ephemeral: {type: boolean}
         state:
           enum: [self, reachable, stale, away]
           type: string
@@ -2344,6 +2395,8 @@ components:
         [
           id,
           name,
+          downSince,
+          ephemeral,
           state,
           underlay,
           describedMs,

@@ -262,7 +262,7 @@ export const routes = {
     answer: v.array(HostView),
   },
   "GET /v1/hosts/containers": {
-    summary: "List the containers of all hosts",
+    summary: "List the containers of all hosts. Asks the hosts for their traffic, for up to 2 s",
     answer: v.array(HostContainersView),
   },
   "GET /v1/map": {

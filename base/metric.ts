@@ -2,21 +2,19 @@
  * Metrics for Prometheus: a name, kind, help and labels, and how to read the samples from a snapshot. Names begin with `weave_`,
  * units are base units (seconds, bytes), and counters end in `_total`.
  */
-import type { Distribution } from "./histogram.ts";
 
 type Labels = Readonly<Record<string, string>>;
 export type Sample = readonly [value: number | null, labels?: Labels];
-type SampledDistribution = readonly [value: Distribution, labels?: Labels];
 
 /** `Reading` is the part of the snapshot that the metric needs. */
 export interface Metric<Reading> {
   readonly name: string;
-  readonly kind: "gauge" | "counter" | "histogram";
+  readonly kind: "gauge" | "counter";
   /** One line, without a backslash. */
   readonly help: string;
   readonly labels: readonly string[];
   /** Samples without a value are left out. */
-  readonly read: (reading: Reading) => readonly (Sample | SampledDistribution)[];
+  readonly read: (reading: Reading) => readonly Sample[];
 }
 
 type Read<Reading> = (reading: Reading) => readonly Sample[];
@@ -37,15 +35,6 @@ export function counter<Reading>(
   read: Read<Reading>,
 ): Metric<Reading> {
   return { name: `weave_${name}`, kind: "counter", help, labels, read };
-}
-
-export function histogram<Reading>(
-  name: string,
-  help: string,
-  labels: readonly string[],
-  read: (reading: Reading) => readonly SampledDistribution[],
-): Metric<Reading> {
-  return { name: `weave_${name}`, kind: "histogram", help, labels, read };
 }
 
 /** Metrics that read their samples from `reading`. */

@@ -201,24 +201,6 @@ describe("anti-entropy", () => {
     expect(outputs).toEqual([{ kind: "send", to: keyOfIndex(1), bytes: nothing }]);
     expect(gossip.status().pairs).toMatchObject([{ lagMs: 0, mismatches: 0 }]);
   });
-
-  it("times how long a neighbour differed, from when it was seen to until it is the same again", () => {
-    const set = new ToySet();
-    set.add("a");
-    const gossip = aloneWith(set);
-    const other = { kind: "summary", channels: [{ channel: "set", hash: "00".repeat(8) }], answer: false } as const;
-    const same = { kind: "digest", channel: "set", digest: set.digest(), round: 1 } as const;
-    for (const [now, exchange] of [
-      [1_000, same],
-      [2_000, other],
-      [3_000, other],
-      [4_500, same],
-      [9_000, same],
-    ] as const)
-      gossip.step(now, { kind: "received", from: keyOfIndex(1), bytes: encodeExchange(exchange) });
-    const channel = gossip.status().channels.find(({ channel: name }) => name === "set");
-    expect(channel?.lag).toMatchObject({ count: 1, sum: 2.5 });
-  });
 });
 
 describe("a slow neighbour", () => {

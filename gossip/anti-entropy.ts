@@ -143,7 +143,7 @@ export class AntiEntropy {
       ours.push({ channel: name, hash: channel.hash() });
       const pair = neighbour.pair(name);
       if (channel.hash() === hash) {
-        agreed(now, pair, channel);
+        agreed(now, pair);
         neighbour.dirty.delete(name);
       } else {
         pair.mismatches++;
@@ -170,7 +170,7 @@ export class AntiEntropy {
     }
     neighbour.dirty.clear();
     neighbour.agreement = { hash: theirs.hash, at: now };
-    for (const channel of this.#channels.values()) agreed(now, neighbour.pair(channel.name), channel);
+    for (const channel of this.#channels.values()) agreed(now, neighbour.pair(channel.name));
     if (!isAnswer) this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels: [theirs], answer: true });
   }
 
@@ -182,7 +182,7 @@ export class AntiEntropy {
     }
     if (!this.#mayQuestion(now, neighbour)) return;
     if (bytesEqual(digest, firstQuestion(channel)) || bytesEqual(digest, channel.state.digest())) {
-      agreed(now, neighbour.pair(name), channel);
+      agreed(now, neighbour.pair(name));
       this.#relay.sender.sendExchange(neighbour, { kind: "difference", channel: name, payload: undefined, last: true });
       return;
     }
@@ -356,8 +356,7 @@ export class AntiEntropy {
   }
 }
 
-function agreed(now: Millis, pair: Pair, { lag }: StateChannel): void {
-  if (pair.differsSince !== undefined) lag.observe((now - pair.differsSince) / 1_000);
+function agreed(now: Millis, pair: Pair): void {
   pair.agreedAt = now;
   pair.differsSince = undefined;
 }

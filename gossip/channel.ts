@@ -5,7 +5,6 @@
  * At most `asksMax` neighbours are asked at a time, so that a newcomer with a hundred neighbours is not sent the whole
  * state a hundred times: once the first answers are merged the others agree.
  */
-import { Histogram } from "../base/histogram.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import { digestHash } from "./digest-hash.ts";
@@ -14,9 +13,6 @@ import type { ChannelState, GossipChannelStatus } from "./gossip-types.ts";
 export const asksMax = 3;
 /** A neighbour that has not answered a digest by then no longer counts as asked. */
 export const askTimeoutMs: Millis = 2_000;
-
-/** Seconds: from one exchange more to a cut that lasted. */
-const lagBounds = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300];
 
 /** A channel whose state merges. */
 export interface StateChannel extends Channel {
@@ -30,8 +26,6 @@ export class Channel {
   broadcastsDelivered = 0;
   exchangesDelivered = 0;
   repeats = 0;
-  /** How long digests differed, with each neighbour each time; seconds. */
-  readonly lag = new Histogram(lagBounds);
   /** When the last broadcast was delivered. */
   broadcastAt: Millis = Number.NEGATIVE_INFINITY;
   /** A neighbour has answered one of our digests, so the initial transfer is over. */
@@ -70,15 +64,7 @@ export class Channel {
   status(): GossipChannelStatus {
     const { published, broadcastsDelivered, exchangesDelivered, repeats } = this;
     const digestBytes = this.state?.digest().length ?? 0;
-    return {
-      channel: this.name,
-      published,
-      broadcastsDelivered,
-      exchangesDelivered,
-      repeats,
-      digestBytes,
-      lag: this.state && this.lag.read(),
-    };
+    return { channel: this.name, published, broadcastsDelivered, exchangesDelivered, repeats, digestBytes };
   }
 }
 

@@ -2,7 +2,6 @@
  * Inputs and outputs of gossip. Gossip moves opaque payloads on named channels: deltas by broadcast tree, payloads to
  * one peer by unicast, and differences by anti-entropy. It knows no socket: `send` goes to a neighbour.
  */
-import type { Distribution } from "../base/histogram.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
@@ -128,11 +127,6 @@ export interface GossipChannelStatus {
   /** Duplicate broadcasts, which were dropped. */
   readonly repeats: number;
   readonly digestBytes: number;
-  /**
-   * In seconds, from when a neighbour's digest was seen to differ from ours until it was seen to be the same again; undefined
-   * for a channel without a state.
-   */
-  readonly lag: Distribution | undefined;
 }
 
 export interface GossipNeighbourStatus {

@@ -87,17 +87,30 @@ export function isRuntimeId(id: string): boolean {
   return id.length === 64 && /^[0-9a-f]+$/.test(id);
 }
 
-/** Packets that passed containers' interfaces, both ways, since these were made; a super-frame is one. */
+/** Since the port was made, as its container sees it. A super-frame is one packet. */
+export interface PortCounts {
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  /** Both ways. */
+  readonly packets: number;
+}
+
+/** By the names of the ports. */
+export function readPortCounts(): ReadonlyMap<string, PortCounts> {
+  const ports = new Map<string, PortCounts>();
+  for (const line of readFileSync("/proc/self/net/dev", "utf8").split("\n")) {
+    const [name = "", ...columns] = line.trim().split(/[:\s]+/);
+    const count = (column: number) => Number(columns[column]);
+    // The port receives what the container sends.
+    if (name.startsWith(namePrefix))
+      ports.set(name, { bytesOut: count(0), bytesIn: count(8), packets: count(1) + count(9) });
+  }
+  return ports;
+}
+
+/** Packets that passed containers' interfaces, both ways, since these were made. */
 export function countAttachedPackets(): number {
-  const lines = readFileSync("/proc/self/net/dev", "utf8").split("\n");
-  const ours = lines.filter((line) => line.trimStart().startsWith(namePrefix));
-  return ours.reduce((sum, line) => {
-    const counts = line
-      .slice(line.indexOf(":") + 1)
-      .trim()
-      .split(/\s+/);
-    return sum + Number(counts[1]) + Number(counts[9]);
-  }, 0);
+  return [...readPortCounts().values()].reduce((sum, { packets }) => sum + packets, 0);
 }
 
 /** Whether any container of this host is attached, according to the kernel. */

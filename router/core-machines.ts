@@ -120,7 +120,16 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     },
     identity,
   );
-  const survey = new Survey({ crypto, random, roundTripMs, isAdmin: (host) => members.isAdmin(host) }, identity);
+  const survey = new Survey(
+    {
+      crypto,
+      random,
+      roundTripMs,
+      isAdmin: (host) => members.isAdmin(host),
+      isConfined: (host) => members.termsOf(host).networks !== undefined,
+    },
+    identity,
+  );
   const gossip = new Gossip(
     {
       crypto,

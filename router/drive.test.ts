@@ -15,7 +15,6 @@ function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
   const driver = new Drive<number>(core, {
     now: () => performance.now(),
     persist: (writes) => done.push(["persist", ...writes.map(({ key }) => key)].join(" ")),
-    allocated: () => {},
     took: () => {},
     crash: (error, last) => done.push(`broken ${(error as Error).message} ${last.length}`),
   });

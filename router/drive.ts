@@ -31,8 +31,6 @@ export interface DriveDeps {
   now(): Millis;
   /** Durable when it returns. An exception ends the router: nothing may leave that is not durable. */
   persist(writes: PersistOutput["writes"]): void;
-  /** How long a caller waited for an address of the mesh, until it was durable. */
-  allocated(ms: Millis): void;
   /** How long a step and its outputs blocked the process. */
   took(ms: Millis): void;
   /** A step threw, or a write did not become durable. Does not return to the caller's work. */
@@ -115,7 +113,6 @@ export class Drive<Status> {
       );
     }
     const request = this.#nextRequest++;
-    const askedAt = this.#deps.now();
     return new Promise<Granted>((resolve, reject) => {
       const giveUp = (error: Error) => {
         const isAnswered = this.#held.some((output) => output.kind === "reply" && output.request === request);
@@ -135,7 +132,6 @@ export class Drive<Status> {
       this.#waiting.set(request, {
         resolve: (reply) => {
           settled();
-          if (body.kind === "allocate") this.#deps.allocated(this.#deps.now() - askedAt);
           resolve(reply);
         },
         reject: (error) => {

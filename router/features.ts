@@ -2,6 +2,7 @@
 
 import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
+import { cached } from "../base/cached.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { podmanFeature } from "../cni/netavark/feature.ts";
 import { Containers } from "../features/containers/containers.ts";
@@ -32,17 +33,21 @@ import { policyFeature } from "../features/policy/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { missingProtections } from "../host/protections.ts";
+import { readRefusedSenders } from "../host/spoof.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { restAfterWork } from "./heap.ts";
 import { hostNameFeature } from "./host-name.ts";
 import { ownTrafficFeature } from "./own-traffic.ts";
+import { containerReport } from "./status/container-report.ts";
 import { flowEnds } from "./status/directory-view.ts";
+import { Overview } from "./status/overview.ts";
 import { bridgeTrouble, readiness } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
 export type Features = ReturnType<typeof featuresOf>;
 
 const IPPROTO_TCP = 6;
+const refusedFreshMs = 1_000;
 
 /** Returns the list, and the features that the router's own handlers read. */
 export function featuresOf(
@@ -101,6 +106,10 @@ export function featuresOf(
     [client, server].every((one) => directory.at(one)?.kind === "host");
   const flows = new HostFlows({ ...context, known, isProbe }, config.countFlows);
   const refusedSenders = new RefusedSenders({ ...context, table });
+  const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
+  const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
+  const ownReport = async () => containerReport(table.all(), await refusals());
+  const overview = new Overview({ ...context, status, directory, networks });
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.
   const list: readonly Feature[] = [
@@ -133,6 +142,7 @@ export function featuresOf(
     docker,
     new HostMulticast({ ...context, networks }),
     refusedSenders,
+    overview,
     {
       name: "containers' API",
       handlers: containersHandlers({ ...context, containers, exposure, record, dns: names }),
@@ -140,5 +150,19 @@ export function featuresOf(
     cniFeature(overlay),
     podmanFeature(context, { overlay, domain: names.servedDomain() }),
   ];
-  return { list, networks, policy, containers, table, directory, names, docker, flows, refusedSenders, ready };
+  return {
+    list,
+    networks,
+    policy,
+    containers,
+    directory,
+    names,
+    docker,
+    flows,
+
+    refusals,
+    ownReport,
+    overview,
+    ready,
+  };
 }

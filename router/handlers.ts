@@ -13,7 +13,6 @@ import { keyBytes } from "../base/host-id.ts";
 import { realCrypto } from "../crypto/primitives.ts";
 import type { FastPathCounters } from "../datapath/kernel/fast-path-entries.ts";
 import { gatewayAddressIn, hostAddressIn, isHostExposed } from "../features/containers/owners.ts";
-import type { Refusal } from "../features/containers/refused-senders.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import type { HostAddresses } from "../features/host-addresses/feature.ts";
 import { flowsMax } from "../gossip/survey/description.ts";
@@ -21,7 +20,6 @@ import type { SurveyStatus } from "../gossip/survey/survey-types.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { DropCounts } from "../host/drop-counts.ts";
 import { missingProtections } from "../host/protections.ts";
-import { readRefusedSenders } from "../host/spoof.ts";
 import { membersHandlers } from "../mesh/members/handlers.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { checkTarget } from "./config/config.ts";
@@ -35,7 +33,7 @@ import type { SelfFacts } from "./map/self-description.ts";
 import { assertOutsideOverlay } from "./own-traffic.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 import type { Ends } from "./shutdown.ts";
-import { containersByHost, flowEnds } from "./status/directory-view.ts";
+import { flowEnds } from "./status/directory-view.ts";
 import { explainView } from "./status/explain-view.ts";
 import { lostRingText } from "./status/ipam-text.ts";
 import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
@@ -74,12 +72,10 @@ interface HandlersParts {
 /** The handlers of the router and of all features. */
 export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const { config, log, drive, context, list, ends } = parts;
-  const { containers, directory, names, networks, policy, refusedSenders, ready } = parts.features;
+  const { containers, names, networks, policy, refusals, overview, ready } = parts.features;
   const now = () => context.clock.now();
   const dropCounts = new DropCounts();
   const kernelDrops = cached(dropsFreshMs, now, () => dropCounts.read());
-  const refused = cached(dropsFreshMs, now, readRefusedSenders);
-  const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const status = async (): Promise<StatusView> =>
     statusView(drive.status(), {
       now: now(),
@@ -104,7 +100,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
     checkTarget(target);
     await assertOutsideOverlay(context, target);
   };
-  const map = meshMapOf(parts, status, refusals);
+  const map = meshMapOf(parts, status);
   drive.on("describe", () => void map.describe());
   return {
     "GET /v1/version": () => {
@@ -160,7 +156,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       now,
       survey: () => parts.survey(),
       describeSelf: () => map.describeSelf(),
-      containers: () => containersByHost(directory, networks),
+      overview,
     }),
     "GET /v1/map": () => map.view(),
     "GET /v1/events": () => (take) => log.subscribe(take),
@@ -194,11 +190,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   };
 }
 
-function meshMapOf(
-  parts: HandlersParts,
-  status: () => Promise<StatusView>,
-  refusals: () => Promise<readonly Refusal[]>,
-): ReturnType<typeof meshMap> {
+function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): ReturnType<typeof meshMap> {
   const { drive, context, features } = parts;
   const flows = cached(
     flowsFreshMs,
@@ -211,15 +203,14 @@ function meshMapOf(
     feed: (input) => drive.feed(input),
     now: () => context.clock.now(),
     known: () => ({
-      containers: containersByHost(features.directory, features.networks),
+      overview: features.overview,
       endOf: flowEnds(drive.status(), features.directory),
     }),
     facts: async () => ({
       mtu: context.mtu,
       fastPath: (await parts.fastPath()) ?? null,
       warnings: (await status()).router.warnings,
-      rows: features.table.all(),
-      refusals: await refusals(),
+      ...(await features.ownReport()),
       ...ownAddressOf(parts),
       ready: (await features.ready()).ready,
       flows: (await flows())?.flows ?? [],

@@ -52,7 +52,6 @@ import { apiHandlers } from "./handlers.ts";
 import { keepHeapSmall } from "./heap.ts";
 import type { RouterLog } from "./log.ts";
 import { membershipOf } from "./membership.ts";
-import { Times } from "./metrics/times.ts";
 import { bringUpNetwork } from "./network.ts";
 import { dialRefusal, proxyAddressesFeature } from "./own-traffic.ts";
 import { packetPathOf } from "./packet-path.ts";
@@ -132,14 +131,12 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
 
   const list = new FeatureList(report);
   const stalls = watchStalls(() => clock.now());
-  const times = new Times();
   const driver = new Drive(core, {
     now: () => clock.now(),
     persist: (writes) => {
       store.write(writes);
       copyValues(writes, copies);
     },
-    allocated: (ms) => times.allocated(ms),
     took: (ms) => stalls.took(ms),
     crash: (error, lastInputs) => parts.crash(error, lastInputs),
   });
@@ -216,7 +213,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       ],
     },
     rangeOverlapFeature(config, () => core.ipamStatus().range),
-    { name: "times", processMessage: (message) => times.take(message) },
     // Reports the kernel's path to the datapath before the first peer connects.
     { name: "kernel path's devices", begin: () => path.kernelPath.start(network) },
     path.ports,
@@ -305,10 +301,15 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     tasksEnd.signal,
   );
   keepHeapSmall();
-  await servers.open(handlers, async () => ({
-    features: await list.metrics(),
-    times: times.read(driver.status().gossip),
-  }));
+  await servers.open(handlers, async () => {
+    const hosts = features.overview.hosts();
+    const [self, report] = [hosts.find((host) => host.key === key), await features.ownReport()];
+    return {
+      hosts,
+      containers: self ? features.overview.containers(self, report) : [],
+      features: await list.metrics(),
+    };
+  });
   stalls.begin();
   log.logger.info(
     {

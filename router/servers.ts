@@ -62,7 +62,10 @@ export class Servers {
   }
 
   /** `further`: the measurements that the status lacks. @throws ROUTER_ALREADY_RUNNING */
-  async open(given: Partial<Handlers>, further: () => Promise<Pick<Reading, "features" | "times">>): Promise<void> {
+  async open(
+    given: Partial<Handlers>,
+    further: () => Promise<Pick<Reading, "features" | "hosts" | "containers">>,
+  ): Promise<void> {
     const { config, paths, log, guard } = this.#parts;
     // Callers use the API, which opens after the map.
     const handlers = complete({ ...given, "POST /v1/map/link": () => (this.#map as MapServer).link() });

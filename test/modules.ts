@@ -190,10 +190,12 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "crypto", "mesh/members", "api", "kube", "router"],
   },
   "router/status": {
-    job: "answers of `weave status`, `weave trace` and `weave ipam`",
+    job: "answers of `weave status`, `weave ps --all`, `weave trace` and `weave ipam`",
     imports: [
       "base",
       "gossip",
+      "gossip/survey",
+      "features",
       "mesh/members",
       "mesh",
       "ipam-crdt",
@@ -207,7 +209,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "router/metrics": {
     job: "metrics for Prometheus",
-    imports: ["base", "gossip", "datapath", "api"],
+    imports: ["base", "api"],
   },
   "router/map": {
     job: "the map's data and its web server",

@@ -28,12 +28,13 @@ const description: Description = {
   exposed: false,
   ready: true,
   flows: [{ ...ends, bytesOut: 1, bytesIn: 2, lastMs: 3, verdict: "allowed" }],
+  traffic: [],
   morePaths: 0,
 };
 
 /** A router whose only neighbour is the relay. Its functions return the frames that it sends. */
 function routerOf(identity: Identity, other: Identity) {
-  const survey = new Survey({ crypto, random, isAdmin: (key) => key === admin.key }, identity);
+  const survey = new Survey({ crypto, random, isAdmin: (key) => key === admin.key, isConfined: () => false }, identity);
   const options = { identity, unicastChannels: ["survey"], limits: gossipDefaults };
   const gossip = new Gossip({ crypto, random, channels: new Map() }, options);
   gossip.step(0, { kind: "routes", routes: { peers: 3, nextHop: () => relay.key, broadcastHops: () => [] } });
@@ -79,14 +80,15 @@ test("the relay gets no flows by putting its own key into the question", () => {
     routerOf(host, admin)
       .receive(encodeUnicastFrame(forged, 5))
       .map((bytes) => read(bytes).message as Answer);
+  const open = (answer: Answer) =>
+    decodeDescription(nacl.box.open(answer.description, answer.nonce, answer.key, secretKey)!);
 
   expect(answersTo({ ...signed, original: encodeUnicast(swapped) })).toEqual([]);
   expect(answersTo(signUnicast(crypto, relay, swapped))).toEqual([]);
   const [inItsOwnName] = answersTo(signUnicast(crypto, relay, { ...swapped, source: relay.key }));
-  expect(decodeDescription(inItsOwnName!.description)).toEqual({ ...description, flows: [] });
+  expect(open(inItsOwnName!)).toEqual({ ...description, flows: [] });
 
   // Only the signature is in the relay's way: with the admin's, the same question succeeds.
   const [sealed] = answersTo(signUnicast(crypto, admin, swapped));
-  const opened = nacl.box.open(sealed!.description, sealed!.nonce, sealed!.key!, secretKey);
-  expect(decodeDescription(opened!)).toEqual(description);
+  expect(open(sealed!)).toEqual(description);
 });

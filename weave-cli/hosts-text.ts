@@ -1,4 +1,4 @@
-/** `weave status` as text: whether this host is ready, the table of hosts, then warnings. Pure. */
+/** `weave status` as text: whether this host is ready, the table of hosts, then warnings. */
 
 import { hostLabels } from "../api/host-label.ts";
 import { pathText } from "../api/host-path.ts";
@@ -58,13 +58,18 @@ export function hostsText(hosts: readonly HostView[]): string {
     return [
       label(host),
       address === null ? missing : `${address}${exposed ? " (exposed)" : ""}`,
-      pathText(host),
+      path === "down" ? downText(host) : pathText(host),
       encrypted === null ? "-" : encrypted ? "yes" : "NO",
       roundTrip(host.rttMicros),
       String(containers),
     ];
   });
   return table([["HOST", "ADDRESS", "PATH", "ENCRYPTED", "ROUND TRIP", "CONTAINERS"], ...rows]);
+}
+
+/** @example "down for 3h 12m" */
+export function downText({ downSince }: Pick<HostView, "downSince">): string {
+  return downSince === null ? "down" : `down for ${duration(Math.max(1_000, Date.now() - downSince))}`;
 }
 
 function warningsOf(summary: Summary): readonly string[] {
@@ -101,7 +106,7 @@ function hostWarnings({ hosts, router, peers }: Summary): readonly string[] {
         `UDP is blocked between this host and ${names}, so packets take the slow TCP fallback. Allow UDP port ${router.port}`,
     ),
     ...about(
-      ({ path }) => path === "down",
+      ({ path, ephemeral }) => path === "down" && !ephemeral,
       (names) =>
         `no answer from ${names}; see weave status connections. If a host is gone for good: weave host rm HOST`,
     ),

@@ -3,9 +3,9 @@ import { WeaveClient } from "../api/client.ts";
 import type { ContainerView } from "../api/containers.ts";
 import { hostLabels } from "../api/host-label.ts";
 import type { HostContainersView } from "../api/hosts.ts";
-import { familyOf } from "../base/ip.ts";
-import { print } from "./output.ts";
-import { table } from "./render.ts";
+import { downText } from "./hosts-text.ts";
+import { print, withProgress } from "./output.ts";
+import { bytes, table } from "./render.ts";
 
 /** The interfaces of a container, by id, name, or at least six characters of the id. */
 export function attachedAs<T extends Named>(text: string, containers: readonly T[]): readonly T[] {
@@ -26,7 +26,7 @@ export async function ps(
   const isMeant = ({ id, name }: Named) =>
     wanted.length === 0 || wanted.some((text) => id.startsWith(text) || name === text);
   if (!all) return print({ json }, (await client.call("GET /v1/containers")).filter(isMeant), containersText);
-  const hosts = await client.call("GET /v1/hosts/containers");
+  const hosts = await withProgress("asking the hosts for their traffic", client.call("GET /v1/hosts/containers"));
   print(
     { json },
     hosts.map((host) => ({ ...host, containers: host.containers.filter(isMeant) })),
@@ -50,12 +50,14 @@ function meshText(hosts: readonly HostContainersView[]): string {
   const rows = hosts.flatMap((host) =>
     host.containers.map((one) => [
       nameOf(one),
-      host.connected ? label(host) : `${label(host)} (down)`,
+      host.downSince === null ? label(host) : `${label(host)} (${downText(host)})`,
       one.networks.join(","),
-      ...["IPv4", "IPv6"].map((family) => one.addresses.filter((ip) => familyOf(ip) === family).join(",") || "-"),
+      one.health,
+      ...[one.bytesIn, one.bytesOut].map((count) => (count === null ? "-" : bytes(count))),
+      one.addresses.join(",") || "-",
     ]),
   );
-  return table([["CONTAINER", "HOST", "NETWORK", "ADDRESS", "IPV6"], ...rows]);
+  return table([["CONTAINER", "HOST", "NETWORK", "HEALTH", "RECEIVED", "SENT", "ADDRESS"], ...rows]);
 }
 
 function nameOf({ id, name }: Named): string {

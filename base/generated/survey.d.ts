@@ -90,6 +90,7 @@ export namespace weave_survey {
         flows: weave_survey.Flow.$Properties[];
         exposed: boolean;
         ready: boolean;
+        traffic: weave_survey.Traffic.$Properties[];
         static encode(message: weave_survey.Description.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Description & weave_survey.Description.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -107,9 +108,34 @@ export namespace weave_survey {
             flows?: (weave_survey.Flow.$Properties[]|null);
             exposed?: (boolean|null);
             ready?: (boolean|null);
+            traffic?: (weave_survey.Traffic.$Properties[]|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Description.$Properties;
+    }
+
+    interface ITraffic extends weave_survey.Traffic.$Properties {
+    }
+
+    class Traffic {
+        constructor(properties?: weave_survey.Traffic.$Properties);
+        $unknowns?: Uint8Array[];
+        id: string;
+        bytesIn: number;
+        bytesOut: number;
+        static encode(message: weave_survey.Traffic.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Traffic & weave_survey.Traffic.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Traffic {
+        interface $Properties {
+            id?: (string|null);
+            bytesIn?: (number|null);
+            bytesOut?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.Traffic.$Properties;
     }
 
     interface IFlow extends weave_survey.Flow.$Properties {

@@ -336,6 +336,7 @@ export const weave_survey = $root.weave_survey = (() => {
             this.paths = [];
             this.warnings = [];
             this.flows = [];
+            this.traffic = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -352,6 +353,7 @@ export const weave_survey = $root.weave_survey = (() => {
         Description.prototype.flows = $util.emptyArray;
         Description.prototype.exposed = false;
         Description.prototype.ready = false;
+        Description.prototype.traffic = $util.emptyArray;
 
         let $oneOfFields;
 
@@ -392,6 +394,9 @@ export const weave_survey = $root.weave_survey = (() => {
                 writer.uint32(88).bool(message.exposed);
             if (message.ready != null && $Object.hasOwnProperty.call(message, "ready") && message.ready !== false)
                 writer.uint32(96).bool(message.ready);
+            if (message.traffic != null && message.traffic.length)
+                for (let i = 0; i < message.traffic.length; ++i)
+                    $root.weave_survey.Traffic.encode(message.traffic[i], writer.uint32(106).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -509,6 +514,14 @@ export const weave_survey = $root.weave_survey = (() => {
                             delete message.ready;
                         continue;
                     }
+                case 13: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.traffic && message.traffic.length))
+                            message.traffic = [];
+                        message.traffic.push($root.weave_survey.Traffic.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -533,6 +546,118 @@ export const weave_survey = $root.weave_survey = (() => {
         };
 
         return Description;
+    })();
+
+    weave_survey.Traffic = (function() {
+
+        const Traffic = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Traffic.prototype.id = "";
+        Traffic.prototype.bytesIn = 0;
+        Traffic.prototype.bytesOut = 0;
+
+        Traffic.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.id != null && $Object.hasOwnProperty.call(message, "id") && message.id !== "")
+                writer.uint32(10).string(message.id);
+            if (message.bytesIn != null && $Object.hasOwnProperty.call(message, "bytesIn") && !$Object.is(message.bytesIn, 0))
+                writer.uint32(17).double(message.bytesIn);
+            if (message.bytesOut != null && $Object.hasOwnProperty.call(message, "bytesOut") && !$Object.is(message.bytesOut, 0))
+                writer.uint32(25).double(message.bytesOut);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Traffic.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_survey.Traffic();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.id = value;
+                        else
+                            delete message.id;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 1)
+                            break;
+                        if (!$Object.is(value = reader.double(), 0))
+                            message.bytesIn = value;
+                        else
+                            delete message.bytesIn;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 1)
+                            break;
+                        if (!$Object.is(value = reader.double(), 0))
+                            message.bytesOut = value;
+                        else
+                            delete message.bytesOut;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Traffic.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_survey.Traffic";
+        };
+
+        return Traffic;
     })();
 
     weave_survey.Flow = (function() {

@@ -85,6 +85,14 @@ export class Directory {
     return [...(this.#entries.get(host)?.values() ?? [])];
   }
 
+  /** The containers with an address that another host owns, as their host signed them. Only to be shown. O(its entries). */
+  displaced(host: PeerKey): readonly RecordEntry[] {
+    const isLost = (address: string) => this.#owners?.isOwner(host, address) === false;
+    return this.#signedBy(host).filter(
+      ({ kind, network, addresses }) => kind === "container" && this.#counts(host, network) && addresses.some(isLost),
+    );
+  }
+
   /** The container or the host that has an address. Undefined: the address is a stranger's. */
   at(address: string): DirectoryEntry | undefined {
     return this.#byAddress.get(address)?.at(-1);
@@ -168,14 +176,17 @@ export class Directory {
   }
 
   /** This host's own containers always count, so that its policies protect them. */
+  #counts(host: PeerKey, network: number): boolean {
+    const { self, mayUseNetwork, confinement } = this.#deps;
+    return host === self || (mayUseNetwork(host, network) && grantsNetwork(confinement(), network));
+  }
+
   #check(host: PeerKey, signed: RecordEntry): DirectoryEntry | undefined {
-    const isOwn = host === this.#deps.self;
-    if (!isOwn && !this.#deps.mayUseNetwork(host, signed.network)) return undefined;
-    if (!isOwn && !grantsNetwork(this.#deps.confinement(), signed.network)) return undefined;
+    if (!this.#counts(host, signed.network)) return undefined;
     const verdictOn = (address: string) => String(this.#owners?.isOwner(host, address) ?? "outside");
     const { true: addresses = [], outside = [] } = Object.groupBy(signed.addresses, verdictOn);
     const hasLostAll = signed.addresses.length > 0 && addresses.length + outside.length === 0;
-    if (hasLostAll && !isOwn) return undefined;
+    if (hasLostAll && host !== this.#deps.self) return undefined;
     const { id: hostId = "", name: hostName = "" } = this.#members.get(host) ?? {};
     const cluster = this.#deps.clusterOf(host);
     // A cluster chooses the names of its nodes, so an exposed node gets no DNS name either.

@@ -2,8 +2,8 @@
  * Answers other hosts' questions. A host that does not have the current description gets it at once. Others get it when the outline
  * changes, or when their question times out.
  *
- * Flows show which containers communicate. So only admins get them, and such an answer is sealed, because the hosts that relay it
- * need not be admins. A relay cannot replace the key of the question, since unicasts are signed.
+ * Flows show which containers communicate, so only admins get them. A confined host gets nothing that can name a container. Answers are
+ * sealed, because a host that relays one may have fewer rights. It cannot replace the key of the question, since unicasts are signed.
  *
  * Limits: this host is described once in `freshMs`, and only while a question is open or a user looks here. Each host has one open
  * question; all together ask `questionsPerSecond`.
@@ -22,19 +22,11 @@ const freshMs: Millis = 250;
 const patienceMs: Millis = 5_000;
 const questionsPerSecond = 50;
 
-/** This host's description, encoded. */
-interface Encoded {
-  readonly at: Millis;
-  /** Undefined: there are no flows. */
-  readonly withFlows: Uint8Array | undefined;
-  readonly withoutFlows: Uint8Array;
-}
-
 export class Answers {
   unanswered = 0;
   readonly #self: HostId;
   readonly #deps: SurveyDeps;
-  #own: Encoded | undefined;
+  #own: { readonly at: Millis; readonly description: Description } | undefined;
   #outline = "";
   /** Grows with each visible change. */
   #edition = 0;
@@ -82,11 +74,7 @@ export class Answers {
   }
 
   describe(now: Millis, description: Description): readonly SurveyOutput[] {
-    this.#own = {
-      at: now,
-      withFlows: description.flows.length > 0 ? encodeDescription(bounded(description)) : undefined,
-      withoutFlows: encodeDescription(bounded({ ...description, flows: [] })),
-    };
+    this.#own = { at: now, description: bounded(description) };
     this.#describeAt = now + freshMs;
     const outline = outlineOf(description);
     const isNews = outline !== this.#outline;
@@ -98,7 +86,7 @@ export class Answers {
 
   advance(now: Millis): readonly SurveyOutput[] {
     const own = this.#own;
-    const answers = own !== undefined && now < own.at + freshMs ? this.#answer(now, own) : [];
+    const answers = own !== undefined && now < own.at + freshMs ? this.#answer(now, own.description) : [];
     if (now < this.#describeAt || now < this.#wantedAt()) return answers;
     for (const [asker, { until }] of this.#waiting) if (until < now - patienceMs) this.#waiting.delete(asker);
     this.#describeAt = now + patienceMs;
@@ -116,7 +104,7 @@ export class Answers {
     return [...this.#waiting.values()].reduce((first, { until }) => Math.min(first, until), never);
   }
 
-  #answer(now: Millis, own: Encoded): readonly SurveyOutput[] {
+  #answer(now: Millis, own: Description): readonly SurveyOutput[] {
     const due = [...this.#waiting].filter(
       ([asker, { until }]) => until <= now || this.#told.get(asker) !== this.#edition,
     );
@@ -127,13 +115,16 @@ export class Answers {
     });
   }
 
-  #answerTo(asker: PeerKey, { nonce, key }: Question, { withFlows, withoutFlows }: Encoded): Answer {
-    const { crypto, random, isAdmin } = this.#deps;
-    if (withFlows === undefined || !isAdmin(asker))
-      return { kind: "answer", nonce, description: withoutFlows, key: undefined };
+  #answerTo(asker: PeerKey, { nonce, key }: Question, own: Description): Answer {
+    const { crypto, random, isAdmin, isConfined } = this.#deps;
+    const shown = {
+      ...own,
+      ...(!isAdmin(asker) && { flows: [] }),
+      ...(isConfined(asker) && { traffic: [], cutOff: [], warnings: [] }),
+    };
     // A new key for each answer, because the asker chose the nonce and may repeat it.
     const secret = random.bytes(boxKeyBytes);
-    const description = crypto.box(withFlows, nonce, key, secret);
+    const description = crypto.box(encodeDescription(shown), nonce, key, secret);
     return { kind: "answer", nonce, description, key: crypto.x25519PublicKey(secret) };
   }
 }

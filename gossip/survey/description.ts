@@ -8,6 +8,8 @@ import type { Ipv4 } from "../../base/address.ts";
 export interface Description {
   readonly version: string;
   readonly cutOff: MapHostView["cutOff"];
+  /** Bytes of each container since it was attached. The busiest first. */
+  readonly traffic: readonly { readonly id: string; readonly bytesIn: number; readonly bytesOut: number }[];
   readonly paths: readonly MapPathView[];
   readonly warnings: readonly string[];
   readonly behindNat: boolean;
@@ -32,6 +34,7 @@ export const pathsMax = 32;
 export const warningsMax = 16;
 export const cutOffMax = 16;
 export const flowsMax = 64;
+export const trafficMax = 256;
 /** Limit of every text field, in characters. */
 export const textLengthMax = 512;
 
@@ -45,6 +48,7 @@ export function bounded(description: Description): Description {
     paths: paths.slice(0, pathsMax).map((path) => ({ ...path, why: cut(path.why) })),
     warnings: warnings.slice(0, warningsMax).map(cut),
     flows: flows.slice(0, flowsMax),
+    traffic: description.traffic.slice(0, trafficMax),
     morePaths: morePaths + Math.max(0, paths.length - pathsMax),
   };
 }

@@ -31,7 +31,7 @@ const keptBytesMax = 16 * 1024 * 1024;
 
 interface Question {
   readonly at: Millis;
-  /** Its nonce, and the secret key that opens a sealed answer. Undefined: answered. */
+  /** Its nonce, and the secret key that opens the answer. Undefined: answered. */
   readonly open: { readonly nonce: Uint8Array; readonly secret: Uint8Array } | undefined;
   /** The earliest time to ask again. */
   readonly againAt: Millis;
@@ -96,7 +96,7 @@ export class Questions {
     const { nonce, key } = answer;
     const question = this.#questions.get(source);
     if (question?.open === undefined || !bytesEqual(question.open.nonce, nonce)) return undefined;
-    const bytes = key ? crypto.openBox(answer.description, nonce, key, question.open.secret) : answer.description;
+    const bytes = crypto.openBox(answer.description, nonce, key, question.open.secret);
     const description = bytes && decodeDescription(bytes);
     if (bytes === undefined || description === undefined) return undefined;
     this.#questions.set(source, { at: question.at, open: undefined, againAt: question.at + spacingMs });

@@ -11,6 +11,7 @@ export interface SurveyDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly isAdmin: (host: PeerKey) => boolean;
+  readonly isConfined: (host: PeerKey) => boolean;
   /** The time for an answer from any host; absent: negligible. */
   readonly roundTripMs?: () => Millis;
 }

@@ -41,9 +41,13 @@ class Mesh {
   constructor(size: number, describeMs: Millis = 0) {
     this.#describeMs = describeMs;
     const isAdmin = (host: PeerKey) => host === this.hosts[0]?.key;
+    const isConfined = (host: PeerKey) => host === this.hosts[2]?.key;
     this.hosts = Array.from({ length: size }, (_, at) => {
       const identity = identityOf(crypto, seededRandom(at + 1).bytes(32));
-      return { key: identity.key, survey: new Survey({ crypto, random: seededRandom(100 + at), isAdmin }, identity) };
+      return {
+        key: identity.key,
+        survey: new Survey({ crypto, random: seededRandom(100 + at), isAdmin, isConfined }, identity),
+      };
     });
     const present = new Set(this.hosts.map(({ key }) => key));
     for (const { key } of this.hosts) this.feed(key, { kind: "peers", present });
@@ -76,9 +80,10 @@ class Mesh {
     const version = this.versions.get(key) ?? key;
     return {
       version,
-      cutOff: [],
+      cutOff: [{ address: "10.32.0.1", reason: "container db is cut off" }],
+      traffic: [{ id: "db", bytesIn: 1, bytesOut: 2 }],
       paths: [],
-      warnings: [],
+      warnings: ["container db is cut off"],
       behindNat: false,
       address: null,
       exposed: false,
@@ -130,11 +135,13 @@ describe("a survey", () => {
     expect([told(looker).size, looker.survey.wakeAt()]).toEqual([0, Number.POSITIVE_INFINITY]);
   });
 
-  it("reports flows only to an admin", () => {
-    const mesh = new Mesh(2);
+  it("reports flows only to an admin, and nothing about containers to a confined host", () => {
+    const mesh = new Mesh(3);
     for (const { key } of mesh.hosts) mesh.feed(key, { kind: "look" });
-    const seen = mesh.hosts.map(({ survey }) => [...survey.status().descriptions.values()][0]?.description.flows);
-    expect(seen).toEqual([[flow], []]);
+    const seen = mesh.hosts.map(({ survey }) => [...survey.status().descriptions.values()][0]?.description);
+    expect(seen.map((one) => one?.flows)).toEqual([[flow], [], []]);
+    expect(seen.map((one) => one?.traffic.length)).toEqual([1, 1, 0]);
+    expect(seen.map((one) => JSON.stringify(one).includes("container db"))).toEqual([true, true, false]);
   });
 
   it("reports each change at once to hosts with an open map, and to no others", () => {

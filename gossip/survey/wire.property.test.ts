@@ -39,6 +39,7 @@ const aDescription = fc.record<Description>({
   exposed: fc.boolean(),
   ready: fc.boolean(),
   flows: fc.array(aFlow, { maxLength: 3 }),
+  traffic: fc.array(fc.record({ id: aText, bytesIn: fc.maxSafeNat(), bytesOut: fc.maxSafeNat() }), { maxLength: 3 }),
   morePaths: fc.nat(),
 });
 
@@ -86,6 +87,7 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
     exposed: false,
     ready: true,
     flows: [],
+    traffic: [],
     morePaths: 0,
   };
   const container = { address: "10.32.0.1", reason: "" };
@@ -104,6 +106,7 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
     { ...empty, version: "a".repeat(textLengthMax + 1) },
     { ...empty, cutOff: Array.from({ length: cutOffMax + 1 }, () => container) },
     { ...empty, paths: [path] },
+    { ...empty, traffic: [{ id: "db", bytesIn: Number.NaN, bytesOut: 0 }] },
   ])
     expect(decodeDescription(encodeDescription(tooMuch))).toBeUndefined();
 });
@@ -112,9 +115,9 @@ test("a question and an answer keep their bytes for ever", () => {
   const [nonce, key] = [new Uint8Array(24).fill(1), new Uint8Array(32).fill(2)];
   const question = { kind: "question", nonce, waitMs: 0, key } as const;
   expect(toHex(encodeMessage(question))).toBe(`0a3c0a18${toHex(nonce)}1a20${toHex(key)}`);
-  const answer = { kind: "answer", nonce, description: Uint8Array.of(7), key: undefined } as const;
-  expect(toHex(encodeMessage(answer))).toBe(`121d0a18${toHex(nonce)}120107`);
-  for (const message of [question, answer, { ...answer, key }]) {
+  const answer = { kind: "answer", nonce, description: Uint8Array.of(7), key } as const;
+  expect(toHex(encodeMessage(answer))).toBe(`123f0a18${toHex(nonce)}1201071a20${toHex(key)}`);
+  for (const message of [question, answer]) {
     expect(decodeMessage(encodeMessage(message))).toEqual(message);
     // tweetnacl throws for a key of another length.
     expect(decodeMessage(encodeMessage({ ...message, key: key.slice(1) }))).toBeUndefined();

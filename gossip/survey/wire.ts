@@ -2,7 +2,7 @@
  * Questions, answers and descriptions as bytes, decoded and bounded. Nothing here throws on foreign ones. Version history: 1.
  *
  *   Question     nonce (24), key (32), how long its answer may wait (to `waitMsMax`)
- *   Answer       nonce (24), description (to `descriptionBytesMax`), key (32) if the description is sealed
+ *   Answer       nonce (24), description (to `descriptionBytesMax`) in a box, key (32)
  *   Description  as `description.ts` bounds it
  */
 import type { MapPathView } from "../../api/mesh-map.ts";
@@ -17,6 +17,7 @@ import {
   flowsMax,
   pathsMax,
   textLengthMax,
+  trafficMax,
   warningsMax,
 } from "./description.ts";
 
@@ -25,7 +26,7 @@ export interface Question {
   readonly nonce: Uint8Array;
   /** How long the answer may wait for a change. */
   readonly waitMs: Millis;
-  /** The X25519 key for which an answer may be sealed. */
+  /** The X25519 key for which the answer is sealed. */
   readonly key: Uint8Array;
 }
 
@@ -33,8 +34,8 @@ export interface Answer {
   readonly kind: "answer";
   readonly nonce: Uint8Array;
   readonly description: Uint8Array;
-  /** The X25519 key with which the description is sealed; undefined: it is not sealed. */
-  readonly key: Uint8Array | undefined;
+  /** The X25519 key with which the description is sealed. */
+  readonly key: Uint8Array;
 }
 
 /** The size that NaCl's box needs. */
@@ -52,7 +53,7 @@ export function encodeMessage(message: Question | Answer): Uint8Array {
     const waitMs = message.waitMs || null;
     return plain(wire.Message.encode({ question: { nonce, waitMs, key: message.key } }).finish());
   }
-  return plain(wire.Message.encode({ answer: { nonce, description: message.description, key: key ?? null } }).finish());
+  return plain(wire.Message.encode({ answer: { nonce, description: message.description, key } }).finish());
 }
 
 /** Undefined: malformed. */
@@ -62,12 +63,11 @@ export function decodeMessage(bytes: Uint8Array): Question | Answer | undefined 
   const { question, answer } = decoded.value;
   const nonce = plain((answer ?? question)?.nonce ?? nothing);
   const key = plain((answer ?? question)?.key ?? nothing);
-  const isUnsealedAnswer = answer && key.length === 0;
-  if (nonce.length !== nonceBytes || (key.length !== boxKeyBytes && !isUnsealedAnswer)) return undefined;
+  if (nonce.length !== nonceBytes || key.length !== boxKeyBytes) return undefined;
   if (!answer) return { kind: "question", nonce, key, waitMs: Math.min(question?.waitMs ?? 0, waitMsMax) };
   const description = plain(answer.description ?? nothing);
-  if (description.length > descriptionBytesMax + (isUnsealedAnswer ? 0 : boxOverheadBytes)) return undefined;
-  return { kind: "answer", nonce, description, key: isUnsealedAnswer ? undefined : key };
+  if (description.length > descriptionBytesMax + boxOverheadBytes) return undefined;
+  return { kind: "answer", nonce, description, key };
 }
 
 export function encodeDescription(description: Description): Uint8Array {
@@ -78,6 +78,7 @@ export function encodeDescription(description: Description): Uint8Array {
     paths: paths.map(({ via, ...path }) => ({ ...path, via: via ?? "" })),
     warnings: [...warnings],
     flows: [...flows],
+    traffic: [...description.traffic],
   });
   return plain(encoded.finish());
 }
@@ -87,7 +88,14 @@ export function decodeDescription(bytes: Uint8Array): Description | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Description.decode(payload));
   if (!decoded.ok) return undefined;
   const { version, cutOff, paths, warnings, behindNat, flows, morePaths } = decoded.value;
+  const traffic = decoded.value.traffic.map(({ id, bytesIn, bytesOut }) => ({
+    id: id ?? "",
+    bytesIn: Math.round(bytesIn ?? 0),
+    bytesOut: Math.round(bytesOut ?? 0),
+  }));
   const isBounded =
+    traffic.length <= trafficMax &&
+    traffic.every((one) => areTexts([one.id], 1) && areQuantities(one.bytesIn, one.bytesOut)) &&
     cutOff.length <= cutOffMax &&
     paths.length <= pathsMax &&
     areTexts(warnings, warningsMax) &&
@@ -108,6 +116,7 @@ export function decodeDescription(bytes: Uint8Array): Description | undefined {
     exposed: decoded.value.exposed,
     ready: decoded.value.ready,
     flows: flows.map(flowOf),
+    traffic,
     morePaths,
   };
 }

@@ -5,10 +5,10 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
-import type { ContainersByHost } from "../status/directory-view.ts";
+import type { Overview } from "../status/overview.ts";
 import { isConnected } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
-import { hostsView, listedHosts, pathsIn } from "./hosts-view.ts";
+import { hostsView, pathsIn } from "./hosts-view.ts";
 
 interface Parts {
   readonly drive: {
@@ -18,7 +18,7 @@ interface Parts {
   now(): Millis;
   survey(): SurveyStatus;
   describeSelf(): Promise<Description>;
-  containers(): ContainersByHost;
+  readonly overview: Overview;
 }
 
 const pollMs: Millis = 100;
@@ -34,7 +34,7 @@ const relayedMs: Millis = 2_500;
 const probedHostsMax = 64;
 
 export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "GET /v1/hosts/containers"> {
-  const { drive } = parts;
+  const { drive, overview } = parts;
   return {
     "GET /v1/hosts": async () => {
       const hosts = drive.status().datapath.peers.map(({ key }) => key);
@@ -46,15 +46,21 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
       const descriptionOf = await descriptionsSince(parts, since);
       const status = drive.status();
       const unproven = isSmall ? unprovenPaths(status, since).map(({ key }) => key) : [];
-      return hostsView(status, descriptionOf, parts.containers(), { silent, unproven });
+      return hostsView(status, descriptionOf, overview, { silent, unproven });
     },
-    "GET /v1/hosts/containers": () => {
-      const [status, containers] = [drive.status(), parts.containers()];
-      return listedHosts(status).map(([key, named]) => ({
-        ...named,
-        connected: isConnected(status, key),
-        containers: containers.get(key) ?? [],
-      }));
+    "GET /v1/hosts/containers": async () => {
+      const since = parts.now();
+      const self = drive.status().mesh.key;
+      const awaited = overview.hosts().filter((host) => host.key !== self && overview.containers(host).length > 0);
+      await askHosts(
+        parts,
+        awaited.map(({ key }) => key),
+      );
+      const descriptionOf = await descriptionsSince(parts, since);
+      return overview.hosts().map((host) => {
+        const { key, ...named } = host;
+        return { ...named, containers: overview.containers(host, descriptionOf(key)) };
+      });
     },
   };
 }

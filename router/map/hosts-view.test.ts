@@ -13,9 +13,11 @@ const status = {
   datapath: { asOf: 0, peers: [{ key, path: { kind: "direct" }, rttMicros: 300, candidates, drops: {} }] },
 } as unknown as RouterStatus;
 
+const host = { key, id: "02:vps", name: "vps", downSince: 1, ephemeral: false };
+const overview = { hosts: () => [host], containers: () => [] };
+
 test("its path is direct only if it answers probes now", () => {
-  const rows = (unproven: readonly PeerKey[]) =>
-    hostsView(status, () => undefined, new Map(), { silent: [], unproven });
+  const rows = (unproven: readonly PeerKey[]) => hostsView(status, () => undefined, overview, { silent: [], unproven });
   expect(rows([])).toMatchObject([{ path: "direct", rttMicros: 300 }]);
   expect(rows([key])).toMatchObject([{ path: "down", rttMicros: null }]);
 });

@@ -5,22 +5,10 @@ import type { HostView } from "../../api/hosts.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
-import type { ContainersByHost } from "../status/directory-view.ts";
-import { isConnected, knownHosts, type Named } from "../status/peer-lookup.ts";
+import type { Overview, OverviewHost } from "../status/overview.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn } from "../status/status-view.ts";
 import { dependentPairs } from "./dependent-pairs.ts";
-
-/** Sorted by name. A host that is down stays in the list until it is removed. */
-export function listedHosts(status: RouterStatus): readonly (readonly [PeerKey, Named])[] {
-  const states = new Map(status.members.hosts.map(({ peer, state }) => [peer, state]));
-  const inUse = new Set([...status.ipam.owners, ...status.datapath.peers].map(({ key }) => key));
-  const isListed = (key: PeerKey) =>
-    isConnected(status, key) || (states.has(key) ? states.get(key) !== "ejected" : inUse.has(key));
-  return [...knownHosts(status)]
-    .filter(([key]) => isListed(key))
-    .toSorted(([, a], [, b]) => (a.name < b.name ? -1 : Number(a.name > b.name)));
-}
 
 /** Returns a function that gives the path to a peer of the datapath. */
 export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["peers"][number]) => HostPath {
@@ -36,16 +24,19 @@ export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["
 export function hostsView(
   status: RouterStatus,
   descriptionOf: (host: PeerKey) => Description | undefined,
-  containers: ContainersByHost,
+  overview: Pick<Overview, "hosts" | "containers">,
   { silent, unproven }: Readonly<Record<"silent" | "unproven", readonly PeerKey[]>>,
 ): readonly HostView[] {
   const peers = new Map(status.datapath.peers.map((peer) => [peer.key, peer]));
   const pathOf = pathsIn(status);
-  const dependentsOf = dependentsIn(status, descriptionOf, silent);
-  return listedHosts(status).map(([key, named]) => {
+  const hosts = overview.hosts();
+  const answering = new Set(hosts.filter(({ key, downSince }) => downSince === null && !silent.includes(key)));
+  const dependentsOf = dependentsIn(status, descriptionOf, [...answering]);
+  return hosts.map((host) => {
+    const { key, ...named } = host;
     const peer = peers.get(key);
     const measured = peer && pathOf(peer);
-    const connected = isConnected(status, key) && !silent.includes(key);
+    const connected = answering.has(host);
     const hasPath = measured !== undefined && measured.path !== "idle" && measured.path !== "unreachable";
     // A relay that was not measured does not prove that the host runs, nor does a round trip from before it was lost.
     const isProven =
@@ -64,7 +55,7 @@ export function hostsView(
       address: said?.address ? formatIpv4(said.address) : null,
       exposed: said?.exposed ?? null,
       ready: said?.ready ?? null,
-      containers: containers.get(key)?.length ?? 0,
+      containers: overview.containers(host).length,
       dependents: dependentsOf(key),
     };
   });
@@ -77,18 +68,17 @@ export function hostsView(
 function dependentsIn(
   status: RouterStatus,
   descriptionOf: (host: PeerKey) => Description | undefined,
-  silent: readonly PeerKey[],
+  hosts: readonly OverviewHost[],
 ): (host: PeerKey) => HostView["dependents"] {
   const { peers, key: self } = status.mesh;
-  const hosts = listedHosts(status).filter(([key]) => isConnected(status, key) && !silent.includes(key));
-  const neighbours = new Map(hosts.map(([key]) => [key, new Set<PeerKey>()]));
+  const neighbours = new Map(hosts.map(({ key }) => [key, new Set<PeerKey>()]));
   const join = (one: PeerKey, other: PeerKey | undefined) => {
     if (other === undefined || !neighbours.has(one) || !neighbours.has(other)) return;
     neighbours.get(one)?.add(other);
     neighbours.get(other)?.add(one);
   };
-  const keys = new Map<string, PeerKey>(hosts.map(([key, { id }]) => [id, key]));
-  for (const [key] of hosts) {
+  const keys = new Map<string, PeerKey>(hosts.map(({ key, id }) => [id, key]));
+  for (const { key } of hosts) {
     for (const { peer } of peers.get(key)?.connections ?? []) join(key, peer);
     for (const { to, path } of descriptionOf(key)?.paths ?? [])
       if (path === "sleeve" || path === "fast") join(key, keys.get(to));

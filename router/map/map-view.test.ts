@@ -46,8 +46,8 @@ const facts = {
   ready: true,
   routed: undefined,
   flows: [],
-  refusals: [],
-  rows: [],
+  cutOff: [],
+  traffic: [],
 };
 
 test("rates are those of the last two seconds; without two readings, or after a long time, there are none", () => {
@@ -103,16 +103,33 @@ test("the map has all hosts, what they said and how old that is, with containers
     exposed: false,
     ready: true,
     flows: ["10.32.0.9", "10.32.0.9", "10.32.0.7"].map((to) => ({ ...flow, to })),
+    traffic: [],
     morePaths: 3,
   };
-  const db = { id: "b", name: "db", addresses: ["10.32.0.9"], networks: [], names: [] };
+  const db = {
+    id: "b",
+    name: "db",
+    addresses: ["10.32.0.9"],
+    networks: [],
+    names: [],
+    health: "ok",
+    bytesIn: 0,
+    bytesOut: 0,
+  } as const;
+  const hosts = ["1", "2", "3", "4", "5"].map((key) => ({
+    key: key as PeerKey,
+    id: idOf(key),
+    name: `h${key}`,
+    downSince: null,
+    ephemeral: false,
+  }));
   const map = mapView(statusWith(0), {
     time: 10_000,
     now: 5_000,
     own: new SelfDescription().describe(statusWith(0), 0, facts),
     descriptions: new Map([["2" as PeerKey, { at: 1_000, description: said }]]),
     // The topology has forgotten the last host.
-    containers: new Map(["2", "5"].map((key) => [key as PeerKey, [db]])),
+    overview: { hosts: () => hosts, containers: () => [db] },
     endOf: (address) => ({ address, name: null, host: idOf(address === "10.32.0.9" ? "2" : "3") }),
   });
   expect(map).toMatchObject({ self: idOf("1"), time: 10_000 });

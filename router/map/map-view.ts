@@ -9,7 +9,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
-import type { ContainersByHost } from "../status/directory-view.ts";
+import type { Overview } from "../status/overview.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { namesIn } from "../status/status-view.ts";
 
@@ -21,7 +21,7 @@ export interface MapFacts {
   /** Undefined if this host could not describe itself. */
   readonly own: Description | undefined;
   readonly descriptions: SurveyStatus["descriptions"];
-  readonly containers: ContainersByHost;
+  readonly overview: Pick<Overview, "hosts" | "containers">;
   readonly endOf: (address: string) => FlowEndView;
 }
 
@@ -35,13 +35,13 @@ interface Report {
 const listedMax = 500;
 
 export function mapView(status: RouterStatus, facts: MapFacts): MapView {
-  const { time, now, own, descriptions, containers } = facts;
+  const { time, now, own, descriptions, overview } = facts;
   const reports: Report[] = [];
   const { mesh } = status;
   const named = namesIn(status);
-  // The topology forgets a host that is away, and the directory does not.
-  const hosts = [...new Set([...mesh.peers.keys(), ...containers.keys()])].map((key): MapHostView => {
-    const [peer, { id, name }] = [mesh.peers.get(key), named(key)];
+  const hosts = overview.hosts().map((host): MapHostView => {
+    const { key, id, name, downSince, ephemeral } = host;
+    const peer = mesh.peers.get(key);
     const said = key === mesh.key ? own && { at: now, description: own } : descriptions.get(key);
     if (said) reports.push({ host: id, description: said.description });
     const { version, cutOff, paths, warnings, address, exposed, behindNat, morePaths } =
@@ -50,11 +50,13 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
       id,
       name,
       state: key === mesh.key ? "self" : stateOf(peer),
+      downSince,
+      ephemeral,
       underlay: peer?.underlay ? formatEndpoint(peer.underlay) : null,
       describedMs: said ? Math.max(0, Math.round(now - said.at)) : null,
       version,
       connections: peer?.connections.map(({ peer: other }) => named(other).id) ?? [],
-      containers: containers.get(key) ?? [],
+      containers: overview.containers(host, said?.description),
       cutOff,
       paths,
       morePaths,

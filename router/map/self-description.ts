@@ -4,8 +4,6 @@ import { pathTo } from "../../api/host-path.ts";
 import type { FlowView, MapPathView } from "../../api/mesh-map.ts";
 import { version } from "../../api/version.ts";
 import type { Millis } from "../../base/time.ts";
-import { addressesOn, type EndpointRow, idOf } from "../../features/containers/endpoint-row.ts";
-import type { Refusal } from "../../features/containers/refused-senders.ts";
 import type { Exchanged } from "../../features/flows/exchanged.ts";
 import type { DescribedFlow, Description } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
@@ -13,9 +11,7 @@ import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-vie
 
 export interface SelfFacts
   extends Pick<ShellFacts, "mtu" | "fastPath" | "warnings">,
-    Pick<Description, "address" | "exposed" | "ready"> {
-  readonly rows: readonly EndpointRow[];
-  readonly refusals: readonly Refusal[];
+    Pick<Description, "address" | "exposed" | "ready" | "traffic" | "cutOff"> {
   /** The busiest first. */
   readonly flows: readonly FlowView[];
   /** Traffic on plain routes, taken from flows, because the kernel does not count it by peer. */
@@ -72,7 +68,8 @@ export class SelfDescription {
     });
     return {
       version,
-      cutOff: cutOffIn(facts),
+      cutOff: facts.cutOff,
+      traffic: facts.traffic,
       paths: paths.toSorted((a, b) => weightOf(b) - weightOf(a)),
       warnings: facts.warnings,
       address: facts.address,
@@ -136,15 +133,6 @@ function ratesBetween(then: Passed, now: Passed, ms: Millis): Rates {
 /** The most important paths come first, because the number of paths is limited. */
 function weightOf({ path, bytesInPerSecond, bytesOutPerSecond }: MapPathView): number {
   return (path === "idle" ? 0 : 1) + (bytesInPerSecond ?? 0) + (bytesOutPerSecond ?? 0);
-}
-
-function cutOffIn({ rows, refusals }: SelfFacts): Description["cutOff"] {
-  return rows.flatMap((row) => {
-    const reason = row.isPending
-      ? `container ${row.description?.name ?? addressesOn(row).join(" ")} is cut off until its labels are known. See weave status on its host`
-      : refusals.find(({ container, isCutOff }) => isCutOff && container === idOf(row))?.text;
-    return reason === undefined ? [] : addressesOn(row).map((address) => ({ address, reason }));
-  });
 }
 
 function flowOf({ from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict }: FlowView): DescribedFlow {

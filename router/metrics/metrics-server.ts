@@ -10,7 +10,6 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { closeNow, isAskedByAddress, listenAt } from "../../api/server/loopback.ts";
 import type { ReadyView } from "../../api/status.ts";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
-import type { Distribution } from "../../base/histogram.ts";
 import { isLoopback } from "../../base/ip.ts";
 import { type Metric, withReading } from "../../base/metric.ts";
 import { metrics } from "./metrics.ts";
@@ -104,25 +103,10 @@ export function metricsText(reading: Reading): { readonly type: string; readonly
 }
 
 function metricText({ name, kind, help, labels, read }: Metric<void>): string {
-  const lines = read().flatMap(([value, given = {}]) => {
-    if (value === null) return [];
-    if (typeof value === "number") return [`${name}${labelsText(labels, given)} ${value}\n`];
-    return distributionLines(name, labels, given, value);
-  });
-  return `# HELP ${name} ${help}\n# TYPE ${name} ${kind}\n${lines.join("")}`;
-}
-
-function distributionLines(
-  name: string,
-  labels: readonly string[],
-  given: Readonly<Record<string, string>>,
-  { upTo, count, sum }: Distribution,
-): readonly string[] {
-  const buckets = [...upTo, ["+Inf", count] as const].map(
-    ([bound, below]) => `${name}_bucket${labelsText([...labels, "le"], { ...given, le: String(bound) })} ${below}\n`,
+  const lines = read().flatMap(([value, given = {}]) =>
+    value === null ? [] : `${name}${labelsText(labels, given)} ${value}\n`,
   );
-  const series = labelsText(labels, given);
-  return [...buckets, `${name}_sum${series} ${sum}\n`, `${name}_count${series} ${count}\n`];
+  return `# HELP ${name} ${help}\n# TYPE ${name} ${kind}\n${lines.join("")}`;
 }
 
 function labelsText(names: readonly string[], given: Readonly<Record<string, string>>): string {

@@ -7,12 +7,10 @@ import type { DatapathPeerView, StatusView } from "../../api/status.ts";
 import { withReading } from "../../base/metric.ts";
 import { namesMetrics } from "../../features/dns/metrics.ts";
 import { policyMetrics, rulesMax } from "../../features/policy/metrics.ts";
-import type { GossipStatus } from "../../gossip/gossip-types.ts";
 import { metrics } from "./metrics.ts";
 import { metricsText, serveMetrics } from "./metrics-server.ts";
 import { peersMax } from "./peer-metrics.ts";
 import type { Reading } from "./reading.ts";
-import { Times } from "./times.ts";
 
 const peerView = (number: number): DatapathPeerView => ({
   id: `02:00:00:00:00:${String(number).padStart(2, "0")}`,
@@ -48,7 +46,7 @@ const peerView = (number: number): DatapathPeerView => ({
     mtu: 1_426,
     rttMicros: 80,
   },
-  candidates: [],
+  candidates: [{ path: "sleeve", via: null, state: "in-use", why: "", blocked: null, rttMicros: 250, load: null }],
 });
 
 function reading(peers: readonly DatapathPeerView[]): Reading {
@@ -71,32 +69,18 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
     },
   } as unknown as StatusView;
   const ready = { ready: true, checks: [{ name: "bridge", ok: true, detail: "" }] } as const;
-  const times = new Times().read({ channels: [{ channel: "ring", lag }] } as unknown as GossipStatus);
   return {
     status,
     ready,
+    hosts: [],
+    containers: [],
     features: [],
-    times,
     ignoredErrors: new Map([["policy-is-retried", 2]]),
     events: { "direct-path-died": 1 },
     residentBytes: 1,
     cpuSeconds: 1,
   };
 }
-
-const lag = { upTo: [[0.5, 2] as const, [1, 3] as const], count: 4, sum: 9.5 };
-
-test("a distribution has a series for each bound, one for all, and sum and count", () => {
-  const lines = metricsText(reading([])).text.split("\n");
-  const at = lines.indexOf("# TYPE weave_gossip_lag_seconds histogram");
-  expect(lines.slice(at + 1, at + 6)).toEqual([
-    'weave_gossip_lag_seconds_bucket{channel="ring",le="0.5"} 2',
-    'weave_gossip_lag_seconds_bucket{channel="ring",le="1"} 3',
-    'weave_gossip_lag_seconds_bucket{channel="ring",le="+Inf"} 4',
-    'weave_gossip_lag_seconds_sum{channel="ring"} 9.5',
-    'weave_gossip_lag_seconds_count{channel="ring"} 4',
-  ]);
-});
 
 test("a scrape has the numbers in base units, with reasons and directions as labels", () => {
   const { text } = metricsText(reading([peerView(1)]));
@@ -105,14 +89,12 @@ test("a scrape has the numbers in base units, with reasons and directions as lab
     'weave_build_info{version="1.2.3"} 1',
     'weave_ignored_errors_total{reason="policy-is-retried"} 2',
     "weave_uptime_seconds 1.5",
-    "weave_datapath_answer_age_seconds 0.5",
-    'weave_datapath_frames_total{direction="out"} 7',
     'weave_datapath_dropped_packets_total{reason="no_route"} 2',
     'weave_datapath_events_total{event="macs_learned"} 5',
     `weave_peer_rtt_seconds{${labels}} 0.00025`,
     `weave_peer_dropped_packets_total{${labels},reason="bad_tag"} 3`,
-    `weave_peer_path{${labels},path="sleeve"} 1`,
-    `weave_peer_path{${labels},path="relay"} 0`,
+    `weave_peer_path{${labels},path="direct"} 1`,
+    `weave_peer_path{${labels},path="relayed"} 0`,
     `weave_peer_probes_lost_total{${labels}} 1`,
     "weave_peers_omitted 0",
   ])

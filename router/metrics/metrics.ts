@@ -3,7 +3,7 @@
  * shows. Pulled: nothing is counted here, a scrape reads one snapshot. Names begin with `weave_`, units are base units
  * (seconds, bytes), and counters end in `_total`. A counter begins anew with the process that counts it.
  *
- * Cardinality is bounded: per-peer series exist for the `peersMax` peers with most traffic (`weave_peers_omitted`
+ * Each member and each container of this host has a few series. Those of paths exist for the `peersMax` peers with most traffic (`weave_peers_omitted`
  * counts the rest), likewise for rules of policies; reasons and events come from catalogues.
  */
 
@@ -19,16 +19,14 @@ import {
   singleGauge,
   snake,
 } from "../../base/metric.ts";
+import { overviewMetrics } from "./overview-metrics.ts";
 import { peerMetrics } from "./peer-metrics.ts";
 import type { Reading } from "./reading.ts";
-import { timeMetrics } from "./times.ts";
 
 const connectionStates = ["connecting", "pending", "established", "retrying", "failed", "stale", "not-needed"];
 const ipamStates = ["idle", "awaiting-ring", "confirming", "ready", "quarantined", "unconfirmed", "left"];
 /** Totals that have a metric of their own. */
-const namedTotals = new Set(
-  "framesFromTap bytesFromTap framesToTap bytesToTap datagramsIn bytesIn datagramsOut bytesOut".split(" "),
-);
+const namedTotals = new Set(["bytesFromTap", "bytesToTap", "bytesIn", "bytesOut"]);
 
 export const metrics: readonly Metric<Reading>[] = [
   gauge("build_info", "Always 1; the version is in the label.", ["version"], ({ status }) => [
@@ -44,9 +42,6 @@ export const metrics: readonly Metric<Reading>[] = [
     "Longest stall of the router's event loop in the last ten minutes.",
     ({ status }) => seconds(status.router.longestStallMs),
   ),
-  singleGauge("fenced", "1 if another host uses this host's identity.", ({ status }) =>
-    Number(status.router.fenced !== null),
-  ),
   singleGauge("warnings", "Number of warnings in weave status.", ({ status }) => status.router.warnings.length),
   singleGauge("encryption_enabled", "1 if the mesh is encrypted.", ({ status }) => Number(status.router.encryption)),
   singleGauge("router_resident_memory_bytes", "Resident memory of the router.", ({ residentBytes }) => residentBytes),
@@ -57,19 +52,8 @@ export const metrics: readonly Metric<Reading>[] = [
   counter("ignored_errors_total", "Errors that needed no handling, by reason.", ["reason"], ({ ignoredErrors }) =>
     Array.from(ignoredErrors, ([reason, count]) => [count, { reason }]),
   ),
-  singleGauge(
-    "targets",
-    "Addresses that this host is configured to connect to.",
-    ({ status }) => status.targets.length,
-  ),
   gauge("connections", "Control connections by state.", ["state"], ({ status }) =>
     connectionStates.map((state) => [status.connections.filter((one) => one.state === state).length, { state }]),
-  ),
-  singleGauge("peers", "Known hosts of the mesh, including this one.", ({ status }) => status.peers.length),
-  singleGauge(
-    "peers_unreachable",
-    "Known hosts that cannot be reached over any chain of control connections.",
-    ({ status }) => status.peers.filter((one) => !one.reachable).length,
   ),
   gauge("ipam_state", "1 for the current state of address management.", ["state"], ({ status }) =>
     ipamStates.map((state) => [Number(status.ipam.state === state), { state }]),
@@ -102,12 +86,6 @@ export const metrics: readonly Metric<Reading>[] = [
   counter("gossip_events_total", "Gossip events by name.", ["event"], ({ status }) =>
     Object.entries(status.gossip.counters).map(([name, count]) => [count, { event: snake(name) }]),
   ),
-  singleGauge("datapath_up", "1 if the datapath process is running.", ({ status }) => Number(status.datapath.running)),
-  singleGauge(
-    "datapath_answer_age_seconds",
-    "Time since the packet thread last reported. Normally it reports every second.",
-    ({ status }) => seconds(status.datapath.answeredMs),
-  ),
   singleCounter(
     "datapath_starts_total",
     "Datapath processes that this router started.",
@@ -115,22 +93,10 @@ export const metrics: readonly Metric<Reading>[] = [
   ),
   singleGauge("datapath_macs", "Entries in the MAC table.", ({ status }) => status.datapath.macs),
   counter(
-    "datapath_frames_total",
-    "Ethernet frames from containers (out) and to them (in). A frame can be up to 64 KiB.",
-    ["direction"],
-    ({ status: { datapath } }) => bothWays(datapath.totals["framesToTap"], datapath.totals["framesFromTap"]),
-  ),
-  counter(
     "datapath_bytes_total",
     "Bytes of Ethernet frames from containers (out) and to them (in).",
     ["direction"],
     ({ status: { datapath } }) => bothWays(datapath.totals["bytesToTap"], datapath.totals["bytesFromTap"]),
-  ),
-  counter(
-    "datapath_datagrams_total",
-    "UDP datagrams from other hosts (in) and to them (out).",
-    ["direction"],
-    ({ status: { datapath } }) => bothWays(datapath.totals["datagramsIn"], datapath.totals["datagramsOut"]),
   ),
   counter(
     "datapath_datagram_bytes_total",
@@ -146,7 +112,7 @@ export const metrics: readonly Metric<Reading>[] = [
       .filter(([name]) => !dropPrefix.test(name) && !namedTotals.has(name))
       .map(([name, count]) => [count, { event: snake(name) }]),
   ),
-  ...timeMetrics,
+  ...overviewMetrics,
   ...peerMetrics,
 ];
 

@@ -1,26 +1,10 @@
-/** The directory's containers, and the ends of flows. */
+/** The ends of flows. */
 import { expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
 import { hostOwner } from "../../features/containers/owners.ts";
 import { a, b, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
-import { containersByHost, flowEnds } from "./directory-view.ts";
+import { flowEnds } from "./directory-view.ts";
 import type { RouterStatus } from "./router-status.ts";
-
-test("a container is listed once, and only its own host lists one whose labels are not known yet", async () => {
-  const mesh = new MemoryMesh();
-  const [here, there] = [mesh.launch(a), mesh.launch(b)];
-  await there.put(rowOf("c", "10.40.0.1", { name: "web" }));
-  await there.put(rowOf("c", "10.40.0.2", { name: "web", interface: "second", network: 1 }));
-  await there.put(rowOf("closed", "10.40.0.3", { isPending: true, names: [] }));
-  const listed = ({ directory }: typeof here) => containersByHost(directory, { find: () => undefined }).get(b);
-  expect(listed(here)).toMatchObject([
-    { id: "c", name: "web", addresses: ["10.40.0.1", "10.40.0.2"], names: ["web.weave.internal"] },
-  ]);
-  expect(listed(here)?.[0]?.networks).toHaveLength(2);
-  expect(listed(there)?.map(({ id }) => id)).toEqual(["closed", "c"]);
-  await there.put(rowOf("closed", "10.40.0.3", { names: [] }));
-  expect(listed(here)).toHaveLength(2);
-});
 
 test("an end is a container, also one that has ended, a host, or an address of the host that owns it", async () => {
   const mesh = new MemoryMesh();

@@ -1,38 +1,11 @@
-/** The directory as users see it: the containers of each host, and the name and host of an address. */
+/** The directory as users see it: the name and host of an address. */
 
-import type { FlowEndView, MapContainerView } from "../../api/mesh-map.ts";
+import type { FlowEndView } from "../../api/mesh-map.ts";
 import { formatIpv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/host-id.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
 import type { DirectoryEntry, DirectoryView } from "../../features/containers/directory.ts";
-import type { Networks } from "../../features/networks/host-networks.ts";
-import { bridgeOf } from "../../host/network-devices.ts";
 import type { RouterStatus } from "./router-status.ts";
 import { namesIn } from "./status-view.ts";
-
-export type ContainersByHost = ReadonlyMap<PeerKey, readonly MapContainerView[]>;
-
-/** Sorted by name. A container with several interfaces is listed once. O(entries). */
-export function containersByHost(directory: DirectoryView, networks: Pick<Networks, "find">): ContainersByHost {
-  const containerOf = (entries: readonly DirectoryEntry[]): MapContainerView | readonly [] => {
-    const interfaces = entries.filter(({ kind }) => kind === "container");
-    if (interfaces[0] === undefined) return [];
-    const { id, name = id } = interfaces[0];
-    return {
-      id,
-      name: name === id ? null : name,
-      addresses: interfaces.flatMap(({ addresses, outside }) => [...addresses, ...outside]),
-      networks: [...new Set(interfaces.map(({ network }) => networks.find(network)?.name ?? bridgeOf(network)))],
-      names: [...new Set(entries.flatMap(({ names }) => names.map((one) => one.name)))],
-    };
-  };
-  const listOf = (entries: readonly DirectoryEntry[]) =>
-    [...Map.groupBy(entries, ({ id }) => id).values()]
-      .flatMap(containerOf)
-      .sort((a, b) => ((a.name ?? a.id) < (b.name ?? b.id) ? -1 : 1));
-  const byHost = Map.groupBy(directory.all(), ({ host }) => host);
-  return new Map(Array.from(byHost, ([host, entries]) => [host, listOf(entries)]));
-}
 
 /** Returns a function that describes an end of a flow. The ring knows the host of an address that the directory lacks. */
 export function flowEnds(status: RouterStatus, directory: DirectoryView): (address: string) => FlowEndView {

@@ -38,18 +38,10 @@ describe("a mesh of three hosts", () => {
       );
     };
     await until(traffic, { what: "frames and probes to be counted" });
-    const program = `fetch("http://127.0.0.1:6782/metrics").then(async (r) => console.log(await r.text()))`;
-    const isTimed = (text: string, name: string) => new RegExp(`^${name}_count\\S* [1-9]`, "m").test(text);
-    const text = await until(
-      async () => {
-        const now = await lab.ok("h1", process.execPath, "-e", program);
-        return ["weave_ipam_allocation_seconds", "weave_path_rtt_seconds"].every((name) => isTimed(now, name)) && now;
-      },
-      { what: "times of allocations and round trips" },
-    );
+    const text = await lab.ok("h1", "curl", "-sS", "--noproxy", "*", "http://127.0.0.1:6782/metrics");
     expect(text).toContain("weave_ready 1");
-    expect(text).toMatch(/weave_peer_path\{[^}]*name="h2",path="sleeve"\} 1/);
-    expect(text).toMatch(/weave_peer_frames_total\{[^}]*name="h2",direction="out"\} [1-9]/);
+    expect(text).toMatch(/weave_peer_path\{[^}]*name="h2",path="direct"\} 1/);
+    expect(text).toMatch(/weave_peer_bytes_total\{[^}]*name="h2",direction="out"\} [1-9]/);
   });
 
   const sleeveOf = ({ candidates }: TraceView) => candidates.find(({ path }) => path === "sleeve");

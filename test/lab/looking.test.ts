@@ -1,11 +1,10 @@
-/** Commands that look at a running mesh: events, top, trace, capture, bundle. */
+/** Commands that look at a running mesh: events, trace, capture, bundle. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterAll, expect, test } from "vitest";
 import type { ReportView } from "../../api/report.ts";
 import { flowTable } from "../../features/flows/flow-rules.ts";
 import { run } from "../../host/run.ts";
-import type { PeerRate } from "../../weave-cli/top.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 2 });
@@ -28,13 +27,8 @@ test("what happens is told as it happens", async () => {
   await events.stop();
 });
 
-test("top shows a stream to another host, and capture its packets as the container sends them", async () => {
+test("capture shows the packets of a stream as the container sends them", async () => {
   const stream = lab.start("h1c1", "ping", "-i0.01", "-s1000", "-pabcd", lab.address("h2c1"));
-  const busiest = async () => {
-    const [line = ""] = (await lab.ok("h1", "weave", "top", "--count", "1", "--json")).split("\n");
-    return (JSON.parse(line) as readonly PeerRate[]).find((one) => one.path === "direct" && one.outPerSecond > 10_000);
-  };
-  expect((await until(busiest, { what: "the stream" })).name).toBe("h2");
   const file = `${folder}/packets`;
   const { id } = (await lab.json<readonly { readonly id: string }[]>("h1", "ps"))[0] as { readonly id: string };
   const capture = lab.start("h1", "weave", "capture", id, "icmp", "--write", file);

@@ -1,5 +1,6 @@
-/** `weave status`, `ps --all` and `host rm` with a server and hosts behind NATs. No container sends a packet, so all pairs are idle. */
+/** `weave status`, `ps --all` and `host rm` with a server and hosts behind NATs. The pairs behind NATs are idle. */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { Summary } from "../../weave-cli/hosts-text.ts";
@@ -32,14 +33,19 @@ test("status and doctor name the pairs that depend on the server", async () => {
   expect(hosts.map(({ dependents }) => dependents.count)).toEqual([2, 0, 0, 0]);
 });
 
-test("ps --all has the containers of all hosts", async () => {
+test("ps --all has the containers of all hosts, with health and traffic", async () => {
+  await lab.exec("h1c1", "ping", "-c100", "-i0.002", "-s1000", "-w3", lab.address("h4c1"));
   const text = await lab.ok("h2", "weave", "ps", "--all");
-  for (const { name } of lab.view().hosts)
-    expect(text).toMatch(new RegExp(`c1 +${name} +weave +${lab.address(`${name}c1`)} `));
+  for (const { name } of lab.view().hosts) {
+    const traffic = ["h1", "h4"].includes(name) ? String.raw`\d\d+\.\dK` : String.raw`(\d+|\d\.\dK)`;
+    expect(text).toMatch(new RegExp(`c1 +${name} +weave +ok +${traffic} +${traffic} +${lab.address(`${name}c1`)}`));
+  }
 });
 
-test("a killed router is reported also by a host that is not its neighbour", async () => {
+test("a killed router is reported also by a host that is not its neighbour, and does not hold up ps", async () => {
   await lab.lab("kill", "h3");
+  const hosts = await lab.client("h2").call("GET /v1/hosts/containers", undefined, 5_000);
+  expect(hosts.map(({ containers }) => containers[0]?.bytesIn === null)).toEqual([false, false, true, false]);
   expect(await status("h2")).toMatch(/\nh3 +\? +direct .*! no connection to the router of h3\./s);
   await lab.lab("start", "h3");
 });
@@ -66,7 +72,7 @@ test("an admin renames a host, and a later --name is reported", async () => {
   await expect.poll(() => status("h3"), patient).toMatch(/^h3 is /);
 });
 
-test("a dead host is listed until it is removed, and its name never means its replacement", async () => {
+test("a dead host is listed until it is removed, also after a restart, and its name never means its replacement", async () => {
   const { id } = (await lab.client("h3").call("GET /v1/status")).router;
   await lab.ok("h3", "weave", "route", "add", "192.168.77.0/24");
   await lab.ok("h1", "weave", "route", "approve", "192.168.77.0/24", "h3");
@@ -75,8 +81,16 @@ test("a dead host is listed until it is removed, and its name never means its re
   const { token } = await lab.json<{ token: string }>("h1", "invite");
   const joined = await lab.exec("h2", "weave", "join", "--name=h3", token);
   expect(joined.stderr).toContain("another host is called h3, so this one is h3-2");
-  await expect.poll(() => status("h1"), patient).toMatch(/\nh3 +- +down .*! no answer from/s);
-  expect(await lab.ok("h1", "weave", "ps", "--all")).toMatch(/c1 +h3 \(down\) +weave /);
+  await expect.poll(() => status("h1"), patient).toMatch(/\nh3 +- +down for \d.*! no answer from/s);
+  expect(await lab.ok("h1", "weave", "ps", "--all")).toMatch(/c1 +h3 \(down for .*\) +weave +unknown +- +- /);
+  const downSince = async () =>
+    (await lab.client("h1").call("GET /v1/hosts/containers")).find((host) => host.id === id)?.downSince;
+  const before = await downSince();
+  // The router stores the date within five seconds.
+  await sleep(Math.max(0, Number(before) + 6_000 - Date.now()));
+  await lab.lab("kill", "h1");
+  await lab.lab("start", "h1");
+  expect(await downSince()).toBe(before);
   const removed = await lab.exec("h1", "weave", "host", "rm", "h3");
   expect(removed.stderr).toMatch(/goes with h3.*weave route add 192\.168\.77\.0\/24/);
   await lab.ok("h1", "weave", "host", "rename", "h3-2", "h3");

@@ -80,6 +80,9 @@ function hostOf(number: number): Pick<MapHostView, "name" | "behindNat" | "conta
       addresses: [address],
       networks: [network],
       names: [`${name}.weave.internal`],
+      health: "ok",
+      bytesIn: null,
+      bytesOut: null,
     })),
     paths: pairs.filter(([a, b]) => a === number || b === number).map((pair) => pathOf(number, pair)),
   };

@@ -89,6 +89,8 @@ function hostOf(number: number, hosts: number, containersEach: number, time: num
     id: idOf(number),
     name: nameOf(number),
     state: number === 0 ? "self" : isAway ? "away" : "reachable",
+    downSince: isAway ? time - 610_000 : null,
+    ephemeral: false,
     underlay: `192.0.2.${number % 250}:6783`,
     describedMs: isAway ? 610_000 : 900,
     version: "0.3.0",
@@ -108,7 +110,16 @@ function containerOf(host: number, index: number): MapContainerView {
   const name = services[(host + index) % services.length] as string;
   const address = addressOf(host * 4096 + index + 1);
   const id = `${host}c${index}`.padStart(12, "0");
-  return { id, name: `${name}-${host}`, addresses: [address], networks: ["weave"], names: [`${name}.weave.internal`] };
+  return {
+    id,
+    name: `${name}-${host}`,
+    addresses: [address],
+    networks: ["weave"],
+    names: [`${name}.weave.internal`],
+    health: "ok",
+    bytesIn: null,
+    bytesOut: null,
+  };
 }
 
 function pathOf(from: number, to: number, hosts: number, time: number): MapPathView {

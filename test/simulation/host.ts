@@ -402,6 +402,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       exposed: false,
       ready: true,
       flows: [],
+      traffic: [],
       morePaths: 0,
     };
   }

@@ -51,13 +51,25 @@ export function addCommands(program: Command): void {
   command(program, {
     usage: "ps [containers...]",
     summary: "List attached containers and their addresses",
+    details:
+      "With --all, RECEIVED and SENT are the bytes on the mesh since the container was attached. They are missing if its host does not answer within 2 seconds, or if this host is confined.",
+    terms: {
+      title: "Health",
+      entries: [
+        ["ok", "it runs, and no health check fails"],
+        ["unhealthy", "its health check fails, or has not passed yet"],
+        ["cut-off", "its host drops its packets; run weave status there"],
+        ["address-lost", "another host owns its address; create it again"],
+        ["unknown", "its host is down"],
+      ],
+    },
     examples: [
       ["ps", ""],
       ["ps web", "by id, the beginning of the id, or the name in Docker"],
       ["ps --all", ""],
     ],
   })
-    .option("-a, --all", "list the containers of all hosts. Exit status 1: the list is incomplete")
+    .option("-a, --all", "list the containers of all hosts, with health and traffic")
     .action(lazily(async () => (await import("../ps.ts")).ps));
 
   command(program, {

@@ -89,17 +89,6 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../flows.ts")).flows));
 
   command(program, {
-    usage: "top",
-    summary: "Show the traffic with each host, every second",
-    examples: [
-      ["top", "until Ctrl-C"],
-      ["top --count 1 --json", "for a script"],
-    ],
-  })
-    .option("-n, --count <N>", "stop after N tables")
-    .action(lazily(async () => (await import("../top.ts")).top));
-
-  command(program, {
     usage: "map",
     summary: "Open a map of the mesh in a browser",
     details:

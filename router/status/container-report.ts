@@ -1,0 +1,23 @@
+/** The facts about a host's containers that are not in the directory. Other hosts ask for them with the survey. */
+import { addressesOn, type EndpointRow, idOf } from "../../features/containers/endpoint-row.ts";
+import type { Refusal } from "../../features/containers/refused-senders.ts";
+import type { Description } from "../../gossip/survey/description.ts";
+import { readPortCounts } from "../../host/attachment.ts";
+
+export type ContainerReport = Pick<Description, "traffic" | "cutOff">;
+
+export function containerReport(rows: readonly EndpointRow[], refusals: readonly Refusal[]): ContainerReport {
+  const ports = readPortCounts();
+  const traffic = Array.from(Map.groupBy(rows, idOf), ([id, interfaces]) => {
+    const total = (way: "bytesIn" | "bytesOut") =>
+      interfaces.reduce((sum, { hostInterface }) => sum + (ports.get(hostInterface)?.[way] ?? 0), 0);
+    return { id, bytesIn: total("bytesIn"), bytesOut: total("bytesOut") };
+  });
+  const cutOff = rows.flatMap((row) => {
+    const reason = row.isPending
+      ? `container ${row.description?.name ?? addressesOn(row).join(" ")} is cut off until its labels are known. See weave status on its host`
+      : refusals.find(({ container, isCutOff }) => isCutOff && container === idOf(row))?.text;
+    return reason === undefined ? [] : addressesOn(row).map((address) => ({ address, reason }));
+  });
+  return { traffic: traffic.sort((a, b) => b.bytesIn + b.bytesOut - a.bytesIn - a.bytesOut), cutOff };
+}
