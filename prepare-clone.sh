@@ -68,6 +68,7 @@ cppcheck cppcheck
 libbpf-dev /usr/include/bpf/libbpf.h
 groff-base groff
 strace strace
+ansible-core ansible-playbook
 git git
 openssl openssl
 iptables iptables

@@ -1,6 +1,6 @@
 /** Routes to networks behind hosts in the API: `weave route`. */
 import * as v from "valibot";
-import { about, done, ipv4, type Json, subnet, word } from "./schema.ts";
+import { about, ChangeView, ipv4, type Json, subnet, withChanged, word } from "./schema.ts";
 
 const network = about(word, "An IPv4 network such as `192.168.5.0/24`, or `default`.");
 
@@ -75,13 +75,13 @@ export const announcedRoutes = {
   "PUT /v1/routes": {
     summary: "Announce a route through this host. Repeating the request is safe",
     request: AnnounceRequest,
-    answer: RouteView,
+    answer: withChanged(RouteView),
     errors: ["ROUTE_INVALID", "ROUTE_REFUSED"],
   },
   "DELETE /v1/routes": {
     summary: "Withdraw a route of this host",
     request: RouteRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN"],
   },
   "PUT /v1/routes/services": {
@@ -93,13 +93,13 @@ export const announcedRoutes = {
   "PUT /v1/routes/approvals": {
     summary: "Allow a host to be the gateway to a network, or to use its route",
     request: ApprovalRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["ROUTE_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "DELETE /v1/routes/approvals": {
     summary: "Withdraw the approval of a route",
     request: ApprovalRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
 } as const;

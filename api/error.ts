@@ -49,7 +49,7 @@ export type RouterErrorCode =
   | "NAME_INVALID"
   /** DNS servers would ignore the name: it needs an approval, or its address is another host's. Facts: name. */
   | "NAME_REFUSED"
-  /** The name is not approved for the host. Facts: name. */
+  /** The name was never approved for the host. Facts: name. */
   | "NAME_UNKNOWN"
   /** Another router uses the state directory. Facts: directory, pid. */
   | "STATE_IN_USE"
@@ -127,7 +127,7 @@ export type RouterErrorCode =
   | "NETWORK_IN_USE"
   /** The network conflicts with another one, the mesh is routed, or this host is confined to other networks. Facts: network. */
   | "NETWORK_REFUSED"
-  /** The host has no such interface, or it is not a LAN port. Facts: port. */
+  /** The host has no such interface. Facts: port. */
   | "LAN_PORT_UNKNOWN"
   /** The interface cannot be a LAN port. Facts: port. */
   | "LAN_PORT_REFUSED"

@@ -1,6 +1,6 @@
 /** LAN ports in the API. */
 import * as v from "valibot";
-import { about, done, type Json, word } from "./schema.ts";
+import { about, ChangeView, type Json, withChanged, word } from "./schema.ts";
 
 export type LanPortView = Json<typeof LanPortView>;
 export const LanPortView = v.object({
@@ -29,13 +29,13 @@ export const lanRoutes = {
   "PUT /v1/lan-ports/{port}": {
     summary: "Connect the LAN at a port to a network. Waits until the port forwards or stands by",
     request: BridgeRequest,
-    answer: LanPortView,
+    answer: withChanged(LanPortView),
     errors: ["LAN_PORT_UNKNOWN", "LAN_PORT_REFUSED", "NETWORK_UNKNOWN"],
   },
   "DELETE /v1/lan-ports/{port}": {
     summary: "Disconnect a LAN and restore its port",
     request: v.object({ port: word }),
-    answer: done,
+    answer: ChangeView,
     errors: ["LAN_PORT_UNKNOWN"],
   },
 } as const;

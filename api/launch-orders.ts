@@ -5,13 +5,14 @@
 import { existsSync, readFileSync } from "node:fs";
 import * as v from "valibot";
 import { invalidSetting } from "./config-file.ts";
+import type { Json } from "./schema.ts";
 
-export type LaunchOrders = v.InferOutput<typeof LaunchOrders>;
-const LaunchOrders = v.object({
+export type LaunchOrders = Json<typeof LaunchOrders>;
+export const LaunchOrders = v.object({
   /** The text that weave.conf gets if the router accepts it. */
   configuration: v.string(),
   /** The user's flags and peers, including the flags that are not stored. Errors name these, and not a line of `configuration`. */
-  arguments: v.pipe(v.array(v.string()), v.readonly()),
+  arguments: v.array(v.string()),
 });
 
 /** `source` is for the message. @throws CONFIG_INVALID */

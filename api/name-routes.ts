@@ -1,7 +1,7 @@
 /** The routes of the API for DNS names. */
 import * as v from "valibot";
 import { AddedName, NameApprovalRequest, NameRequest, NamesView, RemoveNamesRequest } from "./names.ts";
-import { about, done, integer, listOf, word } from "./schema.ts";
+import { about, ChangeView, listOf, withChanged, word } from "./schema.ts";
 
 export const namesRoutes = {
   "GET /v1/names": {
@@ -11,7 +11,7 @@ export const namesRoutes = {
   "POST /v1/names": {
     summary: "Add a DNS name for a container or for addresses",
     request: NameRequest,
-    answer: AddedName,
+    answer: withChanged(AddedName),
     errors: ["NAME_INVALID", "NAME_REFUSED", "CONTAINER_UNKNOWN"],
   },
   "POST /v1/names/lookup": {
@@ -26,18 +26,18 @@ export const namesRoutes = {
   "DELETE /v1/names": {
     summary: "Remove names that this host published: by container, name or address",
     request: RemoveNamesRequest,
-    answer: v.object({ removed: integer }),
+    answer: ChangeView,
   },
   "PUT /v1/names/approvals": {
     summary: "Allow a host to publish a name as a wildcard, or with addresses outside the mesh",
     request: NameApprovalRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["NAME_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "DELETE /v1/names/approvals": {
     summary: "Withdraw the approval of a name",
     request: NameApprovalRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["NAME_INVALID", "NAME_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
 } as const;

@@ -1,6 +1,6 @@
 /** Networks in the API. */
 import * as v from "valibot";
-import { about, done, integer, type Json, subnet, word } from "./schema.ts";
+import { about, ChangeView, integer, type Json, subnet, withChanged, word } from "./schema.ts";
 
 const NetworkRequest = v.object({ name: word });
 
@@ -26,13 +26,13 @@ export const networkRoutes = {
   "POST /v1/networks": {
     summary: "Create a network in the whole mesh. Repeating the request is safe",
     request: CreateNetworkRequest,
-    answer: NetworkView,
+    answer: withChanged(NetworkView),
     errors: ["NETWORK_INVALID", "NETWORK_REFUSED"],
   },
   "DELETE /v1/networks/{name}": {
     summary: "Remove a network from the whole mesh",
     request: NetworkRequest,
-    answer: done,
-    errors: ["NETWORK_UNKNOWN", "NETWORK_IN_USE", "NETWORK_REFUSED"],
+    answer: ChangeView,
+    errors: ["NETWORK_IN_USE", "NETWORK_REFUSED"],
   },
 } as const;

@@ -48,6 +48,25 @@ paths:
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/options/compare:
+    post:
+      summary: Check whether the router runs as it would after a launch with these options
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties: {configuration: {type: string}, arguments: {type: array, items: {type: string}}}
+              required: [configuration, arguments]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {same: {type: boolean}}, required: [same]}}
+        default:
+          description: Failure, CONFIG_INVALID, CONFIG_FILE_UNREADABLE
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/log-level:
     put:
       summary: Set the log level until the router ends
@@ -88,7 +107,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -108,7 +131,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -122,8 +149,8 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {founded: {type: boolean, description: "False: the mesh was founded already."}}
-                required: [founded]
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -310,7 +337,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, INVITATION_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -330,7 +361,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, EJECTED_BY_ANOTHER, ADMIN_FULL
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -403,7 +438,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, HOST_NAME_TAKEN, ADMIN_FULL
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -428,7 +467,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, HOST_IS_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, NETWORK_UNKNOWN,
             ADMIN_FULL
@@ -459,7 +502,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, HOST_IS_ADMIN, PEER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -490,7 +537,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, RECOVERY_PHRASE_WRONG, PEER_UNKNOWN, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -525,7 +576,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, MESH_HAS_PASSWORD, RECOVERY_KEY_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -788,7 +843,23 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/AttachedView"}}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  id: {type: string}
+                  name: {type: string, description: Its name in Docker or podman.}
+                  interface: {type: string}
+                  network: {type: string, description: "The name of its separate network. Absent: the default network."}
+                  hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
+                  closed: {type: boolean, description: No packet passes until the container's labels are known.}
+                  mac: {anyOf: [{type: string}, {type: "null"}]}
+                  addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/12`."}
+                  ipv6: {type: array, items: {type: string}}
+                  warnings: {type: array, items: {type: string}}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [id, interface, hostInterface, mac, addresses, ipv6, warnings, changed]
         default:
           description: Failure, ADDRESS_INVALID, NAME_INVALID, POLICY_INVALID, NETWORK_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -814,7 +885,16 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/DetachedView"}}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  id: {type: string}
+                  interface: {type: string}
+                  released: {type: array, items: {type: string}, description: The addresses that are free now.}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [id, interface, released, changed]
         default:
           description: Failure, CONTAINER_UNKNOWN, DETACH_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -851,7 +931,26 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/NetworkView"}}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  name: {type: string}
+                  number: {type: integer, description: Travels in each frame; 0 for the default network `weave`.}
+                  subnet: {type: string}
+                  ipv6:
+                    type: boolean
+                    description: Containers get IPv6 addresses even if their runtime does not ask for them.
+                  hosts:
+                    anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                    description: "Names of the reachable hosts that use it. Null: all hosts."
+                  warnings:
+                    type: array
+                    items: {type: string}
+                    description: Conflicts with what other hosts declared.
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [name, number, subnet, ipv6, hosts, warnings, changed]
         default:
           description: Failure, NETWORK_INVALID, NETWORK_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -867,9 +966,13 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
-          description: Failure, NETWORK_UNKNOWN, NETWORK_IN_USE, NETWORK_REFUSED
+          description: Failure, NETWORK_IN_USE, NETWORK_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/expose:
     post:
@@ -880,7 +983,20 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/ExposureView"}}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  addresses: {type: array, items: {type: string}}
+                  name: {anyOf: [{type: string}, {type: "null"}], description: The full DNS name of the addresses.}
+                  from:
+                    type: array
+                    items: {type: string}
+                    description: The interfaces and networks that may connect to containers through this host.
+                  warnings: {type: array, items: {type: string}}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [addresses, name, from, warnings, changed]
         default:
           description: Failure, ADDRESS_INVALID, EXPOSE_REFUSED, NAME_INVALID, NAME_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -893,7 +1009,14 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/ExposedView"}}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  addresses: {type: array, items: {type: string}}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [addresses, changed]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -939,7 +1062,44 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/RouteView"}}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  network:
+                    type: string
+                    minLength: 1
+                    maxLength: 4096
+                    description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                  host:
+                    type: object
+                    properties: {id: {type: string}, name: {type: string}}
+                    required: [id, name]
+                  state:
+                    enum: [active, standby, down, unapproved, closed, refused]
+                    type: string
+                    description: "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`:
+                      an admin must approve the route. `closed`: this host is confined, and no admin has approved that
+                      it uses the route. `refused`: see `services.refusal`."
+                  twoWay: {type: boolean}
+                  conflict:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to
+                      Services.
+                  services:
+                    anyOf:
+                      - type: object
+                        properties:
+                          cluster: {type: string}
+                          domain: {type: string}
+                          refusal: {anyOf: [{type: string}, {type: "null"}]}
+                        required: [cluster, domain, refusal]
+                      - {type: "null"}
+                    description: "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the
+                      domain."
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [network, host, state, twoWay, conflict, services, changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -955,7 +1115,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1017,7 +1181,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, ROUTE_INVALID, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1043,7 +1211,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1129,7 +1301,8 @@ paths:
                         forwards: {type: boolean}
                       required: [host, port, network, forwards]
                     description: The other ports of the mesh on the same LAN.
-                required: [port, network, shareDhcp, state, reason, neighbours]
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [port, network, shareDhcp, state, reason, neighbours, changed]
         default:
           description: Failure, LAN_PORT_UNKNOWN, LAN_PORT_REFUSED, NETWORK_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1144,7 +1317,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, LAN_PORT_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1270,7 +1447,31 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/AddedName"}}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  name: {type: string, description: "`db.weave.internal`."}
+                  network:
+                    type: string
+                    description: "The separate network whose containers find the name. Absent: the default network."
+                  addresses: {type: array, items: {type: string}, description: "Empty: the container is stopped."}
+                  services:
+                    type: object
+                    propertyNames: {type: string}
+                    additionalProperties: {type: integer}
+                    description: "Ports by service: `_http._tcp`."
+                  alias: {type: boolean, description: Not the container's own name. Reverse look-ups leave it out.}
+                  unhealthy:
+                    type: boolean
+                    description: The container's health check has not passed. It is only used if no healthy one has the name.
+                  owner:
+                    type: string
+                    description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
+                  warnings: {type: array, items: {type: string}}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [name, addresses, services, owner, warnings, changed]
         default:
           description: Failure, NAME_INVALID, NAME_REFUSED, CONTAINER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1299,7 +1500,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {removed: {type: integer}}, required: [removed]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1343,7 +1548,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, NAME_INVALID, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1364,7 +1573,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, NAME_INVALID, NAME_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1446,7 +1659,26 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/PolicyAppliedView"}}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  applied:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        namespace: {type: string, description: Empty for a ClusterNetworkPolicy.}
+                        name: {type: string}
+                        selected: {type: integer, description: The number of the mesh's containers that the policy selects.}
+                        labels:
+                          type: array
+                          items: {type: string}
+                          description: "Labels with which it would select a container, as `key=value`; `VALUE`: any."
+                      required: [namespace, name, selected, labels]
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [applied, changed]
         default:
           description: Failure, POLICY_INVALID
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1466,7 +1698,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, POLICY_UNKNOWN, POLICY_OF_KUBERNETES
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1482,7 +1718,11 @@ paths:
         "200":
           description: Success
           content:
-            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
         default:
           description: Failure, POLICY_UNKNOWN, POLICY_OF_KUBERNETES
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}

@@ -27,6 +27,7 @@ import { ExplainRequest, ExplainView, TraceRequest, TraceView } from "./diagnosi
 import type { ApiErrorCode, RouterErrorCode } from "./error.ts";
 import { HostContainersView, HostView } from "./hosts.ts";
 import { lanRoutes } from "./lan.ts";
+import { LaunchOrders } from "./launch-orders.ts";
 import {
   AdmitRequest,
   ConfineRequest,
@@ -56,7 +57,7 @@ import {
   PolicyVerdictView,
 } from "./policy.ts";
 import { ReportView } from "./report.ts";
-import { about, done, type Json, listOf, type Parsed, word } from "./schema.ts";
+import { about, ChangeView, done, type Json, listOf, type Parsed, withChanged, word } from "./schema.ts";
 import { ReadyView, StatusView, VersionView } from "./status.ts";
 
 export interface Route {
@@ -131,6 +132,12 @@ export const routes = {
     summary: "Get everything that a bug report needs, without secrets",
     answer: ReportView,
   },
+  "POST /v1/options/compare": {
+    summary: "Check whether the router runs as it would after a launch with these options",
+    request: LaunchOrders,
+    answer: v.object({ same: v.boolean() }),
+    errors: ["CONFIG_INVALID", "CONFIG_FILE_UNREADABLE"],
+  },
   "PUT /v1/log-level": {
     summary: "Set the log level until the router ends",
     request: v.object({ level: v.picklist(["debug", "info", "warn", "error"]) }),
@@ -143,16 +150,16 @@ export const routes = {
       targets: about(listOf(word), "Host names or addresses, with or without `:PORT`."),
       replace: v.optional(about(v.boolean(), "Forget all other targets."), false),
     }),
-    answer: done,
+    answer: ChangeView,
   },
   "POST /v1/forget": {
     summary: "Stop connecting to targets",
     request: v.object({ targets: listOf(word) }),
-    answer: done,
+    answer: ChangeView,
   },
   "POST /v1/found": {
     summary: "Found a mesh with a password without its missing hosts, or a mesh that lost its address records",
-    answer: v.object({ founded: about(v.boolean(), "False: the mesh was founded already.") }),
+    answer: ChangeView,
     errors: ["NOT_A_MEMBER"],
   },
   "GET /v1/members": {
@@ -175,13 +182,13 @@ export const routes = {
   "DELETE /v1/members/invitations/{id}": {
     summary: "Cancel an invitation",
     request: v.object({ id: word }),
-    answer: done,
+    answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "INVITATION_UNKNOWN"],
   },
   "POST /v1/members/admit": {
     summary: "Take back the ejection of a host",
     request: AdmitRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "EJECTED_BY_ANOTHER", "ADMIN_FULL"],
   },
   "POST /v1/members/nodes": {
@@ -199,13 +206,13 @@ export const routes = {
   "POST /v1/members/rename": {
     summary: "Give a host another name",
     request: RenameRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS", "HOST_NAME_TAKEN", "ADMIN_FULL"],
   },
   "POST /v1/members/confine": {
     summary: "Change the networks that a member may use",
     request: ConfineRequest,
-    answer: done,
+    answer: ChangeView,
     errors: [
       "NOT_AN_ADMIN",
       "MESH_HAS_PASSWORD",
@@ -219,13 +226,13 @@ export const routes = {
   "POST /v1/members/eject": {
     summary: "Eject a host: all members refuse it, and remove its names and labels",
     request: EjectRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "HOST_IS_ADMIN", "PEER_UNKNOWN"],
   },
   "POST /v1/members/recover": {
     summary: "Make this host an admin, with the recovery phrase",
     request: RecoverRequest,
-    answer: done,
+    answer: ChangeView,
     errors: ["RECOVERY_PHRASE_WRONG", "PEER_UNKNOWN", "NOT_A_MEMBER"],
   },
   "POST /v1/members/recovery-key": {
@@ -236,7 +243,7 @@ export const routes = {
   "PUT /v1/members/recovery-key": {
     summary: "Accept the recovery key that another host made. Takes up to 30 seconds",
     request: RecoveryKey,
-    answer: done,
+    answer: ChangeView,
     errors: ["MESH_HAS_PASSWORD", "RECOVERY_KEY_UNKNOWN"],
   },
   "POST /v1/stop": {
@@ -297,26 +304,26 @@ export const routes = {
   "POST /v1/containers": {
     summary: "Attach a container. Repeating the request is safe",
     request: AttachRequest,
-    answer: AttachedView,
+    answer: withChanged(AttachedView),
     errors: ["ADDRESS_INVALID", "NAME_INVALID", "POLICY_INVALID", "NETWORK_UNKNOWN"],
   },
   "DELETE /v1/containers/{container}": {
     summary: "Detach a container and release its addresses",
     request: DetachRequest,
-    answer: DetachedView,
+    answer: withChanged(DetachedView),
     errors: ["CONTAINER_UNKNOWN", "DETACH_REFUSED"],
   },
   ...networkRoutes,
   "POST /v1/expose": {
     summary: "Let the mesh connect to this host, and publish its name",
     request: ExposeRequest,
-    answer: ExposureView,
+    answer: withChanged(ExposureView),
     errors: ["ADDRESS_INVALID", "EXPOSE_REFUSED", "NAME_INVALID", "NAME_REFUSED"],
   },
   "POST /v1/hide": {
     summary: "Close the host's exposed addresses: those in the request, or all",
     request: HideRequest,
-    answer: ExposedView,
+    answer: withChanged(ExposedView),
   },
   "POST /v1/gateway": {
     summary:
@@ -379,19 +386,19 @@ export const routes = {
       ),
     }),
     bodyBytesMax: policyBytesMax,
-    answer: PolicyAppliedView,
+    answer: withChanged(PolicyAppliedView),
     errors: ["POLICY_INVALID"],
   },
   "DELETE /v1/policy/objects/{namespace}/{name}": {
     summary: "Delete a policy on all hosts of the mesh",
     request: v.object({ namespace: word, name: word }),
-    answer: done,
+    answer: ChangeView,
     errors: ["POLICY_UNKNOWN", "POLICY_OF_KUBERNETES"],
   },
   "DELETE /v1/policy/cluster-policies/{name}": {
     summary: "Delete a ClusterNetworkPolicy on all hosts of the mesh",
     request: v.object({ name: word }),
-    answer: done,
+    answer: ChangeView,
     errors: ["POLICY_UNKNOWN", "POLICY_OF_KUBERNETES"],
   },
   "PUT /v1/policy/kubernetes": {

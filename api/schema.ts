@@ -20,6 +20,14 @@ export function about<const S extends v.GenericSchema>(schema: S, description: s
 /** The answer of a request that returns nothing. */
 export const done = v.object({ done: v.literal(true) });
 
+/** In the answer of each request that declares something (decision 0135). */
+export const changed = about(v.boolean(), "False: it was already so.");
+export const ChangeView = v.object({ changed });
+
+export function withChanged<const Entries extends v.ObjectEntries>({ entries }: { readonly entries: Entries }) {
+  return v.object({ ...entries, changed });
+}
+
 export const integer = v.pipe(v.number(), v.integer());
 
 const listLengthMax = 1_000;

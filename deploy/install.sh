@@ -157,7 +157,10 @@ report() {
   else
     echo "This host gets no updates of weave until you run install.sh without --version."
   fi
-  if [ -n "$before" ]; then
+  if [ "$before" = "$(installed_version)" ]; then
+    echo "weave $before is installed already."
+    return
+  elif [ -n "$before" ]; then
     echo "Installed weave $(installed_version) (was $before). Check it with: weave status"
     return
   fi

@@ -119,6 +119,22 @@ export class SharedValueMap<Name extends string, Value> {
   set(key: KeyOf<Name>, value: Value | undefined): Promise<unknown> {
     return this.#deps.share(this.#kind.nameOf(key), this.#kind.write(value));
   }
+
+  /** As `set`. False: it was this value already. */
+  async change(key: KeyOf<Name>, value: Value | undefined): Promise<boolean> {
+    const isSame = this.has(key, value);
+    await this.set(key, value);
+    return !isSame;
+  }
+
+  wasEverSet(key: KeyOf<Name>): boolean {
+    return wasEverShared(this.#deps.values, this.#kind.nameOf(key));
+  }
+}
+
+/** True also for a withdrawn value, so that a repeated removal differs from a mistyped one. O(values). */
+export function wasEverShared(values: SharedValuesView, name: string): boolean {
+  return [...values.all()].some(([one]) => one === name);
 }
 
 /**

@@ -130,11 +130,19 @@ export function putNetworkAside(folders: CniFolders): boolean {
 
 /** @returns the removed files */
 export function removeCniFiles(folders: CniFolders): readonly string[] {
-  const file = networkFile(folders);
-  const all = [file, file + asideSuffix, ...plugins.map((name) => join(folders.binDir, name))];
-  const removed = all.filter((one) => existsSync(one));
+  const removed = cniFiles(folders).filter((one) => existsSync(one));
   for (const one of removed) rmSync(one, { force: true });
   return removed;
+}
+
+/** Another text after a file was added or replaced. */
+export function inodesOfCniFiles(folders: CniFolders): string {
+  return String(cniFiles(folders).map((file) => lstatSync(file, { throwIfNoEntry: false })?.ino));
+}
+
+function cniFiles(folders: CniFolders): readonly string[] {
+  const file = networkFile(folders);
+  return [file, file + asideSuffix, ...plugins.map((name) => join(folders.binDir, name))];
 }
 
 const cniVersions = ["0.4.0", "1.0.0", "1.1.0"];

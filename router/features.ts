@@ -105,7 +105,7 @@ export function featuresOf(
     port === probePort &&
     [client, server].every((one) => directory.at(one)?.kind === "host");
   const flows = new HostFlows({ ...context, known, isProbe }, config.countFlows);
-  const refusedSenders = new RefusedSenders({ ...context, table });
+  const refusedSenders = new RefusedSenders({ ...context, table, networks });
   const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());

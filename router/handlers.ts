@@ -1,6 +1,7 @@
 /** The handlers for the router itself: status, diagnosis, peers and members. Features have their own. */
 
 import { cpus, release, totalmem } from "node:os";
+import { changing } from "../api/changes.ts";
 import { apiError } from "../api/error.ts";
 import type { Handlers } from "../api/routes.ts";
 import type { FloodFilterView, StatusView } from "../api/status.ts";
@@ -32,6 +33,7 @@ import { meshMap } from "./map/mesh-map.ts";
 import type { SelfFacts } from "./map/self-description.ts";
 import { assertOutsideOverlay } from "./own-traffic.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
+import { runsAs } from "./same-options.ts";
 import type { Ends } from "./shutdown.ts";
 import { flowEnds } from "./status/directory-view.ts";
 import { explainView } from "./status/explain-view.ts";
@@ -100,6 +102,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
     checkTarget(target);
     await assertOutsideOverlay(context, target);
   };
+  const dialled = () => new Set(drive.status().mesh.targets);
   const map = meshMapOf(parts, status);
   drive.on("describe", () => void map.describe());
   return {
@@ -118,17 +121,19 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       internals: plain(withoutRecoveryKey(drive.status())),
       host: { kernel: release(), node: process.version, cpus: cpus().length, memoryBytes: totalmem() },
     }),
+    "POST /v1/options/compare": (orders) => ({ same: runsAs(orders, config, drive.status().mesh.name, context.store) }),
     "PUT /v1/log-level": ({ level }) => {
       log.setLevel(level);
       return done;
     },
     "POST /v1/connect": async ({ targets, replace }) => {
       await Promise.all(targets.map(assertDiallable));
-      return await drive.request({ kind: "connect", targets, replace }).then(() => done);
+      return changing(dialled, async () => void (await drive.request({ kind: "connect", targets, replace })));
     },
-    "POST /v1/forget": ({ targets }) => {
-      parts.addresses.forget(targets);
-      return drive.request({ kind: "forget", targets }).then(() => done);
+    "POST /v1/forget": async ({ targets }) => {
+      const wasShared = parts.addresses.forget(targets);
+      const { changed } = await changing(dialled, () => drive.request({ kind: "forget", targets }));
+      return { changed: changed || wasShared };
     },
     "POST /v1/found": async () => {
       const { founding, ipam } = drive.status();
@@ -141,7 +146,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
         throw apiError("NOT_A_MEMBER", lostRingText(founding.missing));
       await drive.request({ kind: "found" });
       await drive.request({ kind: "prime" });
-      return { founded: founding !== undefined };
+      return { changed: founding !== undefined };
     },
     "POST /v1/stop": () => ends.stop().then(() => done),
     "POST /v1/leave": ({ force }) => ends.leave(force).then(() => done),

@@ -100,4 +100,5 @@ export async function detach(
     interface: options.interface,
   });
   print(options, detached, (view) => view.released.map(ipOf).join("\n"));
+  if (!detached.changed && !options.json) note(`weave: ${container} is not attached there; weave ps lists what is`);
 }

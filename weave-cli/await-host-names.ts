@@ -1,24 +1,21 @@
 /** The end of `weave launch` and `weave set` on a host with systemd-resolved: the next command can be `curl web`. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
-import { parseConfigFile } from "../api/config-file.ts";
-import { configFile, defaultOf } from "../api/launch-options.ts";
+import { defaultOf } from "../api/launch-options.ts";
 import type { StatusView } from "../api/status.ts";
 import { resolvedInstance, resolvedSearches } from "../host/resolved.ts";
 import { note } from "./output.ts";
-import { readSettings } from "./stored-settings.ts";
+import { storedValue } from "./stored-settings.ts";
 
 const waitMs = 20_000;
 const pollMs = 100;
 
 /** The router gives systemd-resolved the domain once the host has its address. Returns at once on a host that takes none. */
 export async function awaitHostNames({ ipam, router }: StatusView): Promise<void> {
-  const { settings } = parseConfigFile(readSettings(), configFile);
-  const isOff = settings.get("no-dns")?.value === "true";
-  if (isOff || ipam.mode !== "bridged" || resolvedInstance() === undefined) return;
+  if (storedValue("no-dns") === "true" || ipam.mode !== "bridged" || resolvedInstance() === undefined) return;
   const { members } = await new WeaveClient().call("GET /v1/members");
   if (members.some(({ id, networks }) => id === router.id && networks !== null)) return;
-  const domain = settings.get("dns-domain")?.value ?? defaultOf("dns-domain");
+  const domain = storedValue("dns-domain") ?? defaultOf("dns-domain");
   for (const deadline = performance.now() + waitMs; performance.now() < deadline; await sleep(pollMs))
     if (resolvedSearches(domain) !== false) return;
   note("weave: warning: this host's programs do not find containers by name yet. Run weave doctor");

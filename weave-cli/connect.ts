@@ -39,8 +39,8 @@ const removalText = (target: string) => `removed the target ${target}`;
 
 /** `weave found`. */
 export async function found({ json = false }: { readonly json?: boolean }): Promise<void> {
-  print({ json }, await new WeaveClient().call("POST /v1/found"), ({ founded }) =>
-    founded ? "founded the mesh; the missing hosts join it when they connect" : "the mesh is founded already",
+  print({ json }, await new WeaveClient().call("POST /v1/found"), ({ changed }) =>
+    changed ? "founded the mesh; the missing hosts join it when they connect" : "the mesh is founded already",
   );
 }
 
@@ -91,7 +91,11 @@ async function forget(peers: readonly string[], options: { readonly json?: boole
   const targets = peers.flatMap((peer) => targetsOf(peer, status));
   const done = await client.call("POST /v1/forget", { targets });
   keepStoredPeers((peer) => !targets.includes(peer));
-  print(options, done, () => targets.map(removalText).join("\n"));
+  print(options, done, ({ changed }) =>
+    changed
+      ? targets.map(removalText).join("\n")
+      : `this host does not connect to ${peers.join(" ")}; weave status targets lists its targets`,
+  );
 }
 
 /** Removes the other peers from weave.conf, or they would return at the next start. @throws SETUP_NOT_POSSIBLE */
@@ -120,13 +124,13 @@ export function targetsOf(
   },
 ): readonly string[] {
   const known = targets.map(({ target }) => target);
-  if (known.includes(peer)) return [peer];
-  const host = findHost(peer, peers);
-  const isMeant = ({ id }: { readonly id: string | null }) => id === host?.id;
   const withPort = (place: string) => {
     const endpoint = parseTarget(place, router.port);
     return endpoint && formatTarget(endpoint);
   };
+  if (known.includes(peer)) return known.filter((target) => withPort(target) === withPort(peer));
+  const host = findHost(peer, peers);
+  const isMeant = ({ id }: { readonly id: string | null }) => id === host?.id;
   const places = [
     // `weave doctor` names places with their port.
     withPort(peer),
@@ -139,11 +143,7 @@ export function targetsOf(
   if (authors.includes(null)) return [peer];
   if (authors.length > 0)
     throw new WeaveError("PEER_UNKNOWN", `${peer} was given on ${authors[0]}. Run this command there`, { peer });
-  throw new WeaveError(
-    "PEER_UNKNOWN",
-    `this host does not connect to ${peer}; weave status targets lists its targets`,
-    {
-      peer,
-    },
-  );
+  // A host or an address was removed before. An unknown name, or an address without its port, is probably mistyped.
+  if (host !== undefined || (/[.:]/.test(peer) && !known.some((target) => target.includes(`${peer}:`)))) return [];
+  throw new WeaveError("PEER_UNKNOWN", `no host or target is called ${peer}; see weave status targets`, { peer });
 }

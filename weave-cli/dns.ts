@@ -31,7 +31,9 @@ export async function add(words: readonly string[], { json = false, name, servic
 
 export async function remove(words: readonly string[], { json = false, name }: NameOptions): Promise<void> {
   const answer = await new WeaveClient().call("DELETE /v1/names", requestOf(words, name));
-  print({ json }, answer, ({ removed }) => (removed === 0 ? "this host has no such name" : ""));
+  print({ json }, answer, ({ changed }) =>
+    changed ? "" : "this host has no such name; weave dns ls shows the host of each",
+  );
 }
 
 export async function approve(name: string, host: string, options: NameOptions): Promise<void> {

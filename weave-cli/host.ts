@@ -14,8 +14,8 @@ export async function list({ json = false }: { readonly json?: boolean }): Promi
 }
 
 export async function rename(host: string, name: string, { json = false }: { readonly json?: boolean }): Promise<void> {
-  await new WeaveClient().call("POST /v1/members/rename", { peer: host, name });
-  print({ json }, { host, name }, () => `${host} is now called ${name}`);
+  const { changed } = await new WeaveClient().call("POST /v1/members/rename", { peer: host, name });
+  print({ json }, { changed, host, name }, () => `${host} is now called ${name}`);
 }
 
 export async function confine(
@@ -29,8 +29,8 @@ export async function confine(
       `name the networks that ${host} may use, such as weave, or use --undo alone to allow all`,
     );
   const networks = undo ? null : [...new Set(named)];
-  await new WeaveClient().call("POST /v1/members/confine", { peer: host, networks });
-  print({ json }, { host, networks }, () =>
+  const { changed } = await new WeaveClient().call("POST /v1/members/confine", { peer: host, networks });
+  print({ json }, { changed, host, networks }, () =>
     networks === null ? `${host} may use all networks` : `${host} is confined to ${networks.join(", ")}`,
   );
 }

@@ -78,12 +78,13 @@ function warningsOf(summary: Summary): readonly string[] {
   if (router.excluded !== null) return [router.excluded];
   if (router.fenced !== null)
     return [`another host has this host's identity: ${router.fenced}. On the copy, run ${newIdentityRemedy}`];
-  const silent = new Set<string | null>(hosts.filter(({ connected }) => !connected).map(({ id }) => id));
+  // The table shows a silent host. A direct one needs no control connection of its own, and doctor names the closed port.
+  const settled = hosts.filter(({ connected, path }) => !connected || path === "direct");
   const unready = checks.filter(({ ok }) => !ok).map(({ detail }) => detail);
   const failing = failingConnections(summary).filter((one) =>
     failedInTunnel(one)
       ? !unready.some((detail) => detail.includes(one.reason))
-      : !areBehindNats(one, summary) && !(one.state === "retrying" && silent.has(one.id)),
+      : !areBehindNats(one, summary) && !(one.state === "retrying" && settled.some(({ id }) => id === one.id)),
   );
   return [...new Set([...unready, ...router.warnings, ...hostWarnings(summary), ...failing.map(failureText)])];
 }

@@ -1,14 +1,10 @@
 /** `weave lan ...`: the host's LAN ports. */
 import { WeaveClient } from "../api/client.ts";
 import type { LanPortView } from "../api/lan.ts";
-import { print } from "./output.ts";
+import { type OutputOptions, print } from "./output.ts";
 import { table } from "./render.ts";
 
-export interface LanOptions {
-  readonly json?: boolean;
-  readonly network?: string;
-  readonly shareDhcp?: boolean;
-}
+type LanOptions = OutputOptions & { readonly network?: string; readonly shareDhcp?: boolean };
 
 export async function list({ json = false }: LanOptions): Promise<void> {
   print({ json }, await new WeaveClient().call("GET /v1/lan-ports"), portsText);
@@ -19,8 +15,10 @@ export async function add(port: string, { json = false, network, shareDhcp }: La
   print({ json }, bridged, (one) => portsText([one]));
 }
 
-export async function remove(port: string, { json = false }: { readonly json?: boolean }): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/lan-ports/{port}", { port }), () => "");
+export async function remove(port: string, { json = false }: OutputOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/lan-ports/{port}", { port }), ({ changed }) =>
+    changed ? "" : `${port} is not a LAN port; weave lan ls lists them`,
+  );
 }
 
 function portsText(ports: readonly LanPortView[]): string {

@@ -3,7 +3,7 @@
  * `--foreground` this process becomes the router, and stores nothing.
  */
 
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -27,13 +27,12 @@ import { assertRoot } from "./error.ts";
 import { claimLaunch } from "./launch-claim.ts";
 import { awaitDockerNetwork } from "./launch-docker.ts";
 import { showRecoveryPhrase } from "./members.ts";
-import { discardIdentity } from "./new-identity.ts";
 import { note, print } from "./output.ts";
-import { checkOrders, routerEnvironment, runningRouter, startRouter } from "./router-service.ts";
-import { stopRouter } from "./stop.ts";
+import { checkOrders, routerEnvironment, runningRouter, runsAs, startRouter } from "./router-service.ts";
+import { offline, stopRouter } from "./stop.ts";
 import { adoptProxy, inheritsProxy, removeUnusedProxy } from "./stored-proxy.ts";
-import { type Changes, readSettings, withChanges } from "./stored-settings.ts";
-import { installUnits, isPackaged, isSystemd, ownsMachine, startAtBoot, stopUnits } from "./systemd.ts";
+import { type Changes, readSettings, storedValue, withChanges } from "./stored-settings.ts";
+import { installUnits, isPackaged, isRouterUnit, isSystemd, ownsMachine, startAtBoot, stopUnits } from "./systemd.ts";
 
 /** Values by the names of options. A switch has the value `true`. */
 type Flags = ReadonlyMap<string, string>;
@@ -53,20 +52,22 @@ export async function launch(words: readonly string[], options: Readonly<Record<
   const asked = withChanges(readSettings(), changesOf(flags, peers));
   assertSecretsInPlace(flags, asked);
   assertOneWayIn(flags, asked);
-  // The command obeys this flag itself.
+  // The command obeys this flag itself, so no restart of the router can repeat it.
   const isCopy = flags.get("identity") === "new" && flags.delete("identity");
   const running = isCopy ? undefined : await runningRouter();
-  if (running && !(await mayChooseAgain(running, flags))) throw alreadyRunning(running, flags);
-  if (!flags.has("proxy") && inheritsProxy()) flags.set("proxy", "env");
   adoptProxy(flags);
+  if (running && (await isLaunched(running, flags, peers))) return repeat(flags, options["json"] === true);
+  if (!flags.has("proxy") && inheritsProxy()) adoptProxy(flags.set("proxy", "env"));
   const configuration = withChanges(asked, changesOf(flags, peers));
   if (running || isCopy) await checkOrders({ configuration, arguments: argumentsOf(flags, peers) });
   if (isSystemd()) await installUnits();
-  if (running) await stopRouter();
+  if (running || isCopy) await stopRouter();
   if (isCopy) {
     // If this launch fails, a router without state would found a new mesh at the next boot.
     await startAtBoot(false);
-    await discardIdentity(options);
+    note("weave: deleting this host's identity and addresses. Restart its containers afterwards, or attach them again");
+    // Unlike `weave reset` this hands no addresses over, because they belong to the original.
+    await offline("discard-identity", ...(flags.has("state-dir") ? [`--state-dir=${flags.get("state-dir")}`] : []));
   }
   const orders = { configuration, arguments: argumentsOf(withTokenInFile(flags), peers) };
   const started = await startRouter(orders).catch(async (error: unknown) => {
@@ -77,13 +78,39 @@ export async function launch(words: readonly string[], options: Readonly<Record<
   removeUnusedProxy();
   installPodmanPlugin();
   const admitted = flags.has("join") ? await awaitAdmission() : await awaitFounding(started);
-  await report(await awaitPortMapping(admitted), flags, options["json"] === true);
+  await report(await awaitPortMapping(admitted), flags, options["json"] === true, true);
 }
 
-/** A host that is not a part of a mesh yet may be launched again, with another token or password. */
-async function mayChooseAgain(running: StatusView, flags: Flags): Promise<boolean> {
-  if (!waysIn.some((name) => flags.has(name))) return false;
-  return running.router.admission === "invitation" ? isOutsider(running) : running.ipam.range === null;
+/**
+ * True: the router runs as asked. False: this host is not a part of a mesh yet, and may try another token or password.
+ * @throws ROUTER_ALREADY_RUNNING, NOT_A_MEMBER, CONFIG_INVALID
+ */
+async function isLaunched(running: StatusView, flags: Flags, peers: readonly string[]): Promise<boolean> {
+  const { router, ipam, targets } = running;
+  const isOutside = router.admission === "invitation" ? await isOutsider(running) : ipam.range === null;
+  if (isOutside && flags.has("join")) return false;
+  const mayChooseAgain = isOutside && waysIn.some((name) => flags.has(name));
+  if (router.excluded !== null && !mayChooseAgain) throw new WeaveError("NOT_A_MEMBER", router.excluded);
+  const orders = {
+    configuration: withChanges(readSettings(), changesOf(flags, [])),
+    arguments: argumentsOf(flags, []),
+  };
+  const hasPeers = peers.every((peer) => targets.some(({ target }) => target === peer));
+  if ((await runsAs(orders)) && hasPeers) return true;
+  if (mayChooseAgain) return false;
+  throw new WeaveError(
+    "ROUTER_ALREADY_RUNNING",
+    "the router is already running, with other options or peers. Change them with weave set and weave connect, or run weave stop first",
+    { socket: runPaths(process.env).socket },
+  );
+}
+
+/** Does those steps of a launch that need no restart. */
+async function repeat(flags: Flags, json: boolean): Promise<void> {
+  if (flags.get("join") === installedTokenFile) rmSync(installedTokenFile, { force: true });
+  const changed = (await isRouterUnit("active")) && (await startAtBoot(true));
+  if (!changed && !json) note("weave: the router is running already with these options");
+  await report(await awaitFounding(await new WeaveClient().call("GET /v1/status")), flags, json, changed);
 }
 
 /** Every token begins with the tag and the length of the mesh's key. So a token that was cut short is not taken for a host. */
@@ -170,13 +197,6 @@ function becomeRouter(words: readonly string[]): never {
   throw new Error("this Node cannot replace its process");
 }
 
-function alreadyRunning({ router }: StatusView, flags: Flags): WeaveError {
-  const message = flags.has("join")
-    ? (router.excluded ?? "this host is in a mesh already. To join another one, run weave reset first")
-    : "the router is already running; weave set changes its options, and weave stop ends it";
-  return new WeaveError("ROUTER_ALREADY_RUNNING", message, { socket: runPaths(process.env).socket });
-}
-
 function installPodmanPlugin(): void {
   if (isPackaged() || !ownsMachine()) return;
   try {
@@ -199,10 +219,8 @@ async function awaitPortMapping(first: StatusView): Promise<StatusView> {
   return status;
 }
 
-async function report(admitted: StatusView, flags: Flags, json: boolean): Promise<void> {
-  const { settings } = parseConfigFile(readSettings(), configFile);
-  const mode = settings.get("mode")?.value;
-  const isRouted = admitted.ipam.mode === "routed" || mode === "routed";
+async function report(admitted: StatusView, flags: Flags, json: boolean, changed: boolean): Promise<void> {
+  const isRouted = admitted.ipam.mode === "routed" || storedValue("mode") === "routed";
   const { status, hasNetwork } = isRouted
     ? { status: admitted, hasNetwork: false }
     : await awaitDockerNetwork(admitted, flags.has("join"));
@@ -217,9 +235,9 @@ async function report(admitted: StatusView, flags: Flags, json: boolean): Promis
   if (isRouted) note(`weave: this mesh is routed: ${routedLimits}`);
   showRecoveryPhrase(status);
   const { admission, admin, members } = await new WeaveClient().call("GET /v1/members");
-  noteTakenName(settings.get("name")?.value ?? hostname(), status.router.name, members);
+  noteTakenName(storedValue("name") ?? hostname(), status.router.name, members);
   const granted = members.find(({ id }) => id === status.router.id)?.networks?.map(({ name }) => name);
-  print({ json }, status, ({ router, ipam }) =>
+  print({ json }, { changed, ...status }, ({ router, ipam }) =>
     [
       `${router.name} is ${ipam.missing.length > 0 ? "running" : "ready"}, ${router.encryption ? "encrypted" : "not encrypted"}`,
       ...(ipam.missing.length > 0 ? [ipam.detail] : []),

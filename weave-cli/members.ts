@@ -3,10 +3,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { WeaveClient } from "../api/client.ts";
-import { parseConfigFile } from "../api/config-file.ts";
 import { defaultInvitation, neverExpires, usesMax } from "../api/defaults.ts";
 import { apiError, invalidField } from "../api/error.ts";
-import { configFile } from "../api/launch-options.ts";
 import type { MembersView, MemberView } from "../api/members.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
@@ -15,7 +13,7 @@ import type { WeaveError } from "../base/error.ts";
 import { warnOfClocks } from "./doctor/clock.ts";
 import { note, type OutputOptions, print } from "./output.ts";
 import { duration, table } from "./render.ts";
-import { readSettings, storeSettings, withChanges } from "./stored-settings.ts";
+import { readSettings, storedValue, storeSettings, withChanges } from "./stored-settings.ts";
 
 export interface InviteOptions extends OutputOptions {
   readonly uses?: string;
@@ -48,7 +46,7 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
   });
   await warnOfClocks(client);
   const { router, ipam } = await client.call("GET /v1/status");
-  print({ json }, invited, ({ token, id, networks, ephemeralSeconds, cluster }) =>
+  print({ json }, { changed: true, ...invited }, ({ token, id, networks, ephemeralSeconds, cluster }) =>
     [
       ...(cluster === null
         ? [
@@ -128,9 +126,10 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   const { json = false, now = false, undo = false, keepToken = false } = options;
   const client = new WeaveClient();
   const hosts = peers.join(" ");
+  let changed = false;
   if (undo) {
-    for (const peer of peers) await client.call("POST /v1/members/admit", { peer });
-    print({ json }, { peers }, () => `${hosts} can connect again`);
+    for (const peer of peers) changed = (await client.call("POST /v1/members/admit", { peer })).changed || changed;
+    print({ json }, { changed, peers }, () => `${hosts} can connect again`);
     return;
   }
   await warnOfClocks(client);
@@ -139,26 +138,30 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   let phrase: string | undefined;
   for (const peer of peers) {
     const send = () => client.call("POST /v1/members/eject", { peer, keepToken, ...(now && { releaseSeconds: 0 }) });
-    await send().catch(async (error: WeaveError) => {
+    const answer = await send().catch(async (error: WeaveError) => {
       if (error.code !== "HOST_IS_ADMIN") throw error;
       if (hasPhrase) {
         note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase, and leaves this host an admin`);
         phrase ??= await readPhrase(options);
       }
       await client.call("POST /v1/members/recover", { ...(phrase !== undefined && { phrase }), dismiss: [peer] });
-      await send();
+      const ejection = await send();
       if (hasPhrase) note(reviewAdvice);
+      return ejection;
     });
+    changed ||= answer.changed;
   }
   const notes = tokenNotes(before, await client.call("GET /v1/members"));
   for (const text of notes) note(text);
   if (before.admission !== "invitation")
     note(`weave: this does not lock ${hosts} out: ${lockOutAdvice[before.admission]}`);
   if (keepToken && notes.length === 0) note("weave: there is no token to keep: it was for one host, or has ended");
-  print({ json }, { peers }, () =>
-    now
-      ? `ejected ${hosts}. The addresses return to the mesh now`
-      : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. If this was a mistake: weave host rm --undo ${hosts}`,
+  print({ json }, { changed, peers }, () =>
+    !changed
+      ? `ejected ${hosts} already`
+      : now
+        ? `ejected ${hosts}. The addresses return to the mesh now`
+        : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. If this was a mistake: weave host rm --undo ${hosts}`,
   );
 }
 
@@ -209,7 +212,7 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
     else note(`weave: the recovery phrase is in ${file} on ${status.router.name}`);
     print(
       { json },
-      key,
+      { changed: true, ...key },
       ({ fingerprint }) =>
         `this host is the only admin now. On every other host, run:\n\n  weave recover --accept ${fingerprint}\n\n${reviewAdvice}`,
     );
@@ -220,8 +223,11 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
     print({ json }, answer, () => "this host uses the new recovery key");
   } else {
     const hasPhrase = (await client.call("GET /v1/members")).admission === "invitation";
-    await client.call("POST /v1/members/recover", { ...(hasPhrase && { phrase: await readPhrase(options) }), dismiss });
-    print({ json }, await client.call("GET /v1/members"), (members) =>
+    const { changed } = await client.call("POST /v1/members/recover", {
+      ...(hasPhrase && { phrase: await readPhrase(options) }),
+      dismiss,
+    });
+    print({ json }, { changed, ...(await client.call("GET /v1/members")) }, (members) =>
       dismiss.length === 0
         ? "this host is an admin"
         : `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}`,
@@ -231,9 +237,7 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
 
 /** The recovery phrase has replaced the password, so the next launch must not need its file. @throws SETUP_NOT_POSSIBLE */
 function forgetPassword(): void {
-  const text = readSettings();
-  if (parseConfigFile(text, configFile).settings.has("password-file"))
-    storeSettings(withChanges(text, new Map([["password-file", undefined]])));
+  if (storedValue("password-file")) storeSettings(withChanges(readSettings(), new Map([["password-file", undefined]])));
 }
 
 /** From the file, the terminal, or the first line of standard input. @throws CONFIG_FILE_UNREADABLE, RECOVERY_PHRASE_WRONG */

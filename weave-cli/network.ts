@@ -31,7 +31,9 @@ export async function list({ json = false }: Options): Promise<void> {
 }
 
 export async function remove(name: string, { json = false }: Options): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/networks/{name}", { name }), () => "");
+  print({ json }, await new WeaveClient().call("DELETE /v1/networks/{name}", { name }), ({ changed }) =>
+    changed ? "" : `there is no network ${name}; weave network ls lists them`,
+  );
 }
 
 const hostsShownMax = 8;

@@ -63,12 +63,16 @@ export async function withdraw(
   const client = new WeaveClient();
   const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
   const policy: PolicyName = cluster ? { name: text } : policyToDelete([...policies, ...meshPolicies], text);
-  const { namespace, name } = policy;
-  const answer =
+  const remove = ({ namespace, name }: PolicyName) =>
     namespace === undefined
-      ? await client.call("DELETE /v1/policy/cluster-policies/{name}", { name })
-      : await client.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
-  print({ json }, answer, () => `deleted ${policyIdOf(policy)}`);
+      ? client.call("DELETE /v1/policy/cluster-policies/{name}", { name })
+      : client.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
+  const answer = await remove(policy).catch((error: WeaveError) => {
+    // A ClusterNetworkPolicy that was removed before is not listed.
+    if (error.code === "POLICY_UNKNOWN" && !text.includes("/")) return remove({ name: text });
+    throw error;
+  });
+  print({ json }, answer, ({ changed }) => (changed ? `deleted ${policyIdOf(policy)}` : `${text} is deleted already`));
 }
 
 /** A name without a namespace means a ClusterNetworkPolicy or a policy in `default`. @throws POLICY_AMBIGUOUS when both exist */

@@ -9,7 +9,7 @@ import { note, print } from "./output.ts";
 import { runningRouter } from "./router-service.ts";
 import { cleanUpMsMax, endRunning, offline } from "./stop.ts";
 import { removeUnusedProxy } from "./stored-proxy.ts";
-import { readSettings, storeSettings, withoutSettings } from "./stored-settings.ts";
+import { hasIdentity, readSettings, storeSettings, withoutSettings } from "./stored-settings.ts";
 import { isSystemd, ownsMachine, removeUnits, startAtBoot } from "./systemd.ts";
 
 interface Losses {
@@ -22,6 +22,9 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   assertRoot("reset");
   const { json = false, force = false } = options;
   const running = await runningRouter();
+  const changed = running !== undefined || hasIdentity();
+  if (!changed && !force)
+    return print({ json }, { changed }, () => "this host is in no mesh; --force removes leftovers");
   const losses = running && (await lossesOf(running));
   if (!force) assertHarmless(losses);
   const networks = await dockerNetworkNames();
@@ -39,7 +42,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   ];
   removeUnusedProxy();
   await assertDockerIsClean();
-  print({ json }, { wasRunning, disconnected: losses?.containers ?? [], removed }, (done) =>
+  print({ json }, { changed, wasRunning, disconnected: losses?.containers ?? [], removed }, (done) =>
     [
       ...(done.disconnected.length > 0 ? [`disconnected ${done.disconnected.join(", ")}`] : []),
       ...done.removed.map((what) => `removed ${what}`),

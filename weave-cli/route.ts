@@ -2,6 +2,9 @@
 
 import type { RoutesView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
+import { invalidField } from "../api/error.ts";
+import { hostArgument } from "../api/host-label.ts";
+import { isIp, type Prefix, prefixContains } from "../base/ip.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { explainingWait } from "./address-wait.ts";
 import { note, type OutputOptions, print } from "./output.ts";
@@ -12,11 +15,15 @@ export async function add(network: string, { json = false, twoWay = false }: Out
   print({ json }, route, () => `${route.network}: ${route.state}`);
   if (route.state !== "unapproved" || json) return;
   note("weave: other hosts use the route after an admin has approved it. Run this on an admin:");
-  note(`  weave route approve ${route.network} ${route.host.id}`);
+  const { members } = await new WeaveClient().call("GET /v1/members");
+  note(`  weave route approve ${route.network} ${hostArgument(route.host, members)}`);
+  if (route.network !== "default") note("To name a machine of that network too, add --name NAME=ADDRESS");
 }
 
 export async function remove(network: string, { json = false }: OutputOptions): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/routes", { network }), () => "");
+  print({ json }, await new WeaveClient().call("DELETE /v1/routes", { network }), ({ changed }) =>
+    changed ? "" : `this host does not announce ${network}; weave route ls lists the routes`,
+  );
 }
 
 type ApprovalOptions = OutputOptions & { readonly use?: boolean };
@@ -24,13 +31,29 @@ type ApprovalOptions = OutputOptions & { readonly use?: boolean };
 export async function approve(
   network: string,
   host: string,
-  { json = false, use = false }: ApprovalOptions,
+  { json = false, use = false, name: texts = [] }: ApprovalOptions & { readonly name?: readonly string[] },
 ): Promise<void> {
-  print(
-    { json },
-    await new WeaveClient().call("PUT /v1/routes/approvals", { network, host, use }),
-    () => `${host} may ${use ? "use the route" : "be the gateway"} to ${network}`,
+  const client = new WeaveClient();
+  const names = texts.map((text) => machineIn(network, text));
+  const answers = [await client.call("PUT /v1/routes/approvals", { network, host, use })];
+  for (const { name, address } of names) {
+    const added = await client.call("POST /v1/names", { name, addresses: [address] });
+    const former = added.addresses.filter((one) => one !== address);
+    answers.push(former.length > 0 ? await client.call("DELETE /v1/names", { name, addresses: former }) : added);
+  }
+  print({ json }, { changed: answers.some(({ changed }) => changed) }, () =>
+    [
+      `${host} may ${use ? "use the route" : "be the gateway"} to ${network}`,
+      ...names.map(({ name, address }) => `${name} is ${address}`),
+    ].join("\n"),
   );
+}
+
+/** Reads `printer=192.168.5.50`. @throws API_REQUEST_INVALID */
+function machineIn(network: string, text: string): { readonly name: string; readonly address: string } {
+  const [name = "", address = ""] = text.split("=");
+  if (isIp(address) && prefixContains(network as Prefix, address)) return { name, address };
+  throw invalidField("name", `--name ${text} is not valid. Use NAME=ADDRESS, with an address of ${network}`);
 }
 
 export async function revoke(

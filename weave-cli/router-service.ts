@@ -30,6 +30,11 @@ export function runningRouter(): Promise<StatusView | undefined> {
   });
 }
 
+/** Whether the router that runs has these options. @throws CONFIG_INVALID, CONFIG_FILE_UNREADABLE */
+export async function runsAs(orders: LaunchOrders): Promise<boolean> {
+  return (await new WeaveClient().call("POST /v1/options/compare", orders)).same;
+}
+
 /** Checks the values without disturbing a router that runs. @throws CONFIG_INVALID, CONFIG_FILE_UNREADABLE */
 export async function checkOrders(orders: LaunchOrders): Promise<void> {
   const words = [...routerProgram("offline"), "check"];

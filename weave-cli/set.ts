@@ -1,8 +1,7 @@
 /** `weave set`: lists the stored options, or changes some and restarts the router with them. */
-import { existsSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { invalidSetting, optionNamed, parseConfigFile } from "../api/config-file.ts";
-import { defaultStateDirectory } from "../api/defaults.ts";
 import { configFile, launchOptions, oneTimeOptions } from "../api/launch-options.ts";
 import type { LaunchOrders } from "../api/launch-orders.ts";
 import { runPaths } from "../api/paths.ts";
@@ -13,9 +12,9 @@ import { claimLaunch } from "./launch-claim.ts";
 import { note, print } from "./output.ts";
 import { supervisorPid } from "./processes.ts";
 import { table } from "./render.ts";
-import { checkOrders, runningRouter, startRouter } from "./router-service.ts";
+import { checkOrders, runningRouter, runsAs, startRouter } from "./router-service.ts";
 import { adoptProxy, removeUnusedProxy } from "./stored-proxy.ts";
-import { readSettings, storeSettings, withChanges } from "./stored-settings.ts";
+import { hasIdentity, readSettings, storedValue, storeSettings, withChanges } from "./stored-settings.ts";
 import { isRouterUnit } from "./systemd.ts";
 
 export interface SetOptions {
@@ -47,22 +46,23 @@ export async function set(words: readonly string[], options: SetOptions): Promis
   };
   await checkOrders(orders);
   const running = await runningRouter();
+  const isStored = orders.configuration === readSettings();
   if (running !== undefined || hasIdentity())
-    for (const [name, remedy] of fixedInMesh) if (changes.has(name)) throw invalidSetting(name, remedy);
+    for (const [name, remedy] of fixedInMesh)
+      if (changes.has(name) && changes.get(name) !== storedValue(name)) throw invalidSetting(name, remedy);
   const wish = changes.get("name");
   if (running !== undefined && wish !== undefined && wish !== running.router.name)
     throw invalidSetting(
       "name",
       `this host has joined. On an admin, run weave host rename ${running.router.id} ${wish}`,
     );
-  if (running === undefined) storeSettings(orders.configuration);
-  else {
-    await assertRestartable();
-    await restart(orders, running.router, json);
-  }
+  if (running !== undefined) await assertRestartable();
+  const restarted = running !== undefined && !(await runsAs(orders));
+  if (restarted) await restart(orders, running.router, json);
+  else storeSettings(orders.configuration);
   if (changes.has("proxy")) removeUnusedProxy();
-  print({ json }, { restarted: running !== undefined }, ({ restarted }) =>
-    restarted ? `stored in ${configFile}, and in effect` : `stored in ${configFile} for the next start of the router`,
+  print({ json }, { changed: restarted || !isStored, restarted }, () =>
+    running ? `stored in ${configFile}, and in effect` : `stored in ${configFile} for the next start of the router`,
   );
 }
 
@@ -76,11 +76,6 @@ function changeOf(word: string, isDefault: boolean): readonly [string, string | 
   if (oneTimeOptions.includes(name)) throw invalidSetting(name, "this flag of weave launch is never stored");
   if (value === undefined) throw invalidSetting(name, `it needs a value: ${name}=${option.value ?? "true"}`);
   return [name, name === "password-file" ? resolve(value) : value];
-}
-
-function hasIdentity(): boolean {
-  const { settings } = parseConfigFile(readSettings(), configFile);
-  return existsSync(`${settings.get("state-dir")?.value ?? defaultStateDirectory}/identity.json`);
 }
 
 /** @throws SETUP_NOT_POSSIBLE */

@@ -2,7 +2,7 @@
  * `weave setup-cni`: installs the CNI plugins, then, when packets pass, the network's configuration. Kubelet starts pods as soon as it
  * finds the configuration.
  */
-import { earlierNetworks, networkFile, placeNetwork, placePlugins, removeCniFiles } from "../host/cni-files.ts";
+import * as files from "../host/cni-files.ts";
 import { assertRoot } from "./error.ts";
 import { note, print } from "./output.ts";
 import { assureReady } from "./status.ts";
@@ -21,16 +21,19 @@ export async function setupCni(options: SetupCniOptions): Promise<void> {
   assertRoot("setup-cni");
   const output = { json: options.json ?? false };
   if (options.remove) {
-    return print(output, { removed: removeCniFiles(options) }, (done) =>
-      done.removed.map((file) => `removed ${file}`).join("\n"),
+    const removed = files.removeCniFiles(options);
+    return print(output, { changed: removed.length > 0, removed }, () =>
+      removed.map((file) => `removed ${file}`).join("\n"),
     );
   }
-  const executables = placePlugins(options);
-  const configuration = networkFile(options);
+  const before = files.inodesOfCniFiles(options);
+  const executables = files.placePlugins(options);
+  const configuration = files.networkFile(options);
   await assureReady(options.wait, `the plugins are installed, but ${configuration} needs a ready router`);
-  const placed = await placeNetwork(options);
-  const earlier = earlierNetworks(options);
-  print(output, { executables, configuration, ...placed, earlier }, (done) =>
+  const placed = await files.placeNetwork(options);
+  const changed = files.inodesOfCniFiles(options) !== before;
+  const earlier = files.earlierNetworks(options);
+  print(output, { changed, executables, configuration, ...placed, earlier }, (done) =>
     [
       ...done.executables.map((file) => `installed ${file}`),
       done.kept ? `kept the existing ${done.configuration}` : `installed ${done.configuration}`,

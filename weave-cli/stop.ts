@@ -26,7 +26,7 @@ export async function stop(options: { readonly json?: boolean; readonly uninstal
     if (options.uninstall === true) await leaveDocker();
   }
   const startsAtBoot = await isRouterUnit("enabled");
-  print(options, { wasRunning, startsAtBoot }, () =>
+  print(options, { changed: wasRunning, startsAtBoot }, () =>
     [
       wasRunning ? "stopped the router; weave launch starts it again" : "the router was not running",
       startsAtBoot ? "it starts again at boot. To prevent that: systemctl disable weave" : "it does not start at boot",
@@ -79,6 +79,9 @@ export async function endRunning(ask: (client: WeaveClient) => Promise<unknown>)
   return answered;
 }
 
-export async function offline(what: "stop" | "uninstall" | "reset"): Promise<void> {
-  await run(process.execPath, [...routerProgram("offline"), what], { timeoutMs: cleanUpMsMax });
+export async function offline(
+  what: "stop" | "uninstall" | "reset" | "discard-identity",
+  ...flags: string[]
+): Promise<void> {
+  await run(process.execPath, [...routerProgram("offline"), what, ...flags], { timeoutMs: cleanUpMsMax });
 }

@@ -4,18 +4,18 @@
  */
 import { mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { invalidSetting, splitLine } from "../api/config-file.ts";
+import { invalidSetting } from "../api/config-file.ts";
 import { invalidProxy, parseProxy, proxyEnvironment } from "../base/proxy.ts";
 import { placeFile } from "../host/place-file.ts";
 import { note } from "./output.ts";
-import { readSettings } from "./stored-settings.ts";
+import { storedValue } from "./stored-settings.ts";
 
 const proxyFile = "/etc/weave/proxy";
 
 /** Whether a launch without `--proxy` takes the environment's. The variable may be meant for other programs, so it is no error. */
 export function inheritsProxy(): boolean {
   const { url } = proxyEnvironment(process.env);
-  if (url === undefined || storedProxy() === "off") return false;
+  if (url === undefined || storedValue("proxy") === "off") return false;
   const isValid = parseProxy(url) !== undefined;
   if (!isValid) note(`weave: warning: HTTPS_PROXY is ignored: ${invalidProxy}`);
   return isValid;
@@ -37,13 +37,5 @@ export function adoptProxy(changes: Map<string, string | undefined>): void {
 
 /** Deletes the password when weave.conf no longer names its file. */
 export function removeUnusedProxy(): void {
-  if (storedProxy() !== proxyFile) rmSync(proxyFile, { force: true });
-}
-
-function storedProxy(): string | undefined {
-  // `weave reset` must also work with a file that has errors.
-  return readSettings()
-    .split("\n")
-    .map(splitLine)
-    .findLast(({ name }) => name === "proxy")?.value;
+  if (storedValue("proxy") !== proxyFile) rmSync(proxyFile, { force: true });
 }

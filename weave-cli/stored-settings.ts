@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { invalidSetting, splitLine } from "../api/config-file.ts";
+import { defaultStateDirectory } from "../api/defaults.ts";
 import { configFile } from "../api/launch-options.ts";
 import { WeaveError } from "../base/error.ts";
 import { placeFile } from "../host/place-file.ts";
@@ -18,6 +19,17 @@ export function readSettings(): string {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return "";
     throw new WeaveError("CONFIG_FILE_UNREADABLE", `cannot read ${configFile}: ${(error as Error).message}`);
   }
+}
+
+/** Whether this host is in a mesh, or has begun to join one. */
+export function hasIdentity(): boolean {
+  return existsSync(`${storedValue("state-dir") ?? defaultStateDirectory}/identity.json`);
+}
+
+/** Works also with a file that has errors, because `weave reset` is a way out of them. */
+export function storedValue(option: string): string | undefined {
+  const lines = readSettings().split("\n").map(splitLine);
+  return lines.findLast(({ name }) => name === option)?.value;
 }
 
 /** Returns the file's new text. @throws CONFIG_INVALID if a value would be read back as another one */

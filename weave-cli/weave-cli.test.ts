@@ -60,6 +60,7 @@ test("a host is forgotten by the target as given, by id and by name, and one tha
   for (const same of ["h2", "H2", "10.0.0.2:6783"]) expect(targetsOf(same, status)).toEqual(["10.0.0.2"]);
   expect(targetsOf("h3", status)).toEqual(["10.0.0.3:7000", "[fd00::3]:7000"]);
   expect(() => targetsOf("twice", status)).toThrow(/02:05 .*02:06/);
+  expect(targetsOf("10.0.0.77", status)).toEqual([]);
   for (const unknown of ["h4", "h9", "", "10.0.0.3"])
     expect(() => targetsOf(unknown, status)).toThrow(expect.objectContaining({ code: "PEER_UNKNOWN" }));
 });

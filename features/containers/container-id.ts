@@ -1,4 +1,4 @@
-/** Finds the attached container that a user names. */
+/** Finds the container that a user names. */
 import { apiError } from "../../api/error.ts";
 import { type Attachment, identityOf } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
@@ -18,14 +18,5 @@ export async function idMeant(text: string, attached: readonly Attachment[], ipa
     const reason = `Docker connected ${text} to the mesh. Use docker network disconnect`;
     throw apiError("DETACH_REFUSED", reason, { container: resolved.id });
   }
-  throw notAttached(text);
-}
-
-export function notAttached(text: string, interfaceName?: string, network?: string): Error {
-  const where = interfaceName === undefined ? "" : ` with an interface ${interfaceName}`;
-  const to = network === undefined ? "" : ` to network ${network}`;
-  return apiError("CONTAINER_UNKNOWN", `${text} is not attached${where}${to}; weave ps lists what is`, {
-    container: text,
-    interface: interfaceName,
-  });
+  return resolved.id;
 }

@@ -1,5 +1,6 @@
 /** The containers of this host: the operations of the API and of the runtimes' plugins, which all end in the endpoint table. */
 import type { AddressRequest } from "../../api/address-notation.ts";
+import { changing } from "../../api/changes.ts";
 import type { AttachedView, AttachRequest, ContainerView, DetachedView } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
@@ -17,7 +18,7 @@ import { addressRequestsOf, granted } from "./address-requests.ts";
 import { Adoption } from "./adoption.ts";
 import { Attacher, type Joining } from "./attach.ts";
 import { changesOf, interfaceToChange, networkMeant } from "./attach-request.ts";
-import { idMeant, notAttached } from "./container-id.ts";
+import { idMeant } from "./container-id.ts";
 import { takeMac } from "./container-mac.ts";
 import { ContainerNames, withName, withNames } from "./container-names.ts";
 import { routesOf } from "./container-routes.ts";
@@ -104,17 +105,21 @@ export class Containers implements Feature {
   }
 
   /** `weave attach`. */
-  async attach(request: AttachRequest, signal?: AbortSignal): Promise<AttachedView> {
+  async attach(request: AttachRequest, signal?: AbortSignal): Promise<AttachedView & { readonly changed: boolean }> {
     const { networks, ipam } = this.#deps;
     const container = await resolveContainer(request.container);
     const network = await networkMeant(networks, this.#table, container, request);
     // Refuses routes that are wrong, or on a separate network.
     routesOf({ ...request, network: network.name });
     const existing = await interfaceToChange(this.#table, container, network, request);
-    const { row, warnings } = await (existing === undefined
-      ? this.#byDescription(container.id, () => this.#attachInterface(container, network, request, signal))
-      : this.describe(ownerBy(existing.row), existing.container, changesOf(request)));
-    return { ...viewOf(row, networks), warnings: [...warnings, ...routingWarnings(row, ipam())] };
+    const { row, warnings, changed } = await changing<Pick<Described, "row" | "warnings">>(
+      () => this.#table.ofContainer(existing?.row ?? { containerId: container.id }),
+      () =>
+        existing === undefined
+          ? this.#byDescription(container.id, () => this.#attachInterface(container, network, request, signal))
+          : this.describe(ownerBy(existing.row), existing.container, changesOf(request)),
+    );
+    return { ...viewOf(row, networks), changed, warnings: [...warnings, ...routingWarnings(row, ipam())] };
   }
 
   /** Makes an interface of `weave attach`, or changes one. */
@@ -245,8 +250,12 @@ export class Containers implements Feature {
     this.stored.keepNames({ id, runtime, networks: kept.toSorted((a, b) => a.network - b.network) });
   }
 
-  /** `weave detach`. @throws CONTAINER_UNKNOWN, DETACH_REFUSED, EXPOSE_REFUSED, NETWORK_UNKNOWN */
-  async detach(text: string, interfaceName: string | undefined, networkName?: string): Promise<DetachedView> {
+  /** `weave detach`. A container that exists and is not attached is no error. @throws CONTAINER_UNKNOWN, DETACH_REFUSED, EXPOSE_REFUSED, NETWORK_UNKNOWN */
+  async detach(
+    text: string,
+    interfaceName: string | undefined,
+    networkName?: string,
+  ): Promise<DetachedView & { readonly changed: boolean }> {
     const { networks, ipam } = this.#deps;
     const network = networkName === undefined ? undefined : networks.get(networkName);
     const id = text.startsWith(hostsPrefix) ? text : await idMeant(text, this.#table.all(), ipam());
@@ -265,11 +274,16 @@ export class Containers implements Feature {
       const owned = ipam().allocations.filter(({ owner }) => isMeant(owner));
       const owners = [...this.#table.all().map(ownerBy).filter(isMeant), ...owned.map(({ owner }) => owner)];
       const names = new Set(owners.map((owner) => owner.interface));
-      if (names.size === 0) throw notAttached(text, interfaceName, networkName);
+      // The name of an interface may be mistyped, and the container stays attached.
+      if (names.size === 0 && interfaceName !== undefined && this.#table.ofContainer({ containerId: id }).length > 0)
+        throw apiError("CONTAINER_UNKNOWN", `${text} has no interface ${interfaceName} here; weave ps lists them`, {
+          container: text,
+          interface: interfaceName,
+        });
       for (const name of names) await this.#attacher.remove({ container: id, interface: name });
-      if (this.#table.ofContainer({ containerId: id }).length === 0) this.stored.removed(id);
+      if (names.size > 0 && this.#table.ofContainer({ containerId: id }).length === 0) this.stored.removed(id);
       const released = owned.flatMap(({ addresses }) => addresses.map(formatCidr));
-      return { id, interface: [...names].join(","), released };
+      return { id, interface: [...names].join(","), released, changed: names.size > 0 };
     });
   }
 

@@ -134,6 +134,11 @@ export class Exposure {
     return hidden.map(({ cidr }) => cidr);
   }
 
+  /** The exposed addresses, each with the origins of its network. */
+  declared(): readonly unknown[] {
+    return this.#bridges.exposed().map(({ cidr, owner }) => [cidr, this.#deps.entrances.originsOf(owner.interface)]);
+  }
+
   /** The host's address for containers. `masquerade`: their traffic beyond the mesh gets the host's address. */
   async gateway(requested: AddressRequest, masquerade: boolean, name?: string): Promise<Gateways> {
     const network = this.#deps.networks.get(name ?? defaultNetworkName);

@@ -1,9 +1,9 @@
 /** The API's handlers for containers, for this host's addresses on the mesh, and for addresses without an interface. */
 
+import { changing } from "../../api/changes.ts";
 import type {
   AddressesView,
   AllocateRequest,
-  AttachedView,
   AttachRequest,
   ExposedView,
   ExposeRequest,
@@ -12,7 +12,7 @@ import type {
   OwnerRequest,
 } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
-import type { Handlers } from "../../api/routes.ts";
+import type { AnswerOf, Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
@@ -25,7 +25,7 @@ import { addressOwner, exposedOwner } from "./owners.ts";
 
 interface ContainersOperations extends FeatureContext {
   readonly containers: Pick<Containers, "attach" | "detach" | "list" | "names">;
-  readonly exposure: Pick<Exposure, "expose" | "hide" | "addresses" | "nodeAddress">;
+  readonly exposure: Pick<Exposure, "expose" | "hide" | "declared" | "addresses" | "nodeAddress">;
   readonly record: Pick<HostRecord, "publish">;
   /** The DNS server's verdicts. */
   readonly dns: {
@@ -43,13 +43,14 @@ type ContainersRoute = Extract<
 
 export function containersHandlers(operations: ContainersOperations): Pick<Handlers, ContainersRoute> {
   const { containers, request: ask } = operations;
+  const exposed = () => [operations.exposure.declared(), containers.names.of(exposedOwner)];
   return {
     "GET /v1/containers": () => containers.list(),
     "POST /v1/containers": (request, signal) => attach(operations, request, signal),
     "DELETE /v1/containers/{container}": (request) =>
       containers.detach(request.container, request.interface, request.network),
-    "POST /v1/expose": (request, signal) => expose(operations, request, signal),
-    "POST /v1/hide": (request) => hide(operations, request),
+    "POST /v1/expose": (request, signal) => changing(exposed, () => expose(operations, request, signal)),
+    "POST /v1/hide": (request) => changing(exposed, () => hide(operations, request)),
     "POST /v1/gateway": (_request, signal) => gateway(operations, signal),
     "GET /v1/addresses/{container}/{interface}": (owner) => lookup(operations, owner),
     "PUT /v1/addresses/{container}/{interface}": (request, signal) => allocate(operations, request, signal),
@@ -64,7 +65,7 @@ async function attach(
   { dns, containers }: ContainersOperations,
   request: Parsed<typeof AttachRequest>,
   signal: AbortSignal,
-): Promise<AttachedView> {
+): Promise<AnswerOf<"POST /v1/containers">> {
   const wrong = request.allowedAddresses?.find((text) => parseAllowedAddress(text) === undefined);
   if (wrong !== undefined)
     throw apiError(

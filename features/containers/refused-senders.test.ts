@@ -17,7 +17,21 @@ const web: EndpointRow = {
   ipv6: ["fd00::a20:1/96"],
 };
 
+const networks = { find: () => ({ name: "back", number: 7, subnet: { address: 0, prefixLength: 0 } }) };
+
 test.each([
+  [
+    "a further address",
+    { allowed: ["10.32.0.8"], network: 7 },
+    { mac, address: "10.32.0.9" },
+    "--allow-address 10.32.0.8 --allow-address 10.32.0.9 --network back web",
+  ],
+  [
+    "its address on Docker's bridge",
+    { wayOut: { port: "v2", mac, addresses: ["172.18.0.2"] } },
+    { mac, address: "172.18.0.2" },
+    "Do not bind",
+  ],
   ["another address", {}, { mac, address: "10.32.0.9" }, "attach --allow-address 10.32.0.9 web"],
   [
     "another MAC",
@@ -35,7 +49,7 @@ test.each([
   ["a router", {}, { mac, address: linkLocalOfMac(mac) }, "--allow-address ::/0 web"],
   ["a DHCP server", {}, { mac, address: "10.32.0.1" }, "--allow-address 0.0.0.0/0 web"],
 ])("%s is named with the remedy", (_what, more, sent, remedy) => {
-  const [refusal, ...others] = refusalsAmong([{ ...web, ...more }], [{ port: "v1", ...sent }]);
+  const [refusal, ...others] = refusalsAmong([{ ...web, ...more }], [{ port: "v1", ...sent }], networks);
   expect(others).toEqual([]);
   expect(refusal).toMatchObject({ container: "web", ...sent, isCutOff: sent.mac !== mac });
   expect(refusal?.text).toContain(remedy);
@@ -43,7 +57,7 @@ test.each([
 
 test("what is allowed since, has no address yet or has left is not told", () => {
   const among = (allowed: readonly string[], sent: { mac: string; address: string }, port = "v1") =>
-    refusalsAmong([{ ...web, allowed }], [{ port, ...sent }]);
+    refusalsAmong([{ ...web, allowed }], [{ port, ...sent }], networks);
   expect(among(["10.32.0.0/24"], { mac, address: "10.32.0.9" })).toEqual([]);
   expect(among(["fd00::/16"], { mac, address: "fd00::9" })).toEqual([]);
   expect(among(["02:00:00:00:00:0A"], { mac: "02:00:00:00:00:0a", address: "10.32.0.1" })).toEqual([]);

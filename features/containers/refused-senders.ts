@@ -16,6 +16,7 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { type RefusedSender, readRefusedSenders } from "../../host/spoof.ts";
 import type { FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
 import { type EndpointRow, idOf } from "./endpoint-row.ts";
 
 /** Shorter than the kernel remembers them. */
@@ -33,7 +34,11 @@ export interface Refusal {
   readonly text: string;
 }
 
-export function refusalsAmong(rows: readonly EndpointRow[], refused: readonly RefusedSender[]): readonly Refusal[] {
+export function refusalsAmong(
+  rows: readonly EndpointRow[],
+  refused: readonly RefusedSender[],
+  networks: Pick<Networks, "find">,
+): readonly Refusal[] {
   return refused.flatMap(({ port, mac, address }) => {
     const attachment = rows.find(({ hostInterface }) => hostInterface === port);
     // Gone meanwhile, or an interface that has no address yet.
@@ -43,15 +48,20 @@ export function refusalsAmong(rows: readonly EndpointRow[], refused: readonly Re
     const isCutOff = mac !== attachment.mac && !isAllowed(allowed, mac);
     // Allowed since.
     if (!isCutOff && (mac !== attachment.mac || isAllowed(allowed, address))) return [];
-    const text = `container ${shown} ${textOf({ ...attachment, containerId: shown }, { mac, address, isCutOff })}`;
+    const isOfOtherInterface =
+      !isCutOff &&
+      !isOwn(attachment, address) &&
+      rows.some((row) => idOf(row) === container && (isOwn(row, address) || row.wayOut?.addresses.includes(address)));
+    const text = isOfOtherInterface
+      ? `container ${shown} sends from ${address} on the interface of another network, so this host drops these packets. Do not bind its program to that address`
+      : `container ${shown} ${textOf({ ...attachment, containerId: shown, networkName: networks.find(attachment.network)?.name }, { mac, address, isCutOff })}`;
     return [{ container, interface: name, mac, address, isCutOff, text }];
   });
 }
 
-function textOf(
-  attachment: Attachment,
-  { mac, address, isCutOff }: Pick<Refusal, "mac" | "address" | "isCutOff">,
-): string {
+type Sender = Attachment & { readonly networkName: string | undefined };
+
+function textOf(attachment: Sender, { mac, address, isCutOff }: Pick<Refusal, "mac" | "address" | "isCutOff">): string {
   if (isCutOff)
     return `sends from MAC ${mac} instead of ${attachment.mac}, so this host drops all its packets${remedy(attachment, mac)}`;
   if (!isOwn(attachment, address))
@@ -64,15 +74,24 @@ function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {
   return [linkLocalOfMac(mac), ...addresses.map(formatCidr), ...ipv6].some((own) => sameAddress(ipOf(own), address));
 }
 
-function remedy({ containerId, runtimeId, interface: name, tag, network }: Attachment, allowed: string): string {
-  if (runtimeId !== undefined) return `. To allow them, give the container the label weave.allow-address=${allowed}`;
-  if (tag !== undefined) return `. To allow them, add "allowAddresses": ["${allowed}"] to its network's configuration`;
-  const where = network === defaultNetwork ? "" : " --network NAME";
+/** Each setting replaces the earlier list, so the remedy repeats it. */
+function remedy(
+  { containerId, runtimeId, interface: name, tag, network, networkName, allowed = [] }: Sender,
+  wanted: string,
+): string {
+  const all = [...allowed, wanted];
+  const lead = ". If that is intended,";
+  if (runtimeId !== undefined) return `${lead} give it the label weave.allow-address=${all.join(",")}`;
+  if (tag !== undefined) return `${lead} put "allowAddresses": ${JSON.stringify(all)} in its network's configuration`;
+  const where = network === defaultNetwork ? "" : ` --network ${networkName}`;
   const flag = where + (name === containerInterface ? "" : ` --interface ${name}`);
-  return `. To allow them: weave attach --allow-address ${allowed}${flag} ${containerId}`;
+  return `${lead} run weave attach --allow-address ${all.join(" --allow-address ")}${flag} ${containerId}`;
 }
 
-type Deps = Pick<FeatureContext, "event"> & { readonly table: { all(): readonly EndpointRow[] } };
+type Deps = Pick<FeatureContext, "event"> & {
+  readonly table: { all(): readonly EndpointRow[] };
+  readonly networks: Pick<Networks, "find">;
+};
 
 /** Logs each container and address once. */
 export class RefusedSenders {
@@ -92,7 +111,7 @@ export class RefusedSenders {
 
   refusals(refused: readonly RefusedSender[]): readonly Refusal[] {
     const rows = this.#deps.table.all();
-    const refusals = refusalsAmong(rows, refused);
+    const refusals = refusalsAmong(rows, refused, this.#deps.networks);
     for (const { container: id, interface: name, mac, address, text } of refusals) {
       const container = rows.find((row) => idOf(row) === id)?.name ?? id;
       if (!this.#told.has(text))

@@ -1,6 +1,7 @@
 /**
  * Which names a host may publish (decision 0062). Every member may name the addresses that it owns. A wildcard, an address outside
- * the mesh, or a name outside the mesh's domain on the default network, needs an admin: the host is one, or an admin has written the shared value `name/KEY/NAME`.
+ * the mesh, or a name outside the mesh's domain on the default network or of a guest, needs an admin: the host is one, or an admin has
+ * written the shared value `name/KEY/NAME`.
  */
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
@@ -15,6 +16,8 @@ import type { Holding, Level } from "./name-index.ts";
 /** Facts about the host that publishes a name. */
 export interface Publisher {
   readonly isAdmin: boolean;
+  /** It is confined to separate networks. */
+  readonly isGuest: boolean;
   /** An admin has approved the name for it. */
   readonly hasApproval: (name: string) => boolean;
 }
@@ -34,10 +37,10 @@ export const approvedName = (id: string): string | undefined => nameOf(id.replac
 export function countedNames(
   entry: DirectoryEntry,
   domain: string,
-  { isAdmin, hasApproval }: Publisher,
+  { isAdmin, isGuest, hasApproval }: Publisher,
 ): readonly Omit<Holding, "isAway">[] {
   const { host, id: owner, network, isUnhealthy } = entry;
-  const common = { host, owner, network, isUnhealthy };
+  const common = { host, owner, network, isUnhealthy, isGuest };
   // A host has only its signed name, because it could choose any other.
   if (entry.kind === "host") {
     const isNamed = entry.isExposed && entry.hostName !== "" && entry.addresses.length > 0;
@@ -48,8 +51,8 @@ export function countedNames(
     const { name } = one;
     const isInside = name.endsWith(`.${domain}`);
     if (isInside ? name === `*.${domain}` : outsideName(name, domain) === undefined) return [];
-    // Otherwise any member could take a public name from all containers of the mesh.
-    const needsApproval = isWildcard(name) || (!isInside && network === defaultNetwork);
+    // Otherwise any member could take a public name from all containers of the mesh, and a guest from those that it may reach.
+    const needsApproval = isWildcard(name) || (!isInside && (network === defaultNetwork || isGuest));
     const isApproved = isAdmin || hasApproval(name);
     if (needsApproval && !isApproved) return [];
     const addresses = isInside && isApproved ? [...entry.addresses, ...entry.outside] : entry.addresses;

@@ -1,8 +1,9 @@
 /** The API's handlers for DNS names. */
 
+import { changing } from "../../api/changes.ts";
 import { apiError } from "../../api/error.ts";
-import type { AddedName, NameRequest, RegisteredName, RemoveNamesRequest } from "../../api/names.ts";
-import type { Handlers } from "../../api/routes.ts";
+import type { NameRequest, RegisteredName, RemoveNamesRequest } from "../../api/names.ts";
+import type { AnswerOf, Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
@@ -29,9 +30,9 @@ export function namesHandlers(parts: NamesParts): Pick<Handlers, NamesRoute> {
     "POST /v1/names/lookup": ({ name, networks, from }) => ({ addresses: names.lookUp(name, networks, from) }),
     "DELETE /v1/names": (request) => remove(parts, request),
     "PUT /v1/names/approvals": ({ name, host }) =>
-      names.approve(peerKeyOf(host), approvable(name)).then(() => ({ done: true })),
+      names.approve(peerKeyOf(host), approvable(name)).then((changed) => ({ changed })),
     "DELETE /v1/names/approvals": ({ name, host }) =>
-      names.revoke(peerKeyOf(host), approvable(name)).then(() => ({ done: true })),
+      names.revoke(peerKeyOf(host), approvable(name)).then((changed) => ({ changed })),
   };
 }
 
@@ -62,25 +63,28 @@ export async function addName(
   });
 }
 
-async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Promise<AddedName> {
+async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Promise<AnswerOf<"POST /v1/names">> {
   const owner = await ownerOf(request.container);
   const addresses = request.addresses.map(checkedAddress);
   const name = checkedName(request.name ?? owner.name ?? "", parts.own.domain);
   const services = Object.fromEntries(Object.entries(request.services).map(([one, port]) => checkedService(one, port)));
   if (addresses.length === 0 && owner.id.startsWith(hostsPrefix)) throw missing("addresses", "container or addresses");
-  const added = await addName(parts, owner.id, { name, services }, addresses);
+  const added = await changing(
+    () => parts.own.of(owner.id),
+    () => addName(parts, owner.id, { name, services }, addresses),
+  );
   return { ...added, warnings: parts.names.warningsOf(owner.id, name) };
 }
 
 async function remove(
   { own }: NamesParts,
   { container, name, addresses: given }: Parsed<typeof RemoveNamesRequest>,
-): Promise<{ readonly removed: number }> {
+): Promise<{ readonly changed: boolean }> {
   const addresses = given.map(checkedAddress);
   if (container === undefined && name === undefined && addresses.length === 0)
     throw missing("name", "container, name or addresses");
   const { id } = await ownerOf(container);
-  return { removed: await own.remove(id, name && checkedName(name, own.domain), addresses) };
+  return { changed: (await own.remove(id, name && checkedName(name, own.domain), addresses)) > 0 };
 }
 
 async function ownerOf(container = externOwner): Promise<{ readonly id: string; readonly name?: string }> {

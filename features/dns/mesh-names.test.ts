@@ -6,6 +6,7 @@ import { withNames } from "../containers/container-names.ts";
 import { exposedOwner, externOwner } from "../containers/owners.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { MeshNames } from "./mesh-names.ts";
+import { NameIndex } from "./name-index.ts";
 
 function twoHosts() {
   const mesh = new MemoryMesh();
@@ -161,4 +162,18 @@ test("a name that the mesh refuses is not kept", async () => {
   mesh.refusal = new Error("no room");
   await expect(office.add(`vip.${domain}`, "10.40.0.9")).rejects.toThrow("no room");
   expect([office.find("vip"), office.stored.size]).toEqual([[], 0]);
+});
+
+test("a guest's name counts only if the client's other networks do not have it", () => {
+  const index = new NameIndex({ isOwn: () => true, networkName: () => undefined });
+  const db = { name: `db.${domain}`, owner: "db", level: "container", isAway: false } as const;
+  const found = () =>
+    index
+      .seenFrom([7, 0])
+      .named(db.name)
+      ?.flatMap(({ addresses }) => addresses);
+  index.add({ ...db, host: b, network: 7, addresses: ["10.40.0.1"], isGuest: true });
+  expect(found()).toEqual(["10.40.0.1"]);
+  index.add({ ...db, host: a, network: 0, addresses: ["10.32.0.1"] });
+  expect(found()).toEqual(["10.32.0.1"]);
 });

@@ -48,6 +48,7 @@ export interface NamesDeps
     FeatureContext,
     "self" | "values" | "share" | "host" | "check" | "isAdmin" | "clusterOf" | "confinement" | "endpoints" | "event"
   > {
+  readonly mayUseNetwork: FeatureContext["mayUseNetwork"];
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
   readonly networks: Pick<Networks, "usedHere" | "find">;
   readonly directory: DirectoryView;
@@ -60,6 +61,7 @@ interface Indexed {
   readonly holdings: Map<DirectoryEntry, readonly Holding[]>;
   readonly isAway: boolean;
   readonly isAdmin: boolean;
+  readonly isGuest: boolean;
 }
 
 const listenEveryMs: Millis = 2_000;
@@ -138,8 +140,9 @@ export class MeshNames {
   /** Reads the hosts that have become reachable or unreachable, or have another role. */
   hostsChanged(): void {
     // A copy, because `#readHost` adds the host again.
-    for (const [host, { isAway, isAdmin }] of new Map(this.#hosts))
-      if (isAway !== this.#isAway(host) || isAdmin !== this.#deps.isAdmin(host)) this.#readHost(host);
+    for (const [host, { isAway, isAdmin, isGuest }] of new Map(this.#hosts))
+      if (isAway !== this.#isAway(host) || isAdmin !== this.#deps.isAdmin(host) || isGuest !== this.#isGuest(host))
+        this.#readHost(host);
   }
 
   /** The network that an address is on. Addresses outside the mesh count as the default network's. */
@@ -168,7 +171,7 @@ export class MeshNames {
     const ignored = entries.flatMap((entry) => entry.names.flatMap(({ name }) => (counts(entry, name) ? [] : name)));
     const unapproved = [...new Set(ignored)].map(
       (name) =>
-        `other hosts do not find ${name}, because it is outside ${domain}. Use a separate network, or run this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
+        `other hosts do not find ${name}, because it is outside ${domain}. ${this.#isGuest(self) ? "Run" : "Use a separate network, or run"} this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
     );
     const unserved = Object.entries(this.server.listening.failures).map(
       ([address, reason]) =>
@@ -211,15 +214,15 @@ export class MeshNames {
   }
 
   /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
-  async approve(host: PeerKey, name: string): Promise<void> {
-    await this.#approvals.set(approvalKey(host, name), {});
+  approve(host: PeerKey, name: string): Promise<boolean> {
+    return this.#approvals.change(approvalKey(host, name), {});
   }
 
   /** @throws NOT_AN_ADMIN, NAME_UNKNOWN */
-  async revoke(host: PeerKey, name: string): Promise<void> {
-    if (this.#approvals.get(approvalKey(host, name)) === undefined)
-      throw apiError("NAME_UNKNOWN", `${name} is not approved for this host. See weave dns ls`, { name });
-    await this.#approvals.set(approvalKey(host, name), undefined);
+  async revoke(host: PeerKey, name: string): Promise<boolean> {
+    if (!this.#approvals.wasEverSet(approvalKey(host, name)))
+      throw apiError("NAME_UNKNOWN", `${name} was never approved for this host. See weave dns ls`, { name });
+    return this.#approvals.change(approvalKey(host, name), undefined);
   }
 
   /** Undefined: this host has no DNS server. */
@@ -237,7 +240,7 @@ export class MeshNames {
   }
 
   status(): NamesView {
-    const { listening, counts, upstream } = this.server;
+    const [{ listening, counts, upstream }, { self }] = [this.server, this.#deps];
     const names = [...this.#hosts].flatMap(([, { holdings, isAway: away }]) =>
       [...holdings].flatMap(([{ hostId, hostName, name: container }, list]) =>
         list.map((holding) => ({
@@ -254,7 +257,7 @@ export class MeshNames {
       return name === undefined ? [] : [{ name, host: this.#hostView(host) }];
     });
     return {
-      approvals,
+      approvals: approvals.filter(({ host }) => !this.#isGuest(self) || host.id === this.#hostView(self).id),
       domain: this.#options.domain,
       ttl: this.#options.ttl,
       listening: listening.addresses,
@@ -266,7 +269,7 @@ export class MeshNames {
   }
 
   #take({ host, added, removed }: DirectoryChange): void {
-    const facts = { isAway: this.#isAway(host), isAdmin: this.#deps.isAdmin(host) };
+    const facts = { isAway: this.#isAway(host), isAdmin: this.#deps.isAdmin(host), isGuest: this.#isGuest(host) };
     const indexed = this.#hosts.get(host) ?? { holdings: new Map<DirectoryEntry, readonly Holding[]>(), ...facts };
     for (const entry of removed) {
       for (const holding of indexed.holdings.get(entry) ?? []) this.server.index.delete(holding);
@@ -313,8 +316,13 @@ export class MeshNames {
     return host !== this.#deps.self && (this.#deps.host(host)?.isAway ?? true);
   }
 
+  #isGuest(host: PeerKey): boolean {
+    return !this.#deps.mayUseNetwork(host, defaultNetwork);
+  }
+
   #publisher(host: PeerKey): Publisher {
     return {
+      isGuest: this.#isGuest(host),
       isAdmin: this.#deps.isAdmin(host),
       hasApproval: (name) => this.#approvals.get(approvalKey(host, name)) !== undefined,
     };

@@ -17,6 +17,8 @@ export interface Holding extends Pick<RecordEntry, "network" | "addresses" | "is
   readonly level: Level;
   /** Its host is unreachable, so it counts only if no reachable replica has the name. */
   readonly isAway: boolean;
+  /** Its host is confined to separate networks, so it cannot take the name from a client's other networks. */
+  readonly isGuest?: boolean;
 }
 
 type Name = RecordEntry["names"][number];
@@ -116,7 +118,7 @@ export class NameIndex {
   }
 
   /**
-   * For a client on these networks. If several of them have a name, the first one counts, also without an address.
+   * For a client on these networks. If several of them have a name, the first one without a guest's holding counts, also without an address.
    * `used` collects the hosts whose names were found.
    */
   seenFrom(networks: readonly number[], used?: Set<PeerKey>): Names {
@@ -127,7 +129,9 @@ export class NameIndex {
     return {
       named: (name) => {
         const found = networks.map((network) => this.#named(keyOf(name, network)));
-        return noted(found.find((holdings) => holdings?.length) ?? found.find((holdings) => holdings !== undefined));
+        const existing = found.filter((holdings) => holdings?.length);
+        const withoutGuests = existing.find((holdings) => !holdings?.some(({ isGuest }) => isGuest));
+        return noted(withoutGuests ?? existing[0] ?? found.find((holdings) => holdings !== undefined));
       },
       outside: (name, domain) => {
         const qualified = networks.flatMap((network) => {

@@ -73,10 +73,13 @@ export class HostAddresses implements Feature {
     this.#prepend("addresses/invited", this.#withPorts(targets).filter(isShareable));
   }
 
-  forget(targets: readonly string[]): void {
+  /** False: the user gave none of them for a token. */
+  forget(targets: readonly string[]): boolean {
     const gone = this.#withPorts(targets);
-    const kept = this.#list("addresses/invited").filter((target) => !gone.includes(target));
+    const before = this.#list("addresses/invited");
+    const kept = before.filter((target) => !gone.includes(target));
     this.#store("addresses/invited", kept);
+    return kept.length < before.length;
   }
 
   view(): readonly SharedAddressView[] {

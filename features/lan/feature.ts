@@ -1,4 +1,5 @@
 /** LAN ports: `weave lan add`. */
+import { changing } from "../../api/changes.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -30,10 +31,11 @@ export function lanFeature(
     context.check(connections.map(({ peer }) => peer));
   };
   const lan = new HostLan({ ...context, networks, directory, machine, reach, keepReachFresh });
+  const settings = () => lan.list().map(({ port, network, shareDhcp }) => [port, network, shareDhcp]);
   const handlers: Feature["handlers"] = {
     "GET /v1/lan-ports": () => lan.list(),
-    "PUT /v1/lan-ports/{port}": (request) => lan.bridge(request),
-    "DELETE /v1/lan-ports/{port}": ({ port }) => lan.unbridge(port).then(() => ({ done: true })),
+    "PUT /v1/lan-ports/{port}": (request) => changing(settings, () => lan.bridge(request)),
+    "DELETE /v1/lan-ports/{port}": ({ port }) => changing(settings, async () => void (await lan.unbridge(port))),
   };
   return Object.assign(lan, { handlers });
 }

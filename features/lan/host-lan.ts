@@ -162,8 +162,7 @@ export class HostLan {
   unbridge(port: string): Promise<void> {
     return this.#inTurn(async () => {
       const others = this.#settings.filter((one) => one.port !== port);
-      if (others.length === this.#settings.length)
-        throw apiError("LAN_PORT_UNKNOWN", `${port} is not a LAN port; weave lan ls lists them`, { port });
+      if (others.length === this.#settings.length) return this.#assertInterface(port);
       await this.#release(port);
       await this.#store(others);
       this.#unusable.delete(port);
@@ -190,11 +189,15 @@ export class HostLan {
     };
   }
 
+  async #assertInterface(port: string): Promise<void> {
+    if (!interfaceNamePattern.test(port) || (await this.#parts.machine.getLink(port)) === undefined)
+      throw apiError("LAN_PORT_UNKNOWN", `this host has no interface ${port}; ip link lists them`, { port });
+  }
+
   async #add(setting: PortSetting): Promise<void> {
     const { port, network } = setting;
     const refused = (reason: string) => apiError("LAN_PORT_REFUSED", `cannot bridge ${port}: ${reason}`, { port });
-    if (!interfaceNamePattern.test(port) || (await this.#parts.machine.getLink(port)) === undefined)
-      throw apiError("LAN_PORT_UNKNOWN", `this host has no interface ${port}; ip link lists them`, { port });
+    await this.#assertInterface(port);
     this.#parts.networks.get(network);
     const before = this.#settings.find((one) => one.port === port);
     const others = this.#settings.filter((one) => one !== before);

@@ -4,6 +4,7 @@
  * containers, so nothing is counted or stored.
  */
 
+import { changing } from "../../api/changes.ts";
 import { apiError } from "../../api/error.ts";
 import { hostLabel } from "../../api/host-label.ts";
 import type { NetworkView } from "../../api/networks.ts";
@@ -46,10 +47,11 @@ export class Networks implements Feature {
   readonly handlers: Partial<Handlers> = {
     "GET /v1/networks": () => this.list(),
     "POST /v1/networks": async ({ name, subnet, ipv6 }, signal) => {
-      const created = await this.create(name, subnet, signal, ipv6);
-      return this.list().find((one) => one.name === created.name) as NetworkView;
+      const state = () => [this.find(name) !== undefined, this.hasIpv6(name)];
+      const { changed } = await changing(state, () => this.create(name, subnet, signal, ipv6));
+      return { ...(this.list().find((one) => one.name === name) as NetworkView), changed };
     },
-    "DELETE /v1/networks/{name}": ({ name }) => this.remove(name).then(() => ({ done: true })),
+    "DELETE /v1/networks/{name}": ({ name }) => this.remove(name).then((changed) => ({ changed })),
   };
   readonly #deps: FeatureContext;
   readonly #options: NetworksOptions;
@@ -209,9 +211,10 @@ export class Networks implements Feature {
 
   /**
    * Removes the network from the whole mesh. Unreachable hosts do not prevent it: their containers stay connected.
-   * @throws NETWORK_UNKNOWN, NETWORK_IN_USE, NETWORK_REFUSED
+   * False: there is none.
+   * @throws NETWORK_IN_USE, NETWORK_REFUSED
    */
-  async remove(name: string): Promise<void> {
+  async remove(name: string): Promise<boolean> {
     if (name === defaultNetworkName)
       throw apiError("NETWORK_REFUSED", `cannot remove the default network ${name}`, { network: name });
     const refusal = (reason: string) =>
@@ -224,14 +227,15 @@ export class Networks implements Feature {
         `it is granted to ${abridged(confined.toSorted(), namedMax)}. Change that with weave host confine, and cancel the invitations`,
       );
     await this.prune();
-    await this.#inTurn(async () => {
-      this.get(name);
+    return this.#inTurn(async () => {
+      if (this.find(name) === undefined) return false;
       const { users = [], ids = [] } = this.#mesh().named(name) ?? {};
       if (users.length > 0) throw this.#inUse(name, users);
       const { networks, removed } = this.#revised();
       // The newest removals stay if there are too many.
       const all = [...removed, ...ids].slice(-removalsMax);
       await this.#share({ networks: networks.filter((one) => one.name !== name), removed: all });
+      return true;
     });
   }
 

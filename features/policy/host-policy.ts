@@ -252,18 +252,19 @@ export class HostPolicy {
   }
 
   /** On all hosts; in force on this one when it returns. @throws POLICY_INVALID */
-  async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView> {
-    const applied = await this.#mesh.apply(manifests);
+  async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView & { readonly changed: boolean }> {
+    const { applied, changed } = await this.#mesh.apply(manifests);
     await this.#reconcile();
-    return policyAppliedView(this.#shared, applied);
+    return { ...policyAppliedView(this.#shared, applied), changed };
   }
 
-  /** @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES */
-  async withdraw(policy: PolicyName): Promise<void> {
-    if (await this.#mesh.withdraw(policy)) return this.#reconcile();
+  /** False: it was withdrawn before. @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES */
+  async withdraw(policy: PolicyName): Promise<boolean> {
+    if (await this.#mesh.withdraw(policy)) return this.#reconcile().then(() => true);
     const id = policyIdOf(policy);
     if (this.#handedIn.policies.has(id))
       throw apiError("POLICY_OF_KUBERNETES", `${id} is a policy of Kubernetes. Delete it with kubectl`);
+    if (this.#mesh.everHad(policy)) return false;
     throw apiError("POLICY_UNKNOWN", `unknown policy ${id}; weave policy ls shows all`, { ...policy });
   }
 

@@ -6,6 +6,7 @@
 import { apiError } from "../../api/error.ts";
 import { type PodObject, type PolicyName, type PolicyObject, policyIdOf } from "../../api/policy-types.ts";
 import { parseIpv4 } from "../../base/address.ts";
+import { bytesEqual } from "../../base/bytes.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
@@ -14,6 +15,7 @@ import { isShareable } from "../../gossip/shared-values.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
+import { wasEverShared } from "../shared-value.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
 import { readManifest } from "./objects/manifest.ts";
 import type { Objects } from "./objects/objects.ts";
@@ -124,8 +126,10 @@ export class MeshObjects {
     return ipv6Prefix && address !== undefined ? [ipOf(ipv6Of(ipv6Prefix, { address, prefixLength: 32 }))] : [];
   }
 
-  /** For all hosts; returns the policies. @throws POLICY_INVALID: then none was applied */
-  async apply(manifests: readonly unknown[]): Promise<readonly PolicyName[]> {
+  /** For all hosts. @throws POLICY_INVALID: then none was applied */
+  async apply(
+    manifests: readonly unknown[],
+  ): Promise<{ readonly applied: readonly PolicyName[]; readonly changed: boolean }> {
     const read = manifests.map((manifest, at) => {
       try {
         return readManifest(manifest);
@@ -139,13 +143,18 @@ export class MeshObjects {
         ? sharedValueOf(namespaceLabels.nameOf({ id: one.namespace.name }), one.namespace.labels)
         : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
     );
+    const changed = values.some(([name, value]) => !bytesEqual(value, this.#deps.values.get(name) ?? Uint8Array.of()));
     for (const [at, [name, value]] of values.entries())
       await this.#deps.share(name, value).catch((error: WeaveError) => {
         if (at === 0) throw error;
         const text = `applied only the first ${at} of ${values.length} objects, and not ${name}: ${error.message}`;
         throw new WeaveError(error.code, text, { object: name, manifest: at });
       });
-    return read.flatMap((one) => (one.kind === "Namespace" ? [] : [one.policy.metadata]));
+    return { applied: read.flatMap((one) => (one.kind === "Namespace" ? [] : [one.policy.metadata])), changed };
+  }
+
+  everHad(policy: PolicyName): boolean {
+    return wasEverShared(this.#deps.values, valueNameOf(policy));
   }
 
   /** False when there is none. */

@@ -1,4 +1,4 @@
-/** The routes that all hosts announce, and the changes that this host makes to them. */
+/** The routes that all hosts announce, and the changes that this host makes to them. A change returns false if it was already so. */
 
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr, parseCidr } from "../../base/address.ts";
@@ -97,7 +97,7 @@ export class Announcements {
   }
 
   /** Replaces this host's offers. */
-  offer(ranges: readonly Cidr[], services: AnnouncedRoute["services"]): Promise<void> {
+  offer(ranges: readonly Cidr[], services: AnnouncedRoute["services"]): Promise<boolean> {
     return this.#change(({ address, routes }) => {
       const others = routes.filter((route) => !route.services && !ranges.some((one) => isTo(one)(route)));
       const termOf = (network: Cidr) => routes.find(isTo(network))?.term ?? 0;
@@ -114,8 +114,8 @@ export class Announcements {
         await this.#grant(offer.cluster, partsInUse(offers, offer.cluster));
   }
 
-  /** Approves an offered range for all nodes of its cluster, also against another cluster's, or revokes that. @throws NOT_AN_ADMIN, ROUTE_UNKNOWN, ROUTE_REFUSED */
-  async approveOffer(offer: JudgedOffer, range: Cidr | undefined, isApproved: boolean): Promise<void> {
+  /** Approves an offered range for all nodes of its cluster, also against another cluster's, or revokes that. @throws NOT_AN_ADMIN, ROUTE_REFUSED */
+  async approveOffer(offer: JudgedOffer, range: Cidr | undefined, isApproved: boolean): Promise<boolean> {
     const { cluster, network } = offer;
     const facts = { network: formatCidr(network) };
     if (!isApproved && isUsual(network))
@@ -124,10 +124,13 @@ export class Announcements {
         `${facts.network} needs no approval. Set services.offer=false in the cluster's chart`,
         facts,
       );
-    if (!isApproved && !hasRange(this.#grants.get({ id: cluster }), offer)) throw notApproved(network);
+    const wasApproved = hasRange(this.#grants.get({ id: cluster }), offer);
+    // A granted range loses to a later grant, so only a new approval makes it count again.
+    if (isApproved ? wasApproved && isAccepted(offer) : !wasApproved) return false;
     const { ranges, domain } = partsInUse(this.offers(range), cluster);
     const others = ranges.filter((one) => !isSameCidr(one, network));
     await this.#grant(cluster, { ranges: isApproved ? [network, ...others] : others, domain });
+    return true;
   }
 
   async #grant(cluster: string, parts: Omit<Grant, "order">): Promise<void> {
@@ -170,9 +173,11 @@ export class Announcements {
   }
 
   /** Announces a route of this host, and approves it if this host may. @throws ROUTE_REFUSED */
-  async add(network: Cidr, twoWay: boolean): Promise<void> {
-    const isFirst = !this.#announced.all().some(([, { routes }]) => routes.some(isTo(network)));
-    await this.#change(({ address, routes }) => {
+  async add(network: Cidr, twoWay: boolean): Promise<boolean> {
+    const isFirst = !this.#isAnnounced(network);
+    const isNew = await this.#change(({ address, routes }) => {
+      if (routes.some((route) => isTo(network)(route) && route.twoWay === twoWay && !route.services))
+        return { address, routes };
       const others = routes.filter((route) => !isTo(network)(route));
       if (others.length >= routesPerHostMax) {
         const text = `this host announces ${routesPerHostMax} routes already. Replace some with a larger network`;
@@ -181,58 +186,64 @@ export class Announcements {
       const term = routes.find(isTo(network))?.term ?? (isFirst ? 1 : 0);
       return { address, routes: [...others, { network, twoWay, term }] };
     });
-    await this.approve(this.#deps.self, network).catch(ignoring("NOT_AN_ADMIN"));
+    return (await this.approve(this.#deps.self, network).catch(ignoring("NOT_AN_ADMIN"))) || isNew;
   }
 
-  /** @throws ROUTE_UNKNOWN */
-  async remove(network: Cidr): Promise<void> {
-    await this.#change(({ address, routes }) => {
-      if (routes.some(isTo(network))) return { address, routes: routes.filter((route) => !isTo(network)(route)) };
+  /** @throws ROUTE_UNKNOWN if this host never had the route, and the user probably means another route or host */
+  async remove(network: Cidr): Promise<boolean> {
+    const { self } = this.#deps;
+    const isKnown =
+      this.own().routes.some(isTo(network)) || this.#approvals.wasEverSet({ host: self, id: formatCidr(network) });
+    const hasSimilar = this.own().routes.length > 0 || this.#isAnnounced(network);
+    if (!isKnown && hasSimilar) {
       const text = `this host does not announce ${destinationText(network)}. Run the command on the host that weave route ls shows`;
       throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
-    });
-    await this.revoke(this.#deps.self, network).catch(ignoring("NOT_AN_ADMIN")).catch(ignoring("ROUTE_UNKNOWN"));
+    }
+    if (!this.own().routes.some(isTo(network))) return false;
+    await this.#change(({ address, routes }) => ({ address, routes: routes.filter((route) => !isTo(network)(route)) }));
+    await this.revoke(self, network).catch(ignoring("NOT_AN_ADMIN")).catch(ignoring("ROUTE_UNKNOWN"));
+    return true;
   }
 
   /** The route may be announced later. `isForUse`: the host may use it, and not be its gateway. @throws NOT_AN_ADMIN */
-  async approve(host: PeerKey, network: Cidr, isForUse = false): Promise<void> {
-    await (isForUse ? this.#uses : this.#approvals).set({ host, id: formatCidr(network) }, {});
+  approve(host: PeerKey, network: Cidr, isForUse = false): Promise<boolean> {
+    return (isForUse ? this.#uses : this.#approvals).change({ host, id: formatCidr(network) }, {});
   }
 
   /** @throws NOT_AN_ADMIN, ROUTE_UNKNOWN */
-  async revoke(host: PeerKey, network: Cidr, isForUse = false): Promise<void> {
+  async revoke(host: PeerKey, network: Cidr, isForUse = false): Promise<boolean> {
     const [approvals, key] = [isForUse ? this.#uses : this.#approvals, { host, id: formatCidr(network) }];
-    if (approvals.get(key) === undefined) throw notApproved(network);
-    await approvals.set(key, undefined);
+    if (approvals.wasEverSet(key)) return approvals.change(key, undefined);
+    const text = `${destinationText(network)} was never approved for this host. See weave route ls`;
+    throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
   }
 
   /** Other hosts use this host's routes only with an address. */
-  setAddress(address: Ipv4): Promise<void> {
+  setAddress(address: Ipv4): Promise<boolean> {
     return this.#change(({ routes }) => ({ address, routes }));
   }
 
-  setTerm(network: Cidr, term: number): Promise<void> {
+  setTerm(network: Cidr, term: number): Promise<boolean> {
     return this.#change(({ address, routes }) => ({
       address,
       routes: routes.map((route) => (isTo(network)(route) ? { ...route, term } : route)),
     }));
   }
 
+  #isAnnounced(network: Cidr): boolean {
+    return this.#announced.all().some(([, { routes }]) => routes.some(isTo(network)));
+  }
+
   #isApproved(host: PeerKey, network: Cidr): boolean {
     return this.#approvals.get({ host, id: formatCidr(network) }) !== undefined;
   }
 
-  #change(changed: (own: Announcement) => Announcement): Promise<void> {
+  #change(changed: (own: Announcement) => Announcement): Promise<boolean> {
     return this.#inTurn(async () => {
       const [key, value] = [{ host: this.#deps.self }, changed(this.own())];
-      if (!this.#announced.has(key, value)) await this.#announced.set(key, value);
+      return !this.#announced.has(key, value) && this.#announced.change(key, value);
     });
   }
-}
-
-function notApproved(network: Cidr): Error {
-  const text = `${destinationText(network)} is not approved for this host. See weave route ls`;
-  return apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
 }
 
 function isTo(network: Cidr): (route: Pick<AnnouncedRoute, "network">) => boolean {

@@ -31,18 +31,18 @@ type RoutesParts = FeatureContext & { readonly routes: MeshRoutes };
 
 export function routesHandlers(parts: RoutesParts): RoutesHandlers {
   const { routes } = parts;
-  const applied = () => routes.apply().then(() => ({ done: true }) as const);
+  const applied = (changed: boolean) => routes.apply().then(() => ({ changed }));
   return {
     "GET /v1/routes": () => routesView(parts),
     "PUT /v1/routes": async ({ network: text, twoWay }, signal) => {
       const network = parseDestination(text);
       await parts.awaitRing(signal);
       assertPossible(parts, network, twoWay);
-      await routes.announcements.add(network, twoWay);
+      const changed = await routes.announcements.add(network, twoWay);
       await routes.apply();
       const isMeant = (route: HostRoute) => route.host === parts.self && isSameCidr(route.network, network);
       const added = routes.announcements.all(parts.ipam().range).find(isMeant);
-      if (added !== undefined) return routeView(parts, added, routes.elections());
+      if (added !== undefined) return { ...routeView(parts, added, routes.elections()), changed };
       throw apiError("ROUTE_UNKNOWN", `another request removed the route to ${text}`, { network: text });
     },
     "DELETE /v1/routes": ({ network }) => routes.announcements.remove(parseDestination(network)).then(applied),
@@ -64,7 +64,7 @@ function setApproval(
   { routes: { announcements }, peerKeyOf, ipam }: RoutesParts,
   request: { readonly network: string; readonly host: string; readonly use: boolean },
   isApproved: boolean,
-): Promise<void> {
+): Promise<boolean> {
   const [host, network, { range }] = [peerKeyOf(request.host), parseDestination(request.network), ipam()];
   const offer = announcements.all(range).find((one) => one.host === host && isSameCidr(one.network, network))?.offer;
   if (offer !== undefined && !request.use) return announcements.approveOffer(offer, range, isApproved);

@@ -29,7 +29,7 @@ import {
   type Statement,
 } from "./statement.ts";
 import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
-import { fitsRecord, noTerms } from "./terms.ts";
+import { fitsRecord, isSameNetwork, noTerms, type Terms } from "./terms.ts";
 
 /** This host at one moment. */
 export interface AdminContext {
@@ -233,6 +233,7 @@ export class Admin {
       );
     if (this.#membership.freeNameFor(peer, name) !== name)
       return refused("HOST_NAME_TAKEN", `another host is called ${name}. Rename or remove it first`);
+    if (naming.name === name) return done;
     // Our statement may be an ejection that an appointment hides. It must stay one.
     const own = this.#membership.statementsAbout(peer).find(({ statement }) => statement.author === this.#self);
     if (!own && this.#isFull()) return full;
@@ -249,6 +250,8 @@ export class Admin {
             "HOST_IS_ADMIN",
             `cannot confine ${name}: it is an admin. Run weave recover --new on another host first, or weave recover --dismiss ${name} if ${name} never had the recovery phrase`,
           );
+    // A repetition must not raise the revision, which decides between the sides of a partition.
+    if (areSameNetworks(this.#membership.standingOf(peer).terms.networks, networks)) return done;
     const statements = this.#membership.statementsAbout(peer);
     if (this.#isFull() && !statements.some(({ statement }) => statement.author === this.#self)) return full;
     const before = this.#statementOf({ peer, name });
@@ -272,7 +275,11 @@ export class Admin {
       const reply = statement.value.invitation ? this.#cancel(statement.value.invitation) : done;
       if (!reply.ok && reply.code === "ADMIN_FULL") cancelled = reply;
     }
-    this.#sign([this.#ejectionOf(host, host.releaseSeconds, keepsToken)]);
+    const own = this.#membership.statementsAbout(host.peer).find(({ statement }) => statement.author === this.#self)
+      ?.statement.value;
+    // A repetition must not make the addresses rest longer.
+    if (!own?.ejected || own.releaseSeconds > host.releaseSeconds || own.keepsToken !== keepsToken)
+      this.#sign([this.#ejectionOf(host, host.releaseSeconds, keepsToken)]);
     return cancelled.ok
       ? done
       : refused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
@@ -365,6 +372,11 @@ const full = refused(
 function renamed(statement: HostStatement, name: string): HostStatement {
   if (name === statement.name) return statement;
   return { ...statement, name, renames: Math.min(statement.renames + 1, changesMax) };
+}
+
+function areSameNetworks(first: Terms["networks"], second: Terms["networks"]): boolean {
+  if (first === undefined || second === undefined) return first === second;
+  return first.length === second.length && first.every((one) => second.some((other) => isSameNetwork(one, other)));
 }
 
 function without(key: PeerKey): InvitationsChange {

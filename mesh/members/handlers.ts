@@ -1,5 +1,6 @@
 /** The API's handlers for members. */
 
+import { changing } from "../../api/changes.ts";
 import { defaultInvitation, neverExpires, usesMax } from "../../api/defaults.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import { hostLabels } from "../../api/host-label.ts";
@@ -7,6 +8,7 @@ import type { MembersView, MemberView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
+import type { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -58,6 +60,11 @@ const clusterInvitation = { uses: usesMax, seconds: Infinity };
 
 export function membersHandlers(parts: MembersOperations): Pick<Handlers, MembersRoute> {
   const { crypto, random } = parts;
+  const declare = (body: MembersRequest) =>
+    changing(
+      () => declaredIn(parts.status()),
+      async () => void (await parts.request(body)),
+    );
   return {
     "GET /v1/members": () => membersView(parts),
     "POST /v1/members/invitations": async (asked) => {
@@ -101,13 +108,9 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     "DELETE /v1/members/invitations/{id}": async ({ id }) => {
       const found = parts.status().invitations.find(({ invitation }) => shortId(invitation) === id);
       if (!found) throw apiError("INVITATION_UNKNOWN", `no invitation ${id} is open; weave host ls lists them`, { id });
-      await parts.request({ kind: "cancel-invitation", invitation: found.invitation });
-      return done;
+      return declare({ kind: "cancel-invitation", invitation: found.invitation });
     },
-    "POST /v1/members/admit": async ({ peer }) => {
-      await parts.request({ kind: "admit", ...hostCalled(parts, peer, true) });
-      return done;
-    },
+    "POST /v1/members/admit": ({ peer }) => declare({ kind: "admit", ...hostCalled(parts, peer, true) }),
     "POST /v1/members/nodes": async ({ key, name, cluster }) => {
       assertClusterName(cluster);
       await parts.request({ kind: "admit-node", peer: key as PeerKey, name, cluster });
@@ -126,24 +129,14 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       });
       return done;
     },
-    "POST /v1/members/rename": async ({ peer, name }) => {
-      await parts.request({ kind: "rename", peer: parts.peerKeyOf(peer), name });
-      return done;
-    },
+    "POST /v1/members/rename": ({ peer, name }) =>
+      declare({ kind: "rename", peer: hostToRename(parts, peer, name), name }),
     "POST /v1/members/confine": async ({ peer, networks }) => {
       const granted = networks === null ? undefined : grantsOf(parts, networks);
-      await parts.request({ kind: "confine", ...hostCalled(parts, peer), networks: granted });
-      return done;
+      return declare({ kind: "confine", ...hostCalled(parts, peer), networks: granted });
     },
-    "POST /v1/members/eject": async ({ peer, releaseSeconds, keepToken: keepsToken }) => {
-      await parts.request({
-        kind: "eject",
-        ...hostCalled(parts, peer),
-        releaseSeconds,
-        keepsToken,
-      });
-      return done;
-    },
+    "POST /v1/members/eject": ({ peer, releaseSeconds, keepToken: keepsToken }) =>
+      declare({ kind: "eject", ...hostCalled(parts, peer), releaseSeconds, keepsToken }),
     "POST /v1/members/recover": async ({ phrase, dismiss }) => {
       const recoveryKey = phrase === undefined ? undefined : recoveryKeyOf(crypto, phrase);
       if (!recoveryKey && (phrase !== undefined || parts.status().admission === "invitation"))
@@ -153,12 +146,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
         );
       // Hosts keep only those address records of a dismissed admin that its successor has.
       if (dismiss.length > 0) assertHasRing(parts);
-      await parts.request({
-        kind: "recover",
-        recoveryKey,
-        dismiss: dismiss.map((peer) => parts.peerKeyOf(peer)),
-      });
-      return done;
+      return declare({ kind: "recover", recoveryKey, dismiss: dismiss.map((peer) => parts.peerKeyOf(peer)) });
     },
     "POST /v1/members/recovery-key": async () => {
       assertHasRing(parts);
@@ -168,12 +156,34 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       return { fingerprint: recoveryKey.key };
     },
     "PUT /v1/members/recovery-key": async ({ fingerprint }) => {
-      if (fingerprint === parts.status().recoveryKey) return done;
+      if (fingerprint === parts.status().recoveryKey) return { changed: false };
       await parts.request({ kind: "accept-key", recoveryKey: fingerprint as PeerKey });
       parts.storePhrase(undefined);
-      return done;
+      return { changed: true };
     },
   };
+}
+
+function declaredIn({ hosts, invitations }: MembersStatus): unknown {
+  const standings = hosts.map(({ peer, name, state, terms, releaseSeconds }) => [
+    peer,
+    name,
+    state,
+    terms,
+    releaseSeconds,
+  ]);
+  return [standings, invitations.map(({ invitation }) => invitation)];
+}
+
+/** In a repeated request the host has its new name already. One that was never renamed means that `peer` is mistyped. */
+function hostToRename(parts: MembersOperations, peer: string, name: string): PeerKey {
+  try {
+    return parts.peerKeyOf(peer);
+  } catch (error) {
+    const renamed = parts.status().hosts.find((host) => host.name === name && host.wasRenamed);
+    if (renamed === undefined || (error as WeaveError).code !== "PEER_UNKNOWN") throw error;
+    return renamed.peer;
+  }
 }
 
 function assertClusterName(cluster: string): void {

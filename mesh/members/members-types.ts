@@ -128,6 +128,9 @@ export interface HostStatus extends NamedPeer {
   /** The invitation with which the host joined. */
   readonly invitation: PeerKey | undefined;
   readonly terms: Terms;
+  readonly wasRenamed?: boolean;
+  /** For an ejected host: how long its addresses rest. */
+  readonly releaseSeconds?: number | undefined;
 }
 
 export type InvitationStatus = Omit<OpenInvitation, "key"> & { readonly invitation: PeerKey };

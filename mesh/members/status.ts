@@ -30,6 +30,8 @@ function hostStatus(crypto: Crypto, membership: Membership, peer: PeerKey): Host
   if (state === "unknown" || !record || record.value.kind === "invitations") return undefined;
   const [name, { at }] = [membership.nameOf(peer), record.value];
   const id = hostIdOf(crypto, keyBytes(peer));
-  const invitation = record.value.kind === "host" ? record.value.invitation : undefined;
-  return { peer, id, name, state, at, by: state === "admin" ? undefined : record.author, invitation, terms };
+  const { invitation, releaseSeconds } = record.value.kind === "host" ? record.value : {};
+  const wasRenamed = membership.namingOf(peer).renames > 0;
+  const by = state === "admin" ? undefined : record.author;
+  return { peer, id, name, state, at, by, invitation, terms, wasRenamed, releaseSeconds };
 }

@@ -210,7 +210,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   };
 }
 
-/** Only `--foreground` passes the flag `--identity new` to the router (weave-cli/new-identity.ts). */
+/** Only `--foreground` passes the flag `--identity new` to the router (weave-cli/launch.ts). */
 function checkIdentity(setting: Setting): "keep" | "new" {
   if (setting.source === "--identity" && setting.value === "new")
     throw invalidSetting(

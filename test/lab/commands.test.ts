@@ -104,7 +104,8 @@ describe("help", async () => {
 
 describe("launch", () => {
   test("says that a router runs already", async () => {
-    expect(await fails(3, "ROUTER_ALREADY_RUNNING", "launch")).toContain("weave stop");
+    expect(await json("launch")).toMatchObject({ changed: false });
+    expect(await fails(3, "ROUTER_ALREADY_RUNNING", "launch", "--relay=off")).toContain("weave stop");
     // The lab launched it with --foreground.
     expect(await statusOf("h1", "set", "relay=off")).toBe(9);
   });
@@ -208,10 +209,10 @@ describe("connect and forget", () => {
       "connected to h2\nremoved the target 10.99.0.78:7000\n",
     );
     expect(await targets()).toEqual(["10.99.0.77", "h2"]);
-    expect(await json("forget", "10.99.0.77")).toEqual({ done: true });
+    expect(await json("forget", "10.99.0.77")).toEqual({ changed: true });
     expect(await targets()).toEqual(["h2"]);
     await fails(2, "CONFIG_INVALID", "connect", "no host!");
-    expect(await fails(4, "PEER_UNKNOWN", "forget", "h9")).toContain("does not connect to h9");
+    expect(await fails(4, "PEER_UNKNOWN", "forget", "h9")).toContain("no host or target is called h9");
   });
 });
 
@@ -266,7 +267,7 @@ describe("attach, ps and detach", () => {
     await fails(2, "ADDRESS_INVALID", "attach", "10.2.1.3", blue);
     await fails(2, "ADDRESS_INVALID", "attach", "10.2.1.3/24");
     expect(await statusOf("h1", "attach")).toBe(2);
-    await fails(4, "CONTAINER_UNKNOWN", "detach", blue);
+    expect(await json("detach", blue)).toMatchObject({ changed: false });
     expect(await fails(5, "HOST_CONTAINER_IN_HOST_NETWORK", "attach", "/proc/self/ns/net")).toContain("host");
   });
 });
@@ -346,7 +347,7 @@ describe("set", () => {
     await othersRemembered(async () => [await mesh.client("h1").call("GET /v1/status")]);
     const ping = await startPing(mesh, "h1c1", "h2c1");
     const usual = await limit();
-    expect(await json("set", "conn-limit=70")).toEqual({ restarted: true });
+    expect(await json("set", "conn-limit=70")).toEqual({ changed: true, restarted: true });
     const [{ pid }, text] = [await router(), await stored()];
     expect(await limit()).toBe(70);
     expect(text).toMatch(/^conn-limit = 70$/m);
@@ -375,7 +376,7 @@ describe("stop, launch and reset", () => {
     const before = await address();
     expect(before?.length).toBe(1);
     const { router } = await json<StatusView>("status");
-    expect(await json("stop")).toEqual({ wasRunning: true, startsAtBoot: false });
+    expect(await json("stop")).toEqual({ changed: true, startsAtBoot: false });
     expect(await recordOf(router.pid)).toBeUndefined();
     expect(await links()).toMatch(/^weave .*\n(.*\n)*vethwe/m);
     expect(await hangs(blue)).toBe(true);

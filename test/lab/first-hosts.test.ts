@@ -30,7 +30,7 @@ test("the admin is reset only by force; after a refused token the right one work
   const failure = (status: number, text: string) => ({ status, stderr: expect.stringContaining(text) });
   const { token, id } = await invite();
   await lab.ok("h1", "weave", "invite", "--cancel", id);
-  expect(await lab.exec("h2", "weave", "join", token)).toMatchObject(failure(3, "in a mesh already"));
+  expect(await lab.json("h2", "join", token)).toMatchObject({ changed: false });
   await lab.ok("h2", "weave", "reset");
   expect(await lab.exec("h2", "weave", "join", "--name=office", token)).toMatchObject(failure(5, "cancelled"));
 

@@ -79,7 +79,7 @@ test("a policy that the admin applies holds on all hosts, until it is deleted", 
 
   expect(await lab.ok("h1", "weave", "policy", "delete", "shop/db")).toBe("deleted shop/db\n");
   await untilWelcome(["web", "other", "free"]);
-  expect((await lab.exec("h1", "weave", "policy", "delete", "shop/db")).stderr).toContain("unknown policy shop/db");
+  expect(await lab.ok("h1", "weave", "policy", "delete", "shop/db")).toContain("deleted already");
 });
 
 test("a forged packet from outside the mesh opens no connection past a policy", async () => {

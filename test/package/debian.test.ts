@@ -138,6 +138,7 @@ describe("the Debian package", () => {
         const before = await Promise.all(["weave", "weave-datapath"].map(processOf));
         await othersRemembered(async () => [JSON.parse(await machine.ok("weave", "status", "--json")) as StatusView]);
         expect(await machine.ok(...installer)).toContain(`${next} (was ${version})`);
+        expect(await machine.ok(...installer)).toContain(`${next} is installed already`);
         await machine.ok("weave", "status", "--ready", "--wait", "60");
         const after = await Promise.all(["weave", "weave-datapath"].map(processOf));
         expect(after[0]).not.toBe(before[0]);

@@ -1,6 +1,6 @@
 /** `weave route ...`. */
 import type { Command } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, repeated } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const route = command(program, {
@@ -58,10 +58,16 @@ export function addCommands(program: Command): void {
       "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.\n\nA confined host uses a route only after an approval with --use, which may name a part of the route's network.",
     examples: [
       ["route approve 192.168.5.0/24 office", "office may be the gateway"],
+      ["route approve 192.168.5.0/24 office --name printer=192.168.5.50", ""],
       ["route approve --use 192.168.5.50/32 vps", "the confined host vps may reach this machine"],
     ],
   })
     .option("--use", "let a confined host use the route, and not be its gateway")
+    .option(
+      "--name <NAME=ADDRESS>",
+      "name a machine of the network, until weave dns rm on this host; repeatable",
+      repeated,
+    )
     .action(lazily(async () => (await import("../route.ts")).approve));
 
   command(route, {

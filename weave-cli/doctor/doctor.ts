@@ -113,7 +113,12 @@ function doctorText({ findings, failures, warnings }: DoctorView, isVerbose: boo
   const problemsLast = findings.toSorted((a, b) => Number(a.level !== "ok") - Number(b.level !== "ok"));
   const lines = problemsLast.flatMap(({ code, level, what, why, next }) => {
     if (level !== "ok")
-      return ["", `${level.toUpperCase()}  ${code}  ${what}`, `      why: ${why}`, `      do:  ${next}`];
+      return [
+        "",
+        `${level.toUpperCase()}  ${code}  ${what}`,
+        ...(why === "" ? [] : [`      why: ${why}`]),
+        `      do:  ${next}`,
+      ];
     if (next) return [`hint  ${code}  ${what}`, `      do:  ${next}`];
     return isVerbose ? [`ok    ${code.padEnd(width)}  ${what}`] : [];
   });

@@ -10,7 +10,7 @@ export interface Finding {
   readonly level: FindingLevel;
   /** The result, in one sentence without a full stop. */
   readonly what: string;
-  /** Why it matters; empty if the check passed. */
+  /** Why it matters; empty if the check passed, or if `what` covers that. */
   readonly why: string;
   /** The remedy. If the check passed, it is empty or a hint. */
   readonly next: string;

@@ -57,9 +57,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     versions(facts),
     ...identity(status),
     ...readiness(facts),
-    ...otherWarnings(facts).map((text) =>
-      warn("router", text, "the router reports this problem", "follow the message; weave logs has more"),
-    ),
+    ...otherWarnings(facts).map(warningFinding),
     ...clockFindings(status.connections),
     ...failingConnections(status).map((connection) => connectionFinding(connection, status)),
     ...crashes(status),
@@ -87,6 +85,12 @@ function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
 /** The warnings that no failed readiness check reports. */
 function otherWarnings({ status, ready }: MeshFacts): readonly string[] {
   return status.router.warnings.filter((text) => !ready.checks.some(({ detail }) => detail.includes(text)));
+}
+
+/** The router's warnings state the problem and its effect in their first sentence. The others are the remedy. */
+function warningFinding(text: string): Finding {
+  const [what = "", remedy = "look for the cause in weave logs"] = text.split(/\. (?=[A-Z])(.*)/s);
+  return warn("router", what, "", remedy);
 }
 
 function hasBridge({ ready }: MeshFacts): boolean {

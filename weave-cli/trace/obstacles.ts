@@ -38,7 +38,9 @@ const obstacles = {
   "no-name": ({ from, to }) =>
     to.addresses.length > 0
       ? undefined
-      : `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`,
+      : from.networks.length === 0 || from.networks.includes(to.networks[0] ?? defaultNetwork)
+        ? `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`
+        : `${from.text} is on ${networksText(from.networks)}, and the name ${to.text} is on network ${to.networks[0] ?? defaultNetwork}. Attach ${from.text} to that network too`,
   "no-ipv6": missingIpv6,
   "route-unusable": (connection) => unusableRoute(connection) ?? closedRoute(connection),
   "no-route": missingRoute,
