@@ -90,7 +90,7 @@ export const MapLinkView = v.object({
 export type FlowEndView = Json<typeof FlowEndView>;
 const FlowEndView = v.object({
   address: v.string(),
-  name: about(v.nullable(v.string()), "The name of a container or a host."),
+  name: about(v.nullable(v.string()), "The name of the container or host that had the address when the flow began."),
   host: v.nullable(v.string()),
   ended: v.optional(about(v.boolean(), "That container no longer has the address.")),
 });
@@ -109,8 +109,9 @@ export const FlowView = v.object({
   lastMs: v.number(),
   verdict: about(
     v.picklist(["allowed", "denied", "unjudged"]),
-    "What the policies of this moment decide; unjudged: no policy applies. An answered flow of a container that has ended was allowed.",
+    "What the policies decided when the flow began; unjudged: no policy applied.",
   ),
+  policies: about(v.array(v.string()), "The policies that allowed or denied it, as in `weave policy ls`."),
 });
 
 export type FlowsView = Json<typeof FlowsView>;

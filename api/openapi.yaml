@@ -2404,7 +2404,9 @@ components:
           type: object
           properties:
             address: {type: string}
-            name: {anyOf: [{type: string}, {type: "null"}], description: The name of a container or a host.}
+            name:
+              anyOf: [{type: string}, {type: "null"}]
+              description: The name of the container or host that had the address when the flow began.
             host: {anyOf: [{type: string}, {type: "null"}]}
             ended: {type: boolean, description: That container no longer has the address.}
           required: [address, name, host]
@@ -2413,7 +2415,9 @@ components:
           type: object
           properties:
             address: {type: string}
-            name: {anyOf: [{type: string}, {type: "null"}], description: The name of a container or a host.}
+            name:
+              anyOf: [{type: string}, {type: "null"}]
+              description: The name of the container or host that had the address when the flow began.
             host: {anyOf: [{type: string}, {type: "null"}]}
             ended: {type: boolean, description: That container no longer has the address.}
           required: [address, name, host]
@@ -2428,9 +2432,12 @@ components:
         verdict:
           enum: [allowed, denied, unjudged]
           type: string
-          description: "What the policies of this moment decide; unjudged: no policy applies. An answered flow of a container that
-            has ended was allowed."
-      required: [from, to, protocol, port, bytesOut, bytesIn, packetsOut, packetsIn, firstMs, lastMs, verdict]
+          description: "What the policies decided when the flow began; unjudged: no policy applied."
+        policies:
+          type: array
+          items: {type: string}
+          description: The policies that allowed or denied it, as in `weave policy ls`.
+      required: [from, to, protocol, port, bytesOut, bytesIn, packetsOut, packetsIn, firstMs, lastMs, verdict, policies]
     FlowsView:
       type: object
       properties:
@@ -2689,7 +2696,9 @@ components:
                 type: object
                 properties:
                   address: {type: string}
-                  name: {anyOf: [{type: string}, {type: "null"}], description: The name of a container or a host.}
+                  name:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The name of the container or host that had the address when the flow began.
                   host: {anyOf: [{type: string}, {type: "null"}]}
                   ended: {type: boolean, description: That container no longer has the address.}
                 required: [address, name, host]
@@ -2698,7 +2707,9 @@ components:
                 type: object
                 properties:
                   address: {type: string}
-                  name: {anyOf: [{type: string}, {type: "null"}], description: The name of a container or a host.}
+                  name:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The name of the container or host that had the address when the flow began.
                   host: {anyOf: [{type: string}, {type: "null"}]}
                   ended: {type: boolean, description: That container no longer has the address.}
                 required: [address, name, host]
@@ -2710,9 +2721,12 @@ components:
               verdict:
                 enum: [allowed, denied, unjudged]
                 type: string
-                description: "What the policies of this moment decide; unjudged: no policy applies. An answered flow of a container that
-                  has ended was allowed."
-            required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict]
+                description: "What the policies decided when the flow began; unjudged: no policy applied."
+              policies:
+                type: array
+                items: {type: string}
+                description: The policies that allowed or denied it, as in `weave policy ls`.
+            required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict, policies]
           description: The busiest 64 of each host. Other hosts report them only to an admin.
       required: [self, time, hosts, flows]
     NameApprovalRequest:

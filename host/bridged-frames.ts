@@ -60,6 +60,13 @@ export function releaseBridgedFrames(): void {
   releaseSysctls(settings);
 }
 
+/** Whether the bridged frames of an IP version pass the hooks of IP now. */
+export async function areBridgedFramesFiltered(version: 4 | 6): Promise<boolean> {
+  return (
+    areBridgesTold || (await readSysctl(`net/bridge/bridge-nf-call-${version === 4 ? "ip" : "ip6"}tables`)) === "1"
+  );
+}
+
 async function isLoaded(): Promise<boolean> {
   return (await readSysctl("net/bridge/bridge-nf-call-iptables")) !== undefined;
 }

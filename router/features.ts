@@ -39,7 +39,6 @@ import { restAfterWork } from "./heap.ts";
 import { hostNameFeature } from "./host-name.ts";
 import { ownTrafficFeature } from "./own-traffic.ts";
 import { containerReport } from "./status/container-report.ts";
-import { flowEnds } from "./status/directory-view.ts";
 import { Overview } from "./status/overview.ts";
 import { bridgeTrouble, readiness } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
@@ -99,12 +98,12 @@ export function featuresOf(
     });
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, policy, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
-  const known = () => ({ endOf: flowEnds(status(), directory), judge: policy.judge() });
   const isProbe = ({ client, server, protocol, port }: FlowKey) =>
     protocol === IPPROTO_TCP &&
     port === probePort &&
     [client, server].every((one) => directory.at(one)?.kind === "host");
-  const flows = new HostFlows({ ...context, known, isProbe }, config.countFlows);
+  const flows = new HostFlows({ ...context, directory, isProbe }, config.countFlows);
+  policy.enforced = (judge) => flows.enforced(judge);
   const refusedSenders = new RefusedSenders({ ...context, table, networks });
   const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);

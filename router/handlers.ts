@@ -35,7 +35,6 @@ import { assertOutsideOverlay } from "./own-traffic.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 import { runsAs } from "./same-options.ts";
 import type { Ends } from "./shutdown.ts";
-import { flowEnds } from "./status/directory-view.ts";
 import { explainView } from "./status/explain-view.ts";
 import { lostRingText } from "./status/ipam-text.ts";
 import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
@@ -209,7 +208,6 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
     now: () => context.clock.now(),
     known: () => ({
       overview: features.overview,
-      endOf: flowEnds(drive.status(), features.directory),
     }),
     facts: async () => ({
       mtu: context.mtu,

@@ -151,7 +151,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/flows": {
     job: "counts which addresses communicate",
-    imports: ["features/policy"],
+    imports: ["features/containers", "features/policy"],
   },
   "features/port-mapping": {
     job: "asks the home router to forward the port",

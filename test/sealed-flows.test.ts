@@ -17,7 +17,12 @@ const [admin, relay, host] = [1, 2, 3].map(() => identityOf(crypto, random.bytes
   Identity,
   Identity,
 ];
-const ends = { from: "10.32.0.1", to: "10.32.0.2", protocol: "tcp", port: 5432 };
+const ends = {
+  from: { address: "10.32.0.1", name: "web", host: "aa" },
+  to: { address: "10.32.0.2", name: null, host: null },
+  protocol: "tcp",
+  port: 5432,
+};
 const description: Description = {
   version: "1",
   cutOff: [],
@@ -27,7 +32,7 @@ const description: Description = {
   address: null,
   exposed: false,
   ready: true,
-  flows: [{ ...ends, bytesOut: 1, bytesIn: 2, lastMs: 3, verdict: "allowed" }],
+  flows: [{ ...ends, bytesOut: 1, bytesIn: 2, lastMs: 3, verdict: "allowed", policies: ["default/db"] }],
   traffic: [],
   morePaths: 0,
 };
@@ -66,7 +71,7 @@ test("the admin gets the flows, and the relay cannot read them", () => {
   const [asking, asked] = [routerOf(admin, host), routerOf(host, admin)];
   const [question] = asking.feed({ kind: "look", once: true });
   const [answer] = asked.receive(question!);
-  expect(Buffer.from(answer!).includes(ends.from)).toBe(false);
+  expect(Buffer.from(answer!).includes(ends.from.address)).toBe(false);
   asking.receive(answer!);
   expect(asking.survey.status().descriptions.get(host.key)?.description).toEqual(description);
 });

@@ -15,6 +15,7 @@ const flow: FlowView = {
   firstMs: 9_000,
   lastMs: 3_000,
   verdict: "unjudged",
+  policies: [],
 };
 
 test("names where there are some, addresses elsewhere, and verdicts where policies judge", () => {
@@ -22,11 +23,11 @@ test("names where there are some, addresses elsewhere, and verdicts where polici
     "FROM                TO         SERVICE  SENT  RETURNED  LAST",
     "web.weave.internal  192.0.2.1  tcp/80   2.0K  900       3s",
   ]);
-  const ping: FlowView = { ...flow, protocol: "icmp", port: null, verdict: "denied" };
+  const ping: FlowView = { ...flow, protocol: "icmp", port: null, verdict: "denied", policies: ["shop/db"] };
   expect(flowsText({ flows: [flow, ping], missed: 5 }).split("\n")).toEqual([
     "FROM                TO         SERVICE  SENT  RETURNED  LAST  POLICY",
     "web.weave.internal  192.0.2.1  tcp/80   2.0K  900       3s    -",
-    "web.weave.internal  192.0.2.1  icmp     2.0K  900       3s    denied",
+    "web.weave.internal  192.0.2.1  icmp     2.0K  900       3s    denied by shop/db",
     "5 packets were not counted, because there were too many connections",
   ]);
   expect(flowsText({ flows: [], missed: 0 })).toMatch(/no connections/);

@@ -34,7 +34,7 @@ function withEnds(view: FlowsView, ends: readonly string[]): FlowsView {
 /**
  * @example
  * FROM             TO              SERVICE   SENT  RETURNED  LAST  POLICY
- * web   db  tcp/5432  1.2M  34.5M     3s    allowed
+ * web   db  tcp/5432  1.2M  34.5M     3s    allowed by default/db
  */
 export function flowsText({ flows: all, missed }: FlowsView): string {
   const isJudged = all.some(({ verdict }) => verdict !== "unjudged");
@@ -45,12 +45,16 @@ export function flowsText({ flows: all, missed }: FlowsView): string {
     bytes(flow.bytesOut),
     bytes(flow.bytesIn),
     duration(flow.lastMs),
-    ...(isJudged ? [flow.verdict === "unjudged" ? "-" : flow.verdict] : []),
+    ...(isJudged ? [flow.verdict === "unjudged" ? "-" : verdictText(flow)] : []),
   ]);
   const head = ["FROM", "TO", "SERVICE", "SENT", "RETURNED", "LAST", ...(isJudged ? ["POLICY"] : [])];
   const text =
     rows.length === 0 ? "this host's containers had no connections in the last hour" : table([head, ...rows]);
   return missed === 0 ? text : `${text}\n${missed} packets were not counted, because there were too many connections`;
+}
+
+function verdictText({ verdict, policies }: FlowView): string {
+  return policies.length === 0 ? verdict : `${verdict} by ${policies.join(", ")}`;
 }
 
 function endText({ address, name }: FlowEndView): string {

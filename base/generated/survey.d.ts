@@ -144,14 +144,15 @@ export namespace weave_survey {
     class Flow {
         constructor(properties?: weave_survey.Flow.$Properties);
         $unknowns?: Uint8Array[];
-        from: string;
-        to: string;
+        from?: (weave_survey.FlowEnd.$Properties|null);
+        to?: (weave_survey.FlowEnd.$Properties|null);
         protocol: string;
         port?: (number|null);
         bytesOut: number;
         bytesIn: number;
         lastMs: number;
         verdict: string;
+        policies: string[];
         static encode(message: weave_survey.Flow.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Flow & weave_survey.Flow.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -159,17 +160,42 @@ export namespace weave_survey {
 
     namespace Flow {
         interface $Properties {
-            from?: (string|null);
-            to?: (string|null);
+            from?: (weave_survey.FlowEnd.$Properties|null);
+            to?: (weave_survey.FlowEnd.$Properties|null);
             protocol?: (string|null);
             port?: (number|null);
             bytesOut?: (number|null);
             bytesIn?: (number|null);
             lastMs?: (number|null);
             verdict?: (string|null);
+            policies?: (string[]|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Flow.$Properties;
+    }
+
+    interface IFlowEnd extends weave_survey.FlowEnd.$Properties {
+    }
+
+    class FlowEnd {
+        constructor(properties?: weave_survey.FlowEnd.$Properties);
+        $unknowns?: Uint8Array[];
+        address: string;
+        name?: (string|null);
+        host?: (string|null);
+        static encode(message: weave_survey.FlowEnd.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.FlowEnd & weave_survey.FlowEnd.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace FlowEnd {
+        interface $Properties {
+            address?: (string|null);
+            name?: (string|null);
+            host?: (string|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.FlowEnd.$Properties;
     }
 
     interface ICutOff extends weave_survey.CutOff.$Properties {

@@ -663,20 +663,22 @@ export const weave_survey = $root.weave_survey = (() => {
     weave_survey.Flow = (function() {
 
         const Flow = function (properties) {
+            this.policies = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Flow.prototype.from = "";
-        Flow.prototype.to = "";
+        Flow.prototype.from = null;
+        Flow.prototype.to = null;
         Flow.prototype.protocol = "";
         Flow.prototype.port = null;
         Flow.prototype.bytesOut = 0;
         Flow.prototype.bytesIn = 0;
         Flow.prototype.lastMs = 0;
         Flow.prototype.verdict = "";
+        Flow.prototype.policies = $util.emptyArray;
 
         let $oneOfFields;
 
@@ -693,10 +695,10 @@ export const weave_survey = $root.weave_survey = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.from != null && $Object.hasOwnProperty.call(message, "from") && message.from !== "")
-                writer.uint32(10).string(message.from);
-            if (message.to != null && $Object.hasOwnProperty.call(message, "to") && message.to !== "")
-                writer.uint32(18).string(message.to);
+            if (message.from != null && $Object.hasOwnProperty.call(message, "from"))
+                $root.weave_survey.FlowEnd.encode(message.from, writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.to != null && $Object.hasOwnProperty.call(message, "to"))
+                $root.weave_survey.FlowEnd.encode(message.to, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.protocol != null && $Object.hasOwnProperty.call(message, "protocol") && message.protocol !== "")
                 writer.uint32(26).string(message.protocol);
             if (message.port != null && $Object.hasOwnProperty.call(message, "port"))
@@ -709,6 +711,9 @@ export const weave_survey = $root.weave_survey = (() => {
                 writer.uint32(56).uint32(message.lastMs);
             if (message.verdict != null && $Object.hasOwnProperty.call(message, "verdict") && message.verdict !== "")
                 writer.uint32(66).string(message.verdict);
+            if (message.policies != null && message.policies.length)
+                for (let i = 0; i < message.policies.length; ++i)
+                    writer.uint32(74).string(message.policies[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -745,19 +750,13 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 1: {
                         if (wireType !== 2)
                             break;
-                        if ((value = reader.stringVerify()).length)
-                            message.from = value;
-                        else
-                            delete message.from;
+                        message.from = $root.weave_survey.FlowEnd.decode(reader, reader.size(), $undefined, _depth + 1, message.from);
                         continue;
                     }
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        if ((value = reader.stringVerify()).length)
-                            message.to = value;
-                        else
-                            delete message.to;
+                        message.to = $root.weave_survey.FlowEnd.decode(reader, reader.size(), $undefined, _depth + 1, message.to);
                         continue;
                     }
                 case 3: {
@@ -812,6 +811,14 @@ export const weave_survey = $root.weave_survey = (() => {
                             delete message.verdict;
                         continue;
                     }
+                case 9: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.policies && message.policies.length))
+                            message.policies = [];
+                        message.policies.push(reader.stringVerify());
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -836,6 +843,128 @@ export const weave_survey = $root.weave_survey = (() => {
         };
 
         return Flow;
+    })();
+
+    weave_survey.FlowEnd = (function() {
+
+        const FlowEnd = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        FlowEnd.prototype.address = "";
+        FlowEnd.prototype.name = null;
+        FlowEnd.prototype.host = null;
+
+        let $oneOfFields;
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(FlowEnd.prototype, "_name", {
+            get: $util.oneOfGetter($oneOfFields = ["name"]),
+            set: $util.oneOfSetter($oneOfFields)
+        });
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(FlowEnd.prototype, "_host", {
+            get: $util.oneOfGetter($oneOfFields = ["host"]),
+            set: $util.oneOfSetter($oneOfFields)
+        });
+
+        FlowEnd.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== "")
+                writer.uint32(10).string(message.address);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name"))
+                writer.uint32(18).string(message.name);
+            if (message.host != null && $Object.hasOwnProperty.call(message, "host"))
+                writer.uint32(26).string(message.host);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        FlowEnd.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_survey.FlowEnd();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.address = value;
+                        else
+                            delete message.address;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        message.name = reader.stringVerify();
+                        message._name = "name";
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        message.host = reader.stringVerify();
+                        message._host = "host";
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        FlowEnd.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_survey.FlowEnd";
+        };
+
+        return FlowEnd;
     })();
 
     weave_survey.CutOff = (function() {

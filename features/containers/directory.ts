@@ -42,9 +42,8 @@ export type DirectoryDeps = Pick<
 };
 
 /** The part that readers use. */
-export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "formerlyAt" | "watch">;
+export type DirectoryView = Pick<Directory, "all" | "of" | "at" | "watch">;
 
-const formerMax = 4_096;
 /** Entries and addresses of one other host. Each change of owners checks all of them. */
 const itemsOfHostMax = 32_768;
 
@@ -58,8 +57,6 @@ export class Directory {
   readonly #entries = new Map<PeerKey, ReadonlyMap<string, DirectoryEntry>>();
   /** Containers and hosts. An address has several entries while it is disputed, or changes its container. */
   readonly #byAddress = new Map<string, readonly DirectoryEntry[]>();
-  /** The entry that last gave up each address, oldest first. */
-  readonly #former = new Map<string, DirectoryEntry>();
   readonly #watchers: ((change: DirectoryChange) => void)[] = [];
   #members: ReadonlyMap<PeerKey, { readonly id: string; readonly name: string }> = new Map();
   #owners: ReturnType<DirectoryDeps["ipam"]>["addressOwners"];
@@ -96,11 +93,6 @@ export class Directory {
   /** The container or the host that has an address. Undefined: the address is a stranger's. */
   at(address: string): DirectoryEntry | undefined {
     return this.#byAddress.get(address)?.at(-1);
-  }
-
-  /** For reports about the past. It knows only the latest departures since the launch. */
-  formerlyAt(address: string): DirectoryEntry | undefined {
-    return this.#former.get(address);
   }
 
   /** `changed` is called after each change, when the directory already shows it. */
@@ -202,9 +194,6 @@ export class Directory {
         const others = this.#byAddress.get(address)?.filter((one) => one !== entry) ?? [];
         if (others.length === 0) this.#byAddress.delete(address);
         else this.#byAddress.set(address, others);
-        this.#former.delete(address);
-        this.#former.set(address, entry);
-        if (this.#former.size > formerMax) this.#former.delete(this.#former.keys().next().value as string);
       }
     // The limit keeps a host that repeats one address from causing quadratic work.
     for (const entry of added)

@@ -1,19 +1,28 @@
-/** Connections of this host's containers. The kernel counts them (`features/flows/flow-counters.ts`). The router reads its counters once a minute, and for each request. */
+/**
+ * Connections of this host's containers. The kernel counts them (`flow-counters.ts`). The router reads its counters once a minute, for
+ * each request, and when an address or the policies' rules change, so that one reading does not mix the packets before and after.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
 import type { FlowsView } from "../../api/mesh-map.ts";
 import { cached } from "../../base/cached.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { countAttachedPackets } from "../../host/attachment.ts";
+import { areBridgedFramesFiltered } from "../../host/bridged-frames.ts";
 import type { Task } from "../../host/periodic.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime, sharedTurns } from "../../host/turns.ts";
 import type { RingPart } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
+import type { Judge } from "../policy/judge.ts";
+import { unjudged } from "../policy/verdict.ts";
 import { type Exchanged, exchangedIn } from "./exchanged.ts";
-import { beginCountingFlows, countFlows, endCountingFlows, type FlowKey, hookFlows } from "./flow-counters.ts";
-import { FlowTable } from "./flow-table.ts";
-import { type FlowFacts, flowsView } from "./flow-view.ts";
+import { countFlows, endCountingFlows, type FlowKey, hookFlows } from "./flow-counters.ts";
+import { type Version, versions } from "./flow-rules.ts";
+import { FlowTable, type Past } from "./flow-table.ts";
+import { flowView, serviceOf } from "./flow-view.ts";
+import { Holders, type HoldersDeps } from "./holders.ts";
 
 /** Well within the time for which the kernel remembers a flow. */
 const readEveryMs: Millis = 60_000;
@@ -23,10 +32,12 @@ const freshMs: Millis = 1_000;
 const allCountedMax = 20_000;
 /** On a busy host, packets are counted only for this part of every `paceMs`. */
 const sampleMs: Millis = 150;
+/** The pause after a reading for a change, and its part for each counter. It limits their cost to a few percent of a processor. */
+const pauseMs: Millis = 100;
+const pausePerCounterMs: Millis = 0.5;
+const shownMax = 1_000;
 
-interface Deps extends Pick<FeatureContext, "event"> {
-  /** The names of addresses, and the verdicts of policies. */
-  known(): Pick<FlowFacts, "endOf" | "judge">;
+interface Deps extends HoldersDeps, Pick<FeatureContext, "event"> {
   /** A flow of weave's own, which is not shown. */
   isProbe(flow: FlowKey): boolean;
 }
@@ -47,6 +58,24 @@ export class HostFlows {
     () => performance.now(),
     () => this.#inTurn(() => this.#take()),
   );
+  readonly #holders: Holders;
+  readonly #readForChange = sharedTurns(async () => {
+    if (this.#trouble === "") await this.#inTurn(() => this.#take()).catch(() => ignoreError("flows-are-read-again"));
+    await sleep(pauseMs + pausePerCounterMs * this.#counters, undefined, { ref: false });
+  });
+  /** The policies that were in force since the last reading, oldest first. */
+  #judges: readonly { readonly since: Millis; readonly judge: Judge }[] = [{ since: 0, judge: () => unjudged }];
+  readonly #past: Past = {
+    holder: (address, time) => this.#holders.at(address, time),
+    decision: (flow, time) => {
+      const then = this.#judges.findLast(({ since }, at) => since <= time || at === 0);
+      return then?.judge(flow.client, flow.server, serviceOf(flow)) ?? unjudged;
+    },
+  };
+  /** Of the last reading. */
+  #counters = 0;
+  /** As in `flowRules`. */
+  #switched: readonly Version[] = versions;
   #isSampling = false;
   /** When the last sample ended. */
   #sampledAt: Millis = 0;
@@ -57,6 +86,13 @@ export class HostFlows {
   constructor(deps: Deps, isCounting: boolean) {
     this.#deps = deps;
     this.#isCounting = isCounting;
+    this.#holders = new Holders(deps, () => void this.#readForChange());
+  }
+
+  /** New rules of policies are in force. */
+  enforced(judge: Judge): void {
+    this.#judges = [...(this.#trouble === "" ? this.#judges : []), { since: performance.now(), judge }];
+    void this.#readForChange();
   }
 
   async begin(): Promise<void> {
@@ -77,18 +113,25 @@ export class HostFlows {
     const perSecond = (1_000 * (passed.packets - before.packets)) / (passed.at - before.at);
     // Hysteresis, so that the mode does not change at each check.
     const isBusy = perSecond > (this.#isSampling ? allCountedMax / 2 : allCountedMax);
-    if (!isBusy && !this.#isSampling) return;
+    if (!(await this.#hasFilteringChanged()) && !isBusy && !this.#isSampling) return;
     await this.#inTurn(() => (isBusy ? this.#sample() : this.#countAll()).catch(() => this.#begin()));
   }
 
+  async #hasFilteringChanged(): Promise<boolean> {
+    const before = this.#switched.join();
+    const areFiltered = await Promise.all(versions.map(areBridgedFramesFiltered));
+    this.#switched = versions.filter((_, at) => !areFiltered[at]);
+    return this.#switched.join() !== before;
+  }
+
   /** The flows of the last hour, or the `limit` busiest. @throws FLOWS_NOT_COUNTED */
-  async busiest(limit?: number): Promise<FlowsView> {
-    const known = this.#deps.known();
+  async busiest(limit = shownMax): Promise<FlowsView> {
     await this.#readIfCounting();
     if (this.#trouble !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#trouble}`);
     const now = performance.now();
     const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow));
-    return flowsView(flows.slice(0, limit), { ...known, now, missed: this.#table.missed });
+    const shown = flows.slice(0, limit).map((flow) => flowView(flow, now, this.#holders));
+    return { flows: shown, missed: this.#table.missed };
   }
 
   /** Within the last hour; undefined where nothing is counted. */
@@ -99,8 +142,9 @@ export class HostFlows {
 
   async #begin(): Promise<void> {
     try {
-      await beginCountingFlows();
-      this.#isSampling = false;
+      await endCountingFlows();
+      await this.#hasFilteringChanged();
+      await this.#countAll();
       this.#trouble = "";
     } catch (error) {
       const { message } = error as Error;
@@ -112,16 +156,16 @@ export class HostFlows {
   }
 
   async #countAll(): Promise<void> {
-    await hookFlows(true);
+    await hookFlows(this.#switched);
     this.#isSampling = false;
   }
 
   async #sample(): Promise<void> {
-    if (this.#isSampling) await hookFlows(true);
+    if (this.#isSampling) await hookFlows(this.#switched);
     else await this.#take();
     const beganAt = performance.now();
     await sleep(sampleMs);
-    await hookFlows(false);
+    await hookFlows(undefined);
     const endedAt = performance.now();
     const sinceMs = endedAt - (this.#isSampling ? this.#sampledAt : beganAt);
     this.#isSampling = true;
@@ -131,8 +175,11 @@ export class HostFlows {
 
   /** Takes the counts since the last call. Each packet represents `weight` packets. */
   async #take(weight = 1): Promise<void> {
+    const outdated = this.#judges.length - 1;
     const counted = await countFlows();
     if (counted === undefined) return this.#begin();
-    this.#table.take(performance.now(), counted, weight);
+    this.#table.take(performance.now(), counted, weight, this.#past);
+    this.#judges = this.#judges.slice(outdated);
+    this.#counters = counted.flows.length;
   }
 }

@@ -1,7 +1,9 @@
 /** The kernel counts the flows between containers on a bridge and the host: initiator, replies and duration. */
+
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
-import { beginCountingFlows, type CountedFlow, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
+import { type CountedFlow, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
+import { versions } from "./flow-rules.ts";
 
 let host: ScratchNamespace;
 let [a, b]: ScratchNamespace[] = [];
@@ -26,6 +28,15 @@ afterAll(async () => {
   for (const namespace of [a, b, host]) await namespace?.[Symbol.asyncDispose]();
 });
 
+async function begin(isFiltered = false): Promise<void> {
+  const settings = ["ip", "ip6"].map((name) => `net.bridge.bridge-nf-call-${name}tables=${Number(isFiltered)}`);
+  await host.run("sysctl", "-w", ...settings);
+  await endCountingFlows(host.path);
+  await hookFlows(isFiltered ? [] : versions, host.path);
+}
+
+const isReturn = (kind: string) => kind === "returned" || kind === "answered";
+
 /** Datagrams of 72 bytes with their headers, from a port of a container to one of the other's. */
 async function send(from: ScratchNamespace, port: number, to: string, toPort: number, count = 1): Promise<void> {
   const family = to.includes(":") ? "AF_INET6" : "AF_INET";
@@ -37,8 +48,8 @@ for _ in range(${count}): s.sendto(b"x"*44,("${to}",${toPort}))`;
 }
 
 const udp = async () => {
-  const text = ({ client, server, port, isReturn, packets, bytes }: CountedFlow) =>
-    `${client} ${isReturn ? "<-" : "->"} ${server} ${port}: ${packets} of ${bytes / packets}`;
+  const text = ({ client, server, port, kind, packets, bytes }: CountedFlow) =>
+    `${client} ${isReturn(kind) ? "<-" : "->"} ${server} ${port}: ${packets} of ${bytes / packets}`;
   const { flows } = (await countFlows(host.path))!;
   return flows
     .filter(({ protocol }) => protocol === 17)
@@ -46,35 +57,39 @@ const udp = async () => {
     .toSorted();
 };
 
-test("a flow belongs to the server's port, whichever end that is, and who began it is the client", async () => {
-  await beginCountingFlows(host.path);
-  await send(a!, 40_000, "10.32.0.2", 53, 2);
-  await send(b!, 53, "10.32.0.1", 40_000, 3);
-  // The ports do not show which end is the server: it is the one that received the first packet.
-  await send(b!, 40_001, "10.32.0.1", 50_051);
-  await send(a!, 50_051, "10.32.0.2", 40_001);
-  await send(a!, 123, "10.32.0.2", 123);
-  await send(b!, 123, "10.32.0.1", 123);
-  await send(a!, 40_000, "fd00::2", 53);
-  await send(a!, 40_000, "239.1.1.1", 9);
-  expect(await udp()).toEqual([
-    "10.32.0.1 -> 10.32.0.2 123: 1 of 72",
-    "10.32.0.1 -> 10.32.0.2 53: 2 of 72",
-    "10.32.0.1 <- 10.32.0.2 123: 1 of 72",
-    "10.32.0.1 <- 10.32.0.2 53: 3 of 72",
-    "10.32.0.2 -> 10.32.0.1 50051: 1 of 72",
-    "10.32.0.2 <- 10.32.0.1 50051: 1 of 72",
-    "fd00::1 -> fd00::2 53: 1 of 92",
-  ]);
-});
+test.each([false, true])(
+  "a flow belongs to the server's port, and who began it is the client; br_netfilter: %s",
+  async (isFiltered) => {
+    await begin(isFiltered);
+    await host.run("conntrack", "--flush");
+    await send(a!, 40_000, "10.32.0.2", 53, 2);
+    await send(b!, 53, "10.32.0.1", 40_000, 3);
+    // The ports do not show which end is the server: it is the one that received the first packet.
+    await send(b!, 40_001, "10.32.0.1", 50_051);
+    await send(a!, 50_051, "10.32.0.2", 40_001);
+    await send(a!, 123, "10.32.0.2", 123);
+    await send(b!, 123, "10.32.0.1", 123);
+    await send(a!, 40_000, "fd00::2", 53);
+    await send(a!, 40_000, "239.1.1.1", 9);
+    expect(await udp()).toEqual([
+      "10.32.0.1 -> 10.32.0.2 123: 1 of 72",
+      "10.32.0.1 -> 10.32.0.2 53: 2 of 72",
+      "10.32.0.1 <- 10.32.0.2 123: 1 of 72",
+      "10.32.0.1 <- 10.32.0.2 53: 3 of 72",
+      "10.32.0.2 -> 10.32.0.1 50051: 1 of 72",
+      "10.32.0.2 <- 10.32.0.1 50051: 1 of 72",
+      "fd00::1 -> fd00::2 53: 1 of 92",
+    ]);
+  },
+);
 
 test("a ping's receiver is its server, and packets of the host itself count as well", async () => {
-  await beginCountingFlows(host.path);
+  await begin();
   expect((await a!.run("ping", "-c2", "-i0.1", "10.32.0.2")).status).toBe(0);
   expect((await host.run("ping", "-c1", "10.32.0.1")).status).toBe(0);
   const { flows } = (await countFlows(host.path))!;
   const pings = flows.filter(({ protocol }) => protocol === 1);
-  const shown = pings.map(({ client, server, isReturn, packets }) => [client, server, isReturn, packets].join(" "));
+  const shown = pings.map(({ client, server, kind, packets }) => [client, server, isReturn(kind), packets].join(" "));
   expect(shown.toSorted()).toEqual([
     "10.32.0.1 10.32.0.2 false 2",
     "10.32.0.1 10.32.0.2 true 2",
@@ -84,9 +99,9 @@ test("a ping's receiver is its server, and packets of the host itself count as w
 });
 
 test("counting rests and goes on; and when nothing counts, that is known", async () => {
-  await beginCountingFlows(host.path);
+  await begin();
   for (const isCounting of [true, false, false, true, true]) {
-    await hookFlows(isCounting, host.path);
+    await hookFlows(isCounting ? versions : undefined, host.path);
     await send(a!, 40_000, "10.32.0.2", 53, 10);
   }
   expect(await udp()).toEqual(["10.32.0.1 -> 10.32.0.2 53: 30 of 72"]);

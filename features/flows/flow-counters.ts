@@ -1,11 +1,13 @@
 /**
- * Which addresses communicate on this host, as the kernel counts it (`flow-rules.ts`). The table is ours alone, and
- * without it packets pass as before.
+ * Which addresses communicate on this host, as the kernel counts it (`flow-rules.ts`). The tables are ours alone, and
+ * without them packets pass as before.
  */
 
+import type { Millis } from "../../base/time.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
-import { type FlowSet, flowRules, flowSets, flowTable, timeoutMs } from "./flow-rules.ts";
+import type { Table } from "../../host/nftables/transaction.ts";
+import { flowRules, flowSets, flowTables, type Kind, timeoutMs, type Version } from "./flow-rules.ts";
 
 export interface FlowKey {
   readonly client: string;
@@ -17,15 +19,14 @@ export interface FlowKey {
 }
 
 export interface CountedFlow extends FlowKey {
-  /** From server to client. */
-  readonly isReturn: boolean;
-  /** The hook that counted it. Each hook counts separately. */
-  readonly place: string;
-  /** Counted since the kernel first saw this flow at that hook. */
+  readonly kind: Kind;
+  /** The family of the table that counted it. */
+  readonly family: Table["family"];
+  /** Counted since the kernel first saw this flow in that table. */
   readonly packets: number;
   readonly bytes: number;
-  /** The time since its last packet. */
-  readonly idleMs: number;
+  /** The time of its last packet, by `performance.now`. */
+  readonly lastAt: Millis;
 }
 
 export interface FlowCounts {
@@ -34,43 +35,35 @@ export interface FlowCounts {
   readonly missed: number;
 }
 
-/** Counts all packets of all flows from now on, beginning at 0. @throws HOST_NFTABLES_REFUSED */
-export async function beginCountingFlows(netns?: string): Promise<void> {
-  await endCountingFlows(netns);
-  await hookFlows(true, netns);
-}
-
-/** Pauses counting, or continues it. The counters stay. @throws HOST_NFTABLES_REFUSED */
-export function hookFlows(isCounting: boolean, netns?: string): Promise<void> {
-  return kernelOf(netns).set("flows", { tables: [flowRules(isCounting)] });
+/** Begins or continues to count, or pauses. The counters stay. `switched`: as in `flowRules`. @throws HOST_NFTABLES_REFUSED */
+export function hookFlows(switched: readonly Version[] | undefined, netns?: string): Promise<void> {
+  return kernelOf(netns).set("flows", { tables: flowRules(switched) });
 }
 
 export function endCountingFlows(netns?: string): Promise<void> {
-  return kernelOf(netns).set("flows", { tables: [{ ...flowTable, chains: [] }] });
+  return kernelOf(netns).set("flows", { tables: flowTables.map((table) => ({ ...table, chains: [] })) });
 }
 
 /** Undefined: nothing counts; others flush a host's rules. */
 export async function countFlows(netns?: string): Promise<FlowCounts | undefined> {
-  const counters = await listCounters(flowTable, netns);
-  if (counters === undefined) return undefined;
-  const counted = (await Promise.all(flowSets.map((set) => flowsIn(set, netns)))).flat();
-  const nameOf = ({ client, server, protocol, port, isReturn }: CountedFlow) =>
-    `${client} ${server} ${protocol} ${port} ${isReturn}`;
-  const arriving = new Set(counted.flatMap((flow) => (flow.place === "arriving" ? nameOf(flow) : [])));
-  return {
-    // In a routed mesh the host forwards packets between its own containers, which would count twice.
-    flows: counted.filter((flow) => flow.place === "arriving" || !arriving.has(nameOf(flow))),
-    missed: counters.get("missed")?.packets ?? 0,
-  };
+  const counts = { flows: [] as CountedFlow[], missed: 0 };
+  for (const table of flowTables) {
+    const counters = await listCounters(table, netns);
+    if (counters === undefined) return undefined;
+    counts.missed += counters.get("missed")?.packets ?? 0;
+    counts.flows.push(...(await Promise.all(flowSets.map((set) => flowsIn(table, set, netns)))).flat());
+  }
+  return counts;
 }
 
-async function flowsIn(set: FlowSet, netns: string | undefined): Promise<readonly CountedFlow[]> {
-  const elements = (await listElements(flowTable, set, netns)) ?? [];
+async function flowsIn(table: Table, set: (typeof flowSets)[number], netns?: string): Promise<readonly CountedFlow[]> {
+  const elements = (await listElements(table, set, netns)) ?? [];
+  const now = performance.now();
   return elements.flatMap(({ key, counts, remainingMs = 0 }) => {
     const [client, server, protocol, port] = key as readonly [string, string, number, number?];
     if (counts === undefined || isGroup(server)) return [];
-    const idleMs = Math.max(0, timeoutMs - remainingMs);
-    return { client, server, protocol, port, isReturn: set.isReturn, place: set.place, ...counts, idleMs };
+    const lastAt = now - Math.max(0, timeoutMs - remainingMs);
+    return { client, server, protocol, port, kind: set.kind, family: table.family, ...counts, lastAt };
   });
 }
 

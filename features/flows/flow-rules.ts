@@ -1,19 +1,35 @@
 /**
  * The rules that count which addresses communicate: elements that packets create themselves, with counters, keyed by
- * client, server, protocol and the server's port. Every packet of a container enters the bridge on its host by a
- * container's port or by one of ours (hook prerouting), or is sent to it by the host itself (hook output), on every
- * path.
+ * client, server, protocol and the server's port. Each packet counts once, after destination NAT and before source NAT, where both
+ * directions have the addresses of the real ends. So the hooks of IP count all that they see, and the bridge only the frames that it
+ * switches past them.
  *
- * The server is the end whose port is below the range of clients' ports (Linux: 32768 on). Where both ports are above
- * or below it, `services` remembers the end that received the first packet. Only these packets need the extra lookup.
+ * For the hooks of IP, connection tracking knows the server. For the bridge it is the end whose port is below the range of clients'
+ * ports (Linux: 32768 on). Where both ports are above or below it, `services` remembers the end that received the first packet.
  *
  * Where many packets pass, the chains are taken off their hooks for most of the time (decision 0023).
  */
+import { overlayBridge } from "../../host/bridge.ts";
 import type { ChainSpec, TableSpec } from "../../host/kernel/state.ts";
-import { accept, counter, counterNamed, goto, match, type NamedSet, set, update } from "../../host/nftables/rules.ts";
+import { separateBridgePrefix, wayOutBridge } from "../../host/network-devices.ts";
+import {
+  accept,
+  counter,
+  counterNamed,
+  goto,
+  match,
+  type NamedSet,
+  type Rule,
+  set,
+  update,
+} from "../../host/nftables/rules.ts";
 import type { Selector } from "../../host/nftables/selectors.ts";
 
-export const flowTable = { family: "bridge", name: "weave_flows" } as const;
+export const flowTables = [
+  { family: "bridge", name: "weave_flows" },
+  { family: "inet", name: "weave_flows" },
+] as const;
+type FlowFamily = (typeof flowTables)[number]["family"];
 
 /** Elements of each set; one takes about 200 bytes of the kernel's memory. */
 const size = 4_096;
@@ -21,99 +37,103 @@ const size = 4_096;
 export const timeoutMs = 180_000;
 const clientPorts = 32_768;
 
-/** After the anti-spoofing rules, so that forged packets do not count. Before policies, so that denied attempts do. */
-const hooks = { arriving: "prerouting", leaving: "output" } as const;
-type Place = keyof typeof hooks;
-const places = Object.keys(hooks) as readonly Place[];
-const versions = [4, 6] as const;
-type Version = (typeof versions)[number];
+export const versions = [4, 6] as const;
+export type Version = (typeof versions)[number];
 
-/** Each of these has a set, and a chain that counts in it. */
-const counted = ["sent", "returned", "portless", "answered"] as const;
-type Counted = (typeof counted)[number];
+/** Each of these has a set, and a chain that counts in it. `opening`: packets that begin a connection, which policies judge. */
+const kinds = ["opening", "sent", "returned", "portless", "answered"] as const;
+export type Kind = (typeof kinds)[number];
 
-export interface FlowSet extends NamedSet {
-  /** The hook that counts it. Each hook counts separately. */
-  readonly place: Place;
-  /** From server to client. */
-  readonly isReturn: boolean;
-}
-
-export const flowSets: readonly FlowSet[] = places.flatMap((place) =>
-  versions.flatMap((version) => counted.map((what) => flowSet(place, version, what))),
+export const flowSets: readonly (NamedSet & { readonly kind: Kind })[] = versions.flatMap((version) =>
+  kinds.map((kind) => {
+    const address = `ipv${version}_addr` as const;
+    const port = kind === "portless" || kind === "answered" ? [] : ["inet_service" as const];
+    return { ...filledByPackets(`${kind}${version}`, [address, address, "inet_proto", ...port]), kind };
+  }),
 );
-
-function flowSet(place: Place, version: Version, what: Counted): FlowSet {
-  const address = version === 4 ? "ipv4_addr" : "ipv6_addr";
-  const hasPort = what === "sent" || what === "returned";
-  return {
-    ...filledByPackets(`${place}_${what}${version}`, [
-      address,
-      address,
-      "inet_proto",
-      ...(hasPort ? ["inet_service" as const] : []),
-    ]),
-    place,
-    isReturn: what === "returned" || what === "answered",
-  };
-}
 
 function filledByPackets(name: string, key: NamedSet["key"]): NamedSet {
   return { name, key, size, flags: ["dynamic", "timeout"], timeoutMs };
 }
 
-/** Without `isCounting` the table has no base chains, because even an empty one would cost each packet something. */
-export function flowRules(isCounting: boolean): TableSpec {
-  const services = places.flatMap((place) =>
-    versions.map((version) =>
-      filledByPackets(`${place}_services${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
-    ),
+/**
+ * `switched`: the versions of IP whose bridged frames do not pass the hooks of IP. Without it nothing counts, and the tables have no
+ * base chains, because even an empty one would cost each packet something.
+ */
+export function flowRules(switched: readonly Version[] | undefined): readonly TableSpec[] {
+  const services = versions.map((version) =>
+    filledByPackets(`services${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
   );
-  const chains = places.flatMap((place): readonly ChainSpec[] => [
-    ...versions.flatMap((version) => countingChains(place, version)),
-    {
-      name: `${place}_counted`,
-      rules: [
-        [match("meta protocol", "==", "ip"), goto(`${place}_counted4`)],
-        [match("meta protocol", "==", "ip6"), goto(`${place}_counted6`)],
-      ],
-    },
-  ]);
-  const baseChains = places.map((place): ChainSpec => {
-    const hook = { type: "filter", hook: hooks[place], priority: -299 } as const;
-    return { name: place, hook, rules: [[goto(`${place}_counted`)]] };
+  return flowTables.map((table) => {
+    const counted = (table.family === "bridge" ? (switched ?? []) : versions).map((version) => [
+      match("meta protocol", "==", version === 4 ? "ip" : "ip6"),
+      goto(`counted${version}`),
+    ]);
+    const hooked = switched === undefined || counted.length === 0 ? [] : baseChains(table.family);
+    const chains = [
+      ...versions.flatMap((version) => countingChains(table.family, version)),
+      { name: "counted", rules: counted },
+      ...hooked,
+    ];
+    return { ...table, counters: ["missed"], sets: [...flowSets, ...services], chains };
   });
-  const sets = [...flowSets, ...services];
-  return { ...flowTable, counters: ["missed"], sets, chains: isCounting ? [...chains, ...baseChains] : chains };
 }
 
-function countingChains(place: Place, version: Version): readonly ChainSpec[] {
+/** After the anti-spoofing rules, so that forged packets do not count. Before policies, so that denied attempts do. */
+function baseChains(family: FlowFamily): readonly ChainSpec[] {
+  const chain = (hook: "prerouting" | "forward" | "postrouting", priority: number, rules: readonly Rule[]) =>
+    ({ name: hook, hook: { type: "filter", hook, priority }, rules }) as const;
+  const count = goto("counted");
+  if (family === "bridge") return [chain("prerouting", -299, [[match("meta pkttype", "!=", "host"), count]])];
+  const by = (side: "iifname" | "oifname", ...then: Rule) =>
+    [overlayBridge, `${separateBridgePrefix}*`, wayOutBridge].map((bridge) => [match(side, "==", bridge), ...then]);
+  return [
+    chain("prerouting", -80, by("iifname", count)),
+    chain("forward", -80, [...by("iifname", accept), ...by("oifname", count)]),
+    // The host's own packets. After destination NAT, the hook `output` still sees the interface of the first route.
+    chain("postrouting", 80, by("oifname", match("fib saddr type", "==", "local"), count)),
+  ];
+}
+
+function countingChains(family: FlowFamily, version: Version): readonly ChainSpec[] {
   const ip = version === 4 ? "ip" : "ip6";
   const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
-  const keys: Readonly<Record<Counted, readonly Selector[]>> = {
+  const keys: Readonly<Record<Kind, readonly Selector[]>> = {
+    opening: [source, destination, "meta l4proto", "th dport"],
     sent: [source, destination, "meta l4proto", "th dport"],
     returned: [destination, source, "meta l4proto", "th sport"],
     portless: [source, destination, "meta l4proto"],
     answered: [destination, source, "meta l4proto"],
   };
-  const name = (what: string) => `${place}_${what}${version}`;
+  const name = (what: string) => `${what}${version}`;
+  const tracked = [
+    [match("ct direction", "==", "reply"), goto(name("returned"))],
+    [match("ct state", "==", "established"), goto(name("sent"))],
+    [match("ct state", "==", ["new", "related"]), goto(name("opening"))],
+  ];
   const ports = [
+    ...(family === "inet" ? tracked : []),
     [match("th sport", "<", clientPorts), match("th dport", ">=", clientPorts), goto(name("returned"))],
-    [match("th sport", ">=", clientPorts), match("th dport", "<", clientPorts), goto(name("sent"))],
+    [match("th sport", ">=", clientPorts), match("th dport", "<", clientPorts), goto(name("to_server"))],
     [match([source, "meta l4proto", "th sport"], "==", set(name("services"))), goto(name("returned"))],
     [update(name("services"), [destination, "meta l4proto", "th dport"])],
-    [goto(name("sent"))],
+    [goto(name("to_server"))],
   ];
+  const toServer = [[match("tcp flags", "==", "syn"), goto(name("opening"))], [goto(name("sent"))]];
+  const icmpType = version === 4 ? "icmp type" : "icmpv6 type";
   const all = [
     ...["tcp", "udp", "sctp"].map((protocol) => [match("meta l4proto", "==", protocol), goto(name("ports"))]),
-    [match(version === 4 ? "icmp type" : "icmpv6 type", "==", "echo-reply"), goto(name("answered"))],
+    [match(icmpType, "==", "echo-reply"), goto(name("answered"))],
+    // Errors and neighbour discovery are not connections, and policies do not judge them.
+    [match(icmpType, "!=", "echo-request"), accept],
     [goto(name("portless"))],
   ];
   return [
-    ...counted.map((what) => ({
-      name: name(what),
-      rules: [[update(name(what), keys[what], counter), accept], [counterNamed("missed")]],
+    ...kinds.map((kind) => ({
+      name: name(kind),
+      rules: [[update(name(kind), keys[kind], counter), accept], [counterNamed("missed")]],
     })),
+    { name: name("to_server"), rules: toServer },
     { name: name("ports"), rules: ports },
     { name: name("counted"), rules: all },
   ];

@@ -2,30 +2,39 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { CountedFlow } from "./flow-counters.ts";
-import { FlowTable } from "./flow-table.ts";
+import { FlowTable, type Past } from "./flow-table.ts";
 
 const counted = (packets: number, rest: Partial<CountedFlow> = {}): CountedFlow => ({
-  place: "arriving",
+  family: "inet",
   client: "10.32.0.1",
   server: "10.32.0.2",
   protocol: 6,
   port: 80,
-  isReturn: false,
+  kind: "sent",
   packets,
   bytes: 100 * packets,
-  idleMs: 0,
+  lastAt: 0,
   ...rest,
 });
 const minute = 60_000;
+const pastWith = (name: string, verdict: "allowed" | "denied", policy: string): Past => ({
+  holder: (address) => ({
+    id: address.endsWith(".1") ? name : "db",
+    name: address.endsWith(".1") ? name : "db",
+    host: "aa",
+  }),
+  decision: () => ({ verdict, policies: [policy] }),
+});
+const past = pastWith("web", "allowed", "open");
 const counts = (...flows: readonly CountedFlow[]) => ({ flows, missed: 0 });
 
 test("both directions are one flow, and what was counted once counts once", () => {
   const table = new FlowTable();
-  table.take(0, counts(), 1);
-  table.take(minute, counts(counted(2), counted(3, { isReturn: true, idleMs: 5_000 })), 1);
-  table.take(2 * minute, counts(counted(2), counted(3, { isReturn: true })), 1);
-  table.take(3 * minute, counts(counted(5)), 1);
-  expect(table.list(3 * minute)).toEqual([
+  table.take(0, counts(), 1, past);
+  table.take(minute, counts(counted(2), counted(3, { kind: "returned" })), 1, past);
+  table.take(2 * minute, counts(counted(2), counted(3, { kind: "returned" })), 1, past);
+  table.take(3 * minute, counts(counted(5, { lastAt: 3 * minute })), 1, past);
+  expect(table.list(3 * minute)).toMatchObject([
     {
       client: "10.32.0.1",
       server: "10.32.0.2",
@@ -47,7 +56,7 @@ test("all that was counted within the hour is told, whenever it was read, and no
       let counter = 0;
       for (const [at, packets] of passing.entries()) {
         counter = packets === 0 ? 0 : counter + packets;
-        table.take(at * minute, counter === 0 ? counts() : counts(counted(counter)), 1);
+        table.take(at * minute, counter === 0 ? counts() : counts(counted(counter)), 1, past);
       }
       const sumOf = (minutes: number) => passing.slice(-minutes).reduce((sum, packets) => sum + packets, 0);
       const told = table.list((passing.length - 1) * minute)[0]?.out.packets ?? 0;
@@ -59,16 +68,37 @@ test("all that was counted within the hour is told, whenever it was read, and no
 
 test("a flood of flows finds an end, and is counted", () => {
   const table = new FlowTable();
-  table.take(0, counts(...Array.from({ length: 5_000 }, (_, port) => counted(1, { port }))), 1);
+  table.take(0, counts(...Array.from({ length: 5_000 }, (_, port) => counted(1, { port }))), 1, past);
   expect(table.list(0)).toHaveLength(4_096);
   expect(table.missed).toBe(5_000 - 4_096);
 });
 
 test("of a sample each packet stands for as many as it was drawn from", () => {
   const table = new FlowTable();
-  table.take(0, { flows: [counted(10)], missed: 1 }, 1);
-  table.take(minute, { flows: [counted(12)], missed: 3 }, 16);
-  table.take(2 * minute, { flows: [counted(13)], missed: 3 }, 1);
+  table.take(0, { flows: [counted(10)], missed: 1 }, 1, past);
+  table.take(minute, { flows: [counted(12)], missed: 3 }, 16, past);
+  table.take(2 * minute, { flows: [counted(13)], missed: 3 }, 1, past);
   expect(table.list(2 * minute)[0]?.out).toEqual({ packets: 10 + 32 + 1, bytes: 4_300 });
   expect(table.missed).toBe(1 + 32);
+});
+
+test("a connection keeps its verdict, and new ones with another verdict or another client are other flows", () => {
+  const table = new FlowTable();
+  const take = (opening: number, later: number, then: Past) => {
+    const all = [counted(later), counted(later, { kind: "returned" }), counted(opening, { kind: "opening" })];
+    table.take(0, counts(...all), 1, then);
+  };
+  take(1, 10, past);
+  take(4, 20, pastWith("web", "denied", "closed"));
+  take(5, 21, pastWith("next", "allowed", "open"));
+  expect(
+    table
+      .list(0)
+      .toSorted((a, b) => b.in.bytes - a.in.bytes)
+      .map((flow) => [flow.from.name, flow.verdict, ...flow.policies, flow.out.packets]),
+  ).toEqual([
+    ["web", "allowed", "open", 21],
+    ["next", "allowed", "open", 2],
+    ["web", "denied", "closed", 3],
+  ]);
 });

@@ -37,6 +37,7 @@ import { contestedBy, subjectsOf } from "./compiler/subjects.ts";
 import { type DropLog, openDropLog } from "./drop-log.ts";
 import { Enforcement } from "./enforcement.ts";
 import { type Guarded, groupGuard } from "./group-guard.ts";
+import { type Judge, judgeOf } from "./judge.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
 import { policyTable } from "./listing.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
@@ -54,8 +55,8 @@ import {
   policyVerdictView,
 } from "./policy-view.ts";
 import { proxyGuard } from "./proxy-guard.ts";
-import { type HostView, legsOf, publishedAt, readHost, waysOutOf } from "./published-ports.ts";
-import { type Judgement, judgementOn, relationAcross, type Service, type Sides } from "./verdict.ts";
+import { type HostView, readHost, waysOutOf } from "./published-ports.ts";
+import type { Service, Sides } from "./verdict.ts";
 
 export interface PolicyDeps extends FeatureContext {
   readonly endpoints: EndpointsView<EndpointRow> & Pick<EndpointTable, "change">;
@@ -96,6 +97,8 @@ export class HostPolicy {
   readonly tasks: readonly Task[] = [{ everyMs: reportEveryMs, run: () => this.#reportAndRetry() }];
   /** For verdicts: the Service ranges that clusters offer, and this node's anonymous client. Subnet routes know them. */
   services = (): Services => ({ offers: [], client: undefined });
+  /** Called when new rules are in force. `judge` decides as they do. */
+  enforced = (_judge: Judge): void => {};
   readonly #options: PolicyOptions;
   readonly #deps: PolicyDeps;
   /** From the Kubernetes agent, and from the mesh. A node enforces the first, and only explains the second. */
@@ -318,19 +321,6 @@ export class HostPolicy {
     return { ...this.state(), ...policyOpeningsView(this.#objects, ends, this.#host()) };
   }
 
-  /** Returns a function that judges flows by the current policies; undefined if policies are not in use. */
-  judge(): ((from: string, to: string, service: Service | undefined) => Judgement) | undefined {
-    if (this.state().state === "unused") return undefined;
-    const [objects, host] = [this.#objects, this.#host()];
-    return (from, to, service) => {
-      const ends = this.#endsMeant(from, to);
-      const [publication] = service === undefined ? [] : publishedAt(ends.to, host, service);
-      const legs = publication ? Object.values(legsOf(objects, ends, publication, host)) : [{ ...ends, service }];
-      const each = legs.map((leg) => judgementOn(relationAcross(objects, leg, host), leg.service));
-      return each.includes("denied") ? "denied" : each.includes("allowed") ? "allowed" : "unjudged";
-    };
-  }
-
   #host(): HostView {
     const at: Sides["at"] = (address) => {
       const entry = this.#deps.directory.at(address);
@@ -427,7 +417,9 @@ export class HostPolicy {
 
   async #writeRules(): Promise<void> {
     const compiled = this.#compiler.compile(this.#objects);
+    const judge = judgeOf(this.#objects, () => this.#host());
     await this.#kernel.enforcement.enforce(compiled.rules);
+    this.enforced(judge);
     const ports = this.#guardedPorts(compiled);
     // Comparing the table would take longer, and most containers do not change it.
     const guarded = JSON.stringify(ports);

@@ -1,4 +1,5 @@
 /** Explains whether one container may connect to another, and which policies decide. The compiler covers all pairs. */
+import type { FlowView } from "../../api/mesh-map.ts";
 import type { Protocol } from "../../api/policy-types.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { isOf } from "./compiler/blocks.ts";
@@ -179,19 +180,28 @@ export function verdictOn(relation: Relation, { protocol, port }: Service): Verd
   };
 }
 
-/** The verdict on traffic between two ends. */
-export type Judgement = "allowed" | "denied" | "unjudged";
+/** The verdict on traffic between two ends, and the ids of the policies that decided it. */
+export type Decision = Pick<FlowView, "verdict" | "policies">;
+
+export const unjudged: Decision = { verdict: "unjudged", policies: [] };
 
 /** `service` undefined: a protocol without ports. There is no verdict when no policy applies at either end, or another cluster may deny. */
-export function judgementOn(relation: Relation, service: Service | undefined): Judgement {
+export function decisionOn(relation: Relation, service: Service | undefined): Decision {
   const { exempt, egress, ingress } = relation;
-  if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return "unjudged";
-  const isAllowed =
-    service === undefined
-      ? [egress, ingress].every(({ rules }) => decidingWithoutPort(rules)?.action === "Accept")
-      : verdictOn(relation, service).isAllowed;
-  if (!isAllowed) return "denied";
-  return [egress, ingress].some(({ otherSide }) => otherSide?.cluster) ? "unjudged" : "allowed";
+  if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return unjudged;
+  const applied = service && verdictOn(relation, service).applied;
+  const ends = (["egress", "ingress"] as const).map((direction) => {
+    const { rules, isolatedBy } = relation[direction];
+    const rule = applied ? applied[direction].find(({ action }) => action !== "Pass") : decidingWithoutPort(rules);
+    // Built-in rules belong to no policy.
+    const policies = rule === undefined ? isolatedBy : (/^\S+(?= (in|e)gress )/.exec(rule.id)?.slice(0, 1) ?? []);
+    return { isAllowed: rule?.action === "Accept", policies };
+  });
+  // A packet that the client's end denies does not reach the server's.
+  const denying = ends.find(({ isAllowed }) => !isAllowed);
+  if (denying !== undefined) return { verdict: "denied", policies: denying.policies };
+  if ([egress, ingress].some(({ otherSide }) => otherSide?.cluster)) return unjudged;
+  return { verdict: "allowed", policies: [...new Set(ends.flatMap(({ policies }) => policies))] };
 }
 
 /** All ports that are open from one end to the other. */

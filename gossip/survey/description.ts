@@ -19,21 +19,17 @@ export interface Description {
   readonly exposed: boolean;
   readonly ready: boolean;
   /** The busiest first. */
-  readonly flows: readonly DescribedFlow[];
+  readonly flows: readonly MapFlowView[];
   /** The number of paths that did not fit into the list. */
   readonly morePaths: number;
-}
-
-/** The ends are addresses. The asker looks up their names. */
-export interface DescribedFlow extends Omit<MapFlowView, "from" | "to"> {
-  readonly from: string;
-  readonly to: string;
 }
 
 export const pathsMax = 32;
 export const warningsMax = 16;
 export const cutOffMax = 16;
 export const flowsMax = 64;
+/** Of one flow. */
+export const policiesMax = 4;
 export const trafficMax = 256;
 /** Limit of every text field, in characters. */
 export const textLengthMax = 512;
@@ -47,7 +43,7 @@ export function bounded(description: Description): Description {
     cutOff: cutOff.slice(0, cutOffMax).map(({ address, reason }) => ({ address, reason: cut(reason) })),
     paths: paths.slice(0, pathsMax).map((path) => ({ ...path, why: cut(path.why) })),
     warnings: warnings.slice(0, warningsMax).map(cut),
-    flows: flows.slice(0, flowsMax),
+    flows: flows.slice(0, flowsMax).map((flow) => ({ ...flow, policies: flow.policies.slice(0, policiesMax) })),
     traffic: description.traffic.slice(0, trafficMax),
     morePaths: morePaths + Math.max(0, paths.length - pathsMax),
   };

@@ -11,14 +11,15 @@ import type { SurveyInput } from "./survey-types.ts";
 import { decodeMessage, encodeMessage } from "./wire.ts";
 
 const flow = {
-  from: "10.32.0.1",
-  to: "10.32.0.2",
+  from: { address: "10.32.0.1", name: "web", host: "aa" },
+  to: { address: "10.32.0.2", name: null, host: null },
   protocol: "tcp",
   port: 80,
   bytesOut: 1,
   bytesIn: 2,
   lastMs: 3,
   verdict: "allowed",
+  policies: ["default/db"],
 } as const;
 
 /** A mesh whose unicasts arrive at once, and whose hosts are described after `describeMs`. */

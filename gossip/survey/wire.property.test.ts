@@ -19,9 +19,11 @@ const aPath = fc.record<MapPathView>({
   bytesOutPerSecond: aQuantity,
   encrypted: fc.boolean(),
 });
+const anEnd = fc.record({ address: fc.ipV6(), name: fc.option(aText), host: fc.option(aText) });
 const aFlow = fc.record({
-  from: fc.ipV4(),
-  to: fc.ipV6(),
+  from: anEnd,
+  to: anEnd,
+  policies: fc.array(aText, { maxLength: 2 }),
   protocol: aText,
   port: fc.option(fc.nat(65_535)),
   bytesOut: fc.maxSafeNat(),

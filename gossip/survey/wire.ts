@@ -5,17 +5,17 @@
  *   Answer       nonce (24), description (to `descriptionBytesMax`) in a box, key (32)
  *   Description  as `description.ts` bounds it
  */
-import type { MapPathView } from "../../api/mesh-map.ts";
+import type { FlowEndView, MapFlowView, MapPathView } from "../../api/mesh-map.ts";
 import { decodeSafely, plain } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
 import type { Millis } from "../../base/time.ts";
 import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {
   cutOffMax,
-  type DescribedFlow,
   type Description,
   flowsMax,
   pathsMax,
+  policiesMax,
   textLengthMax,
   trafficMax,
   warningsMax,
@@ -77,7 +77,7 @@ export function encodeDescription(description: Description): Uint8Array {
     cutOff: [...cutOff],
     paths: paths.map(({ via, ...path }) => ({ ...path, via: via ?? "" })),
     warnings: [...warnings],
-    flows: [...flows],
+    flows: flows.map((flow) => ({ ...flow, policies: [...flow.policies] })),
     traffic: [...description.traffic],
   });
   return plain(encoded.finish());
@@ -103,7 +103,13 @@ export function decodeDescription(bytes: Uint8Array): Description | undefined {
     cutOff.every(({ address, reason }) => areTexts([address, reason], 2)) &&
     paths.every(({ to, path, via, why }) => areTexts([to, path, via, why], 4)) &&
     flows.length <= flowsMax &&
-    flows.every((one) => areTexts([one.from, one.to, one.protocol], 3) && areQuantities(one.bytesOut, one.bytesIn)) &&
+    flows.flatMap(({ from, to }) => [from, to]).every((end) => areTexts([end?.address, end?.name, end?.host], 3)) &&
+    flows.every(
+      (one) =>
+        areTexts([one.protocol], 1) &&
+        areTexts(one.policies ?? [], policiesMax) &&
+        areQuantities(one.bytesOut, one.bytesIn),
+    ) &&
     paths.every((path) => areQuantities(path.loss, path.bytesInPerSecond, path.bytesOutPerSecond));
   if (!isBounded) return undefined;
   return {
@@ -135,17 +141,22 @@ function pathOf(path: wire.Path.$Properties): MapPathView {
   };
 }
 
-function flowOf(flow: wire.Flow.$Properties): DescribedFlow {
+function flowOf(flow: wire.Flow.$Properties): MapFlowView {
   return {
-    from: flow.from ?? "",
-    to: flow.to ?? "",
+    from: endOf(flow.from),
+    to: endOf(flow.to),
     protocol: flow.protocol ?? "",
     port: flow.port ?? null,
     bytesOut: Math.round(flow.bytesOut ?? 0),
     bytesIn: Math.round(flow.bytesIn ?? 0),
     lastMs: flow.lastMs ?? 0,
     verdict: (["allowed", "denied"] as const).find((known) => known === flow.verdict) ?? "unjudged",
+    policies: [...(flow.policies ?? [])],
   };
+}
+
+function endOf(end: wire.FlowEnd.$Properties | null | undefined): FlowEndView {
+  return { address: end?.address ?? "", name: end?.name ?? null, host: end?.host ?? null };
 }
 
 function areTexts(texts: readonly (string | null | undefined)[], countMax: number): boolean {

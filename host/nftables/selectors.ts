@@ -33,6 +33,7 @@ export const metaKeys = {
 /** NFT_CT_* */
 export const trackedKeys = {
   state: 0,
+  direction: 1,
   status: 2,
   protoSrc: 11,
   protoDst: 12,
@@ -84,6 +85,7 @@ const table = {
   "meta priority": meta("classid", "priority"),
   "meta skuid": meta("uid", "skuid"),
   "ct state": tracked("ct_state", "state"),
+  "ct direction": tracked("ct_dir", "direction"),
   "ct status": tracked("ct_status", "status"),
   "ct original ip saddr": tracked("ipv4_addr", "ip", original),
   "ct original ip daddr": tracked("ipv4_addr", "ipDestination", original),

@@ -23,6 +23,7 @@ const networks = { ip: 0x0800, arp: 0x0806, ip6: 0x86dd };
 const table = {
   boolean: { number: 39, bytes: 1, order: "host" },
   classid: { number: 23, bytes: 4, order: "host" },
+  ct_dir: { number: 27, bytes: 1, order: "big", names: { original: 0, reply: 1 } },
   ct_state: {
     number: 26,
     bytes: 4,

@@ -84,8 +84,10 @@ test("rates are those of the last two seconds; without two readings, or after a 
 });
 
 test("the map has all hosts, what they said and how old that is, with containers", () => {
+  const endOf = (address: string) => ({ address, name: null, host: idOf(address === "10.32.0.9" ? "2" : "3") });
   const flow = {
-    from: "10.32.0.8",
+    from: endOf("10.32.0.8"),
+    policies: [],
     protocol: "tcp",
     port: 80,
     bytesOut: 1,
@@ -102,7 +104,7 @@ test("the map has all hosts, what they said and how old that is, with containers
     address: null,
     exposed: false,
     ready: true,
-    flows: ["10.32.0.9", "10.32.0.9", "10.32.0.7"].map((to) => ({ ...flow, to })),
+    flows: ["10.32.0.9", "10.32.0.9", "10.32.0.7"].map((to) => ({ ...flow, to: endOf(to) })),
     traffic: [],
     morePaths: 3,
   };
@@ -130,7 +132,6 @@ test("the map has all hosts, what they said and how old that is, with containers
     descriptions: new Map([["2" as PeerKey, { at: 1_000, description: said }]]),
     // The topology has forgotten the last host.
     overview: { hosts: () => hosts, containers: () => [db] },
-    endOf: (address) => ({ address, name: null, host: idOf(address === "10.32.0.9" ? "2" : "3") }),
   });
   expect(map).toMatchObject({ self: idOf("1"), time: 10_000 });
   // The last flow of h2's report is between two addresses of h3.

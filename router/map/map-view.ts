@@ -3,7 +3,7 @@
  * hosts (`gossip/survey/`). Pure, O(hosts + descriptions).
  */
 
-import type { FlowEndView, MapFlowView, MapHostView, MapView } from "../../api/mesh-map.ts";
+import type { MapFlowView, MapHostView, MapView } from "../../api/mesh-map.ts";
 import { formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
@@ -22,7 +22,6 @@ export interface MapFacts {
   readonly own: Description | undefined;
   readonly descriptions: SurveyStatus["descriptions"];
   readonly overview: Pick<Overview, "hosts" | "containers">;
-  readonly endOf: (address: string) => FlowEndView;
 }
 
 /** A host's description. */
@@ -70,20 +69,20 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
     self: mesh.id,
     time,
     hosts: hosts.toSorted(inOrder),
-    flows: flowsIn(reports, status, facts),
+    flows: flowsIn(reports, status),
   };
 }
 
 /** The hosts of both ends report a flow, and it is listed once. A report about two other hosts is ignored. */
-function flowsIn(reports: readonly Report[], status: RouterStatus, { endOf }: MapFacts): readonly MapFlowView[] {
+function flowsIn(reports: readonly Report[], status: RouterStatus): readonly MapFlowView[] {
   const reported = reports.flatMap(({ host, description }) => description.flows.map((flow) => ({ host, flow })));
   const bytesOf = ({ flow }: (typeof reported)[number]) => flow.bytesOut + flow.bytesIn;
   const flows = new Map<string, MapFlowView>();
   for (const { host, flow } of reported.toSorted((a, b) => bytesOf(b) - bytesOf(a))) {
     if (flows.size === listedMax) break;
-    const key = [flow.from, flow.to, flow.protocol, flow.port].join();
-    const [from, to] = [endOf(flow.from), endOf(flow.to)];
-    if (!flows.has(key) && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, { ...flow, from, to });
+    const { from, to, protocol, port, verdict } = flow;
+    const key = [from.address, from.name, to.address, to.name, protocol, port, verdict].join();
+    if (!flows.has(key) && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
   }
   return [...flows.values()];
 }

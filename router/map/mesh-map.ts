@@ -14,7 +14,7 @@ export interface MapParts {
   feed(input: Extract<SurveyInput, { readonly kind: "look" | "description" }>): void;
   now(): Millis;
   facts(): Promise<SelfFacts>;
-  known(): Pick<MapFacts, "overview" | "endOf">;
+  known(): Pick<MapFacts, "overview">;
 }
 
 /** After an event, several pages often ask at the same time. */

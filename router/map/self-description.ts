@@ -5,7 +5,7 @@ import type { FlowView, MapPathView } from "../../api/mesh-map.ts";
 import { version } from "../../api/version.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Exchanged } from "../../features/flows/exchanged.ts";
-import type { DescribedFlow, Description } from "../../gossip/survey/description.ts";
+import type { Description } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
 
@@ -76,7 +76,7 @@ export class SelfDescription {
       exposed: facts.exposed,
       ready: facts.ready,
       behindNat: isBehindNat(status),
-      flows: facts.flows.map(flowOf),
+      flows: facts.flows,
       morePaths: 0,
     };
   }
@@ -133,10 +133,6 @@ function ratesBetween(then: Passed, now: Passed, ms: Millis): Rates {
 /** The most important paths come first, because the number of paths is limited. */
 function weightOf({ path, bytesInPerSecond, bytesOutPerSecond }: MapPathView): number {
   return (path === "idle" ? 0 : 1) + (bytesInPerSecond ?? 0) + (bytesOutPerSecond ?? 0);
-}
-
-function flowOf({ from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict }: FlowView): DescribedFlow {
-  return { from: from.address, to: to.address, protocol, port, bytesOut, bytesIn, lastMs, verdict };
 }
 
 function isBehindNat({ mesh }: RouterStatus): boolean {

@@ -1,13 +1,17 @@
 /** Flows are counted packet by packet on the hosts of both ends, on every path, with the policies' verdict. */
+
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execPath } from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
 import type { FlowsView, FlowView } from "../../api/mesh-map.ts";
-import type { PeerView } from "../../api/status.ts";
+import type { DatapathView, PeerView } from "../../api/status.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { processesOf } from "../../weave-cli/lab/host-process.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { pathBecomes } from "./fast-path-lab.ts";
 import { type MeshLab, meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 
@@ -65,6 +69,32 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
         verdict: "unjudged",
       });
     }
+  });
+
+  test.each([0, 1])("a translated connection is one flow, to the real server; br_netfilter: %i", async (filters) => {
+    // By its ports alone, the server would seem to be the client.
+    const [server, port] = [lab.address("h2c1"), 50_000 + filters];
+    const [front] = /[\d.]+/.exec(await lab.ok("h1", "weave", "expose")) ?? [];
+    const nat = `table ip front {
+      chain in { type nat hook prerouting priority -100; ip daddr ${front} tcp dport ${80 + filters} dnat to ${server}:${port}; }
+      chain out { type nat hook postrouting priority 100; tcp dport ${port} masquerade to :2000-3000; }
+    }`;
+    await lab.ok("h1", "nft", nat);
+    await lab.ok("h1", "sysctl", "-w", "net.ipv4.ip_forward=1", `net.bridge.bridge-nf-call-iptables=${filters}`);
+    const isSwitched = async () =>
+      (await lab.ok("h1", "nft", "list chain bridge weave_flows counted")).includes("counted4");
+    await until(async () => (await isSwitched()) === (filters === 0), { what: "the router to notice the setting" });
+    const listener = lab.start("h2c1", "sh", "-c", `echo listening; echo hello | exec busybox nc -l -p ${port}`);
+    await listener.printed("listening");
+    const connect = () => lab.exec("h1c1", "timeout", "3", "bash", "-c", `head -1 </dev/tcp/${front}/${80 + filters}`);
+    await until(async () => (await connect()).stdout === "hello\n", { what: "an answer" });
+    await flowTo(lab, "h1", server, port, ({ packetsIn }) => packetsIn > 1);
+    const { flows } = await lab.json<FlowsView>("h1", "flows");
+    const others = flows.filter(
+      ({ protocol, port: other }) => protocol === "tcp" && (filters === 0 || other !== 50_000),
+    );
+    expect(others).toMatchObject([{ from: { name: expect.stringContaining("h1c1") }, to: { address: server }, port }]);
+    expect(others[0]?.packetsOut).toBeGreaterThan(1);
   });
 });
 
@@ -128,21 +158,44 @@ describe("with policies", () => {
       const { flows } = await lab.json<FlowsView>(host, "flows");
       const verdicts = flows
         .filter(({ protocol, to }) => protocol === "icmp" && to.address === db.address)
-        .map(({ from, verdict }) => [from.address, verdict]);
-      expect(new Map(verdicts as [string, string][])).toEqual(
-        new Map([
-          [web.address, "allowed"],
-          [other.address, "denied"],
-        ]),
-      );
+        .map(({ from, verdict, policies }) => [from.address, verdict, ...policies].join(" "));
+      const expected = [`${web.address} allowed default/db`, `${other.address} denied default/db`];
+      expect(verdicts).toEqual(expect.arrayContaining(expected));
     }
-    expect(await lab.ok("h1", "weave", "flows")).toMatch(/FROM .* POLICY\n[\s\S]*denied/);
+    expect(await lab.ok("h1", "weave", "flows")).toMatch(/FROM .* POLICY\n[\s\S]*denied by default\/db/);
 
-    const ofWeb = async () =>
-      (await lab.json<FlowsView>("h2", "flows")).flows.find(({ from }) => from.address === web.address);
-    const name = (await ofWeb())?.from.name;
-    await lab.ok("h1", "weave", "detach", web.namespace.path);
-    await until(async () => (await ofWeb())?.from.ended === true, { what: "h2 to learn that the client has ended" });
-    expect(await ofWeb()).toMatchObject({ from: { name: name ?? "a name" }, verdict: "allowed" });
+    // The count outlasts the rules, which go with the last policy.
+    const dropped = async () => (await lab.json<DatapathView>("h2", "status", "datapath")).drops["policy_ingress"];
+    const before = await until(dropped, { what: "the drop to be counted" });
+    await lab.ok("h1", "weave", "policy", "rm", "default/db");
+    await until(() => ping(other), { what: "the policy to end" });
+    await sleep(1_100);
+    expect(await dropped()).toBeGreaterThanOrEqual(before);
+    expect(await lab.ok("h2", "weave", "status", "datapath")).toMatch(/^\d+ +policy_ingress +a policy/m);
+    expect(await lab.ok("h2", "weave", "flows")).toContain("denied by default/db");
+  });
+
+  test("the drops of the gate's programs and of a full TAP queue are counted", async () => {
+    const [sender, receiver] = [await attach("h1", "sender"), await attach("h2", "receiver")];
+    const ping = (...words: string[]) => sender.namespace.run("ping", "-q", "-W1", ...words, receiver.address);
+    await until(async () => (await ping("-c1")).status === 0, { what: "an answer" });
+    const drops = async () => (await lab.json<DatapathView>("h1", "status", "datapath")).drops;
+    const [datapath] = await processesOf(hostNamed(await readLab(lab.name), "h1"), "datapath");
+    process.kill(datapath!.pid, "SIGSTOP");
+    await sender.namespace.run(execPath, program, "send", receiver.address, "9", "2000", "10");
+    process.kill(datapath!.pid, "SIGCONT");
+    await sender.namespace.run(
+      "ip",
+      "neighbour",
+      "replace",
+      receiver.address,
+      "lladdr",
+      "01:80:c2:00:00:0e",
+      "dev",
+      "ethwe",
+    );
+    await ping("-c3", "-i0.01");
+    await expect.poll(async () => (await drops())["local_only"], { timeout: 10_000 }).toBe(3);
+    expect((await drops())["tap_queue"]).toBeGreaterThan(400);
   });
 });

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { afterAll, expect, test } from "vitest";
 import type { ReportView } from "../../api/report.ts";
-import { flowTable } from "../../features/flows/flow-rules.ts";
+import { flowTables } from "../../features/flows/flow-rules.ts";
 import { run } from "../../host/run.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
@@ -80,7 +80,7 @@ test("a report has everything but secrets, also where the program nft crashes", 
   expect(everything).toContain('"name": "h1"');
   const file = (await run("tar", ["-xzOf", archive, "--wildcards", "*/host/nftables.json"])).stdout;
   expect(JSON.parse(file)).toMatchObject({
-    chains: expect.arrayContaining([{ table: flowTable, name: expect.any(String), base: expect.anything() }]),
+    chains: expect.arrayContaining([{ table: flowTables[1], name: expect.any(String), base: expect.anything() }]),
   });
   expect(phrase).toMatch(/^(\w+ ){11}\w+$/);
   expect(everything).not.toContain(phrase);

@@ -415,6 +415,39 @@ test("policy ls, policy explain and trace say that a network of Docker's own sta
   for (const text of [list, explained, traced]) expect(text).toContain(note);
 });
 
+test("flows keep the names and verdicts of containers that ended at once, and whose addresses others got", async () => {
+  const brief = (host: string, name: string, app: string, flags: string, script: string) => {
+    const words = `run --rm --network weave --name ${name} -l weave.namespace=brief -l app=${app} ${flags} ${busyboxImage}`;
+    return lab.exec(host, dockerClient, ...words.split(" "), "sh", "-c", script);
+  };
+  const ingress = [{ from: [{ podSelector: { matchLabels: { app: "worker" } } }] }];
+  await replacePolicies([networkPolicy("brief", "workers", { ingress })]);
+  const [client, server] = ["10.32.8.1", "10.32.8.2"];
+  for (const round of [1, 2]) {
+    const serving = brief("h2", `once${round}`, "db", `--ip ${server}`, "echo PONG | nc -l -p 6379");
+    await until(async () => (await lab.ok("h1", "weave", "dns", "ls")).includes(`once${round}`), {
+      what: "the server",
+    });
+    if (round === 2) await brief("h1", "intruder", "other", `--ip ${client}`, `nc -w2 ${server} 6379`);
+    const { stdout } = await brief("h1", `worker${round}`, "worker", `--ip ${client}`, `nc ${server} 6379`);
+    expect(stdout).toBe("PONG\n");
+    await serving;
+  }
+  await replacePolicies([]);
+  for (const host of hosts) {
+    const { flows } = await lab.client(host).call("GET /v1/flows");
+    const rows = flows
+      .filter(({ port }) => port === 6379)
+      .map(({ from, to, verdict, policies }) => `${from.name} ${to.name} ${verdict} ${policies}`);
+    // The server's host really drops a worker's first packet if that arrives before its labels.
+    expect(rows.filter((row) => host === "h1" || !/^worker.* denied/.test(row)).toSorted(), host).toEqual([
+      "intruder once2 denied brief/workers",
+      "worker1 once1 allowed brief/workers",
+      "worker2 once2 allowed brief/workers",
+    ]);
+  }
+});
+
 test("docker-proxy takes no visitor past a policy when Docker's rules are gone", async () => {
   // It admits the host, and so the proxy.
   const ingress = [{ from: [{ ipBlock: { cidr: "0.0.0.0/0" } }] }];

@@ -180,7 +180,7 @@ test("trace and flows name pods on a plain host, and trace names the cluster tha
   expect(refused).toContain("A policy of the cluster blue may forbid it. Run weave policy explain on blue-node");
   const flows = await lab.ok("h1", "weave", "flows");
   expect(flows).toMatch(/^shop\/web@red .* -$/m);
-  expect(flows).toMatch(/^shop\/web@blue .* denied$/m);
+  expect(flows).toMatch(/^shop\/web@blue .* denied by \S+$/m);
 });
 
 test("trace sends from a pod, and status shows a node's address", async () => {

@@ -48,7 +48,7 @@ export function exampleMesh(warnings: readonly string[] = []): MeshAnswers {
     const [name = "", address = ""] = containers[host]?.[at] ?? [];
     return { name, address, host: idOf(host) };
   };
-  const flow = { protocol: "tcp", bytesOut: 4e6, bytesIn: 9e7, lastMs: 2_000 };
+  const flow = { protocol: "tcp", bytesOut: 4e6, bytesIn: 9e7, lastMs: 2_000, policies: ["default/web"] };
   const flows = [
     { ...flow, from: endOf(0, 0), to: endOf(1, 0), port: 80, verdict: "allowed" },
     { ...flow, from: endOf(3, 0), to: endOf(2, 0), port: 22, verdict: "denied", bytesOut: 180, bytesIn: 0 },

@@ -1,4 +1,5 @@
 /** Two clusters and a plain host in one mesh, with the real feature, records and directories: who can pose, and what joining admits. */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import {
@@ -15,6 +16,7 @@ import { hostOwner } from "../../features/containers/owners.ts";
 import { a, b, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
 import { type RuleSet, wholeOf } from "../../features/policy/compiler/rule-set.ts";
 import { HostPolicy, type PolicyDeps, type PolicyKernel } from "../../features/policy/host-policy.ts";
+import type { Judge } from "../../features/policy/judge.ts";
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import { recordTag } from "../../host/attachment.ts";
@@ -366,6 +368,8 @@ test("a verdict on a Service leaves the decision to its cluster, which judges th
 
 test("each side's policies protect only its own, and a verdict says which side decides", async () => {
   const { home, red, blue } = await mixedMesh();
+  const judges: Judge[] = [];
+  home.policy.enforced = (judge) => judges.push(judge);
   const closed = { metadata: { namespace: "shop", name: "closed" }, spec: { podSelector: {} } };
   await blue.run(honest);
   await red.run(honest);
@@ -380,7 +384,7 @@ test("each side's policies protect only its own, and a verdict says which side d
     allowed: null,
     to: { isolatedBy: [], otherSide: { cluster: "red" } },
   });
-  expect(home.policy.judge()?.(sides.home.web, sides.red.db, service)).toBe("unjudged");
+  expect(judges.at(-1)?.(sides.home.web, sides.red.db, service).verdict).toBe("unjudged");
   const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
   expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
   const ofPods = { ...manifest, spec: ofRed };

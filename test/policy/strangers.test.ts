@@ -8,7 +8,7 @@ import { wholeOf } from "../../features/policy/compiler/rule-set.ts";
 import { MeshObjects, uidOf } from "../../features/policy/mesh-objects.ts";
 import { Objects } from "../../features/policy/objects/objects.ts";
 import { endsMeant } from "../../features/policy/policy-view.ts";
-import { judgementOn, relationOf } from "../../features/policy/verdict.ts";
+import { decisionOn, relationOf } from "../../features/policy/verdict.ts";
 import { lets } from "./interpret.ts";
 
 const selecting = (app: string) => ({ pods: { podSelector: { matchLabels: { app } } } });
@@ -34,8 +34,8 @@ async function guardedDatabase() {
   const service = { protocol: "TCP", port: 80 } as const;
   const passes = (from: string, to: string) => {
     const isPassed = lets(wholeOf(compiler.compile(objects).rules.values()), { from, to, ...service });
-    const shown = judgementOn(relationOf(objects, endsMeant(objects, from, to, "mesh"), []), service);
-    expect(shown !== "denied", `the verdict on ${from} to ${to}`).toBe(isPassed);
+    const shown = decisionOn(relationOf(objects, endsMeant(objects, from, to, "mesh"), []), service);
+    expect(shown.verdict !== "denied", `the verdict on ${from} to ${to}`).toBe(isPassed);
     return isPassed;
   };
   const open = (peer: string, db = peer.includes(":") ? db6 : db4) =>
