@@ -7,10 +7,6 @@ interface Addon {
   openWatch(changed: () => void): number;
   /** Bits, which kernel/watch.ts names; netlink messages about interfaces; the nftables tables that other programs changed. */
   takeChanges(): readonly [bits: number, messages: Buffer, ...tables: string[]];
-  /** A descriptor, or a negative errno. */
-  openLog(group: number): number;
-  /** For each packet: the rule's prefix, and its first bytes from the IP header on. */
-  takeLogged(log: number): readonly (readonly [prefix: string, packet: Uint8Array])[];
   /**
    * A descriptor, or a negative errno. `netns`: a path, empty for our own namespace. `isForChanges`: `takeChanges` does
    * not report changes made through it.

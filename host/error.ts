@@ -20,7 +20,6 @@ export type HostErrorCode =
   /** A port that we would use is another program's. Facts: port. */
   | "HOST_PORT_TAKEN"
   /** Another program takes the packets that are logged to a group. Facts: group. */
-  | "HOST_LOG_GROUP_TAKEN"
   /** The bridge does not exist: the router was not launched here. Facts: bridge. */
   | "HOST_BRIDGE_MISSING"
   /** An interface or a name would have more addresses than the host's record may list. */

@@ -32,9 +32,7 @@ import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.t
 import { Arrivals } from "./arrivals.ts";
 import { closedPortWarnings } from "./closed-published-ports.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
-import { dropGroup } from "./compiler/frame.ts";
 import { contestedBy, subjectsOf } from "./compiler/subjects.ts";
-import { type DropLog, openDropLog } from "./drop-log.ts";
 import { Enforcement } from "./enforcement.ts";
 import { type Guarded, groupGuard } from "./group-guard.ts";
 import { type Judge, judgeOf } from "./judge.ts";
@@ -47,7 +45,6 @@ import { OtherSides } from "./other-sides.ts";
 import { judgedAddresses, withFloating } from "./pod-interface.ts";
 import { reconcilePodLabels } from "./pod-labels.ts";
 import {
-  droppedFacts,
   endsMeant,
   policyAppliedView,
   policyOpeningsView,
@@ -81,20 +78,19 @@ const realKernel = () => ({
   filterBridgedFrames,
   releaseBridgedFrames,
   forgetConnections,
-  openDropLog,
 });
 export type PolicyKernel = ReturnType<typeof realKernel>;
 
 /** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
 const podPatienceMs: Millis = 10_000;
-const reportEveryMs: Millis = 1_000;
+const retryEveryMs: Millis = 1_000;
 const alignAfterMs: Millis = 100;
 /** Collecting the garbage of changes takes as long as applying one, so it waits for a pause. */
 const restAfterMs: Millis = 2_000;
 
 export class HostPolicy {
   readonly name = "policy";
-  readonly tasks: readonly Task[] = [{ everyMs: reportEveryMs, run: () => this.#reportAndRetry() }];
+  readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#retry() }];
   /** For verdicts: the Service ranges that clusters offer, and this node's anonymous client. Subnet routes know them. */
   services = (): Services => ({ offers: [], client: undefined });
   /** Called when new rules are in force. `judge` decides as they do. */
@@ -109,8 +105,7 @@ export class HostPolicy {
   readonly #outsideCluster: OtherSides;
   readonly #outsideMesh: OtherSides;
   readonly #kernel: PolicyKernel;
-  readonly #compiler: Compiler;
-  readonly #log: DropLog | undefined;
+  readonly #compiler = new Compiler();
   readonly #arrivals: Arrivals;
   readonly #reconcile = sharedTurns(() => this.#enforce());
   #isHandedIn = false;
@@ -132,8 +127,6 @@ export class HostPolicy {
     this.#outsideCluster = new OtherSides(this.#handedIn, deps.directory, this.#shared);
     this.#outsideMesh = new OtherSides(this.#shared, deps.directory, this.#shared);
     this.#arrivals = new Arrivals(deps.clock);
-    this.#log = openLog(deps, kernel);
-    this.#compiler = new Compiler(this.#log !== undefined);
   }
 
   /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
@@ -218,10 +211,8 @@ export class HostPolicy {
       void this.#reconcileOrRetry();
   }
 
-  /** Reports dropped packets, and retries after a failure. */
-  async #reportAndRetry(): Promise<void> {
-    for (const packet of this.#log?.take() ?? [])
-      this.#deps.event(event("info", "policy-dropped", droppedFacts(this.#objects, packet)));
+  /** Retries after a failure. */
+  async #retry(): Promise<void> {
     try {
       if (this.#trouble !== undefined) await this.#reconcile();
       await this.#filterBridgedFrames();
@@ -358,7 +349,6 @@ export class HostPolicy {
   close(): void {
     this.#cancelAlign();
     this.#cancelRest();
-    this.#log?.close();
   }
 
   async #took(answer: PolicyRefusalsView): Promise<PolicyRefusalsView> {
@@ -505,14 +495,4 @@ function isAmong(row: EndpointRow, addresses: ReadonlySet<string> | undefined): 
 
 function mayUseNetwork({ allowed = [] }: EndpointRow): boolean {
   return allowed.map(parseAllowedAddress).some((one) => one !== undefined && one.kind !== "mac" && one.from !== one.to);
-}
-
-/** Undefined: the kernel counts dropped packets, and does not report them. */
-function openLog(deps: FeatureContext, kernel: PolicyKernel): DropLog | undefined {
-  try {
-    return kernel.openDropLog(dropGroup);
-  } catch (error) {
-    deps.event(event("warn", "policy-drops-untold", { reason: (error as Error).message }));
-    return undefined;
-  }
 }

@@ -12,15 +12,13 @@ import type {
   PolicyView,
 } from "../../api/policy.ts";
 import { type PolicyName, policyIdOf, undecidedBy } from "../../api/policy-types.ts";
-import type { EventOutput } from "../../base/machine.ts";
 import { dropCounter } from "../../host/nftables/rules.ts";
 import { counterOf } from "./compiler/classes.ts";
 import { byPrecedence, namespaceOf, policiesOn } from "./compiler/subjects.ts";
-import type { LoggedPacket } from "./logged-packet.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { Pod } from "./objects/pod.ts";
-import { type Direction, directions, type Policy, protocols, type Rule, selectsPod } from "./objects/policy.ts";
+import { directions, type Policy, protocols, type Rule, selectsPod } from "./objects/policy.ts";
 import { requiredLabels } from "./objects/selector.ts";
 import { type HostView, type Leg, legsOf, type Publication, publishedAt } from "./published-ports.ts";
 import {
@@ -30,7 +28,6 @@ import {
   isOfClusterPolicy,
   openingsOf,
   type Passes,
-  podAt,
   type Relation,
   relationAcross,
   type Service,
@@ -215,22 +212,6 @@ function clusterRulesView(rules: readonly Rule[]): Pick<PolicyEndView, "clusterR
 
 function passView({ egress, ingress }: Passes): PolicyPassView {
   return { egressRule: egress?.id ?? null, ingressRule: ingress?.id ?? null };
-}
-
-/** Facts about a dropped packet: sender, receiver, and the policies that apply to it. */
-export function droppedFacts(cluster: Cluster, packet: LoggedPacket): EventOutput["facts"] {
-  const direction: Direction = packet.prefix === "egress" ? "egress" : "ingress";
-  const [from, to] = [podAt(cluster, packet.from), podAt(cluster, packet.to)];
-  const subject = direction === "egress" ? from : to;
-  const selecting = subject === undefined ? [] : policiesOn(direction, subject, cluster);
-  return {
-    from: from?.id ?? packet.from,
-    to: to?.id ?? packet.to,
-    protocol: packet.protocol,
-    ...(packet.port !== undefined && { port: packet.port }),
-    side: direction,
-    policies: selecting.map(({ id }) => id).join(" "),
-  };
 }
 
 type EndsMeant = Ends & Pick<PolicyVerdictView, "source">;

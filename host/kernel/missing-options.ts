@@ -59,7 +59,6 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
   fib: rule(rules.match("fib daddr type", "==", "local")),
   reject: rule(rules.resetTcp("not_exposed")),
   limit: rule(rules.limitPerSecond({ packets: 1, burst: 1 })),
-  log: rule(rules.log("sample", 0, 0)),
   nat: rule(rules.translateTo("192.0.2.1")),
   masq: rule(rules.masquerade()),
   socket: rule(rules.fromCgroup(1, 1)),
@@ -73,7 +72,6 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
     to.addTable(true);
     return check(to);
   },
-  logGroups: () => mayHaveModule("nfnetlink_log"),
   ctNetlink: () => mayHaveModule("nf_conntrack_netlink"),
   // Loading these two would change the host: the first filters all bridges, the second adds an interface to every namespace.
   bridgeFilter: () => mayHaveModule("br_netfilter"),
@@ -89,7 +87,6 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
 /** The probe of the first also fails without the second. */
 const prerequisites: Readonly<Partial<Record<OptionId, OptionId>>> = {
   objref: "counter",
-  log: "logGroups",
   reversePath: "fib",
   egress: "netdevTables",
   fwd: "netdevTables",

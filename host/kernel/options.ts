@@ -36,8 +36,6 @@ const table = {
   limit: { name: "CONFIG_NFT_LIMIT", module: "nft_limit", isRequired: true, loss: "a container could flood the mesh" },
 
   bridgeFilter: { name: "CONFIG_BRIDGE_NETFILTER", module: "br_netfilter", loss: "policies and Services do not work" },
-  log: { name: "CONFIG_NFT_LOG", module: "nft_log", loss: "policies do not work" },
-  logGroups: { name: "CONFIG_NETFILTER_NETLINK_LOG", module: "nfnetlink_log", loss: "policies do not work" },
   ctNetlink: {
     name: "CONFIG_NF_CT_NETLINK",
     module: "nf_conntrack_netlink",

@@ -79,7 +79,6 @@ extern uint32_t transactionsPort;  // nftables.cc
 int inNamespace(const std::string &path, const std::function<int()> &act);  // nftables.cc
 
 void defineKernelWatch(napi_env env, napi_value exports);   // kernel_watch.cc
-void defineDropLog(napi_env env, napi_value exports);       // drop_log.cc
 void defineNftables(napi_env env, napi_value exports);      // nftables.cc
 void definePacketSocket(napi_env env, napi_value exports);  // packet_socket.cc
 void defineProbe(napi_env env, napi_value exports);         // probe.cc

@@ -3,7 +3,6 @@
 
 NAPI_MODULE_INIT() {
   weave::defineKernelWatch(env, exports);
-  weave::defineDropLog(env, exports);
   weave::defineNftables(env, exports);
   weave::definePacketSocket(env, exports);
   weave::defineProbe(env, exports);

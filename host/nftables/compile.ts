@@ -291,7 +291,6 @@ export function plain(statement: Statement, fullName: (name: string) => string):
   }
   if ("notrack" in statement) return { name: "notrack" };
   if ("extension" in statement) return { name: "match", revision: 0, ...statement };
-  if ("log" in statement) return { name: "log", ...statement.log };
   throw new TypeError(`an element cannot have ${JSON.stringify(statement)}`);
 }
 

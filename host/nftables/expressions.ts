@@ -67,7 +67,6 @@ const formats = {
   fwd: { sregDev: [1, "u32"] },
   immediate: { dreg: [1, "u32"], data: [2, "data"] },
   limit: { rate: [1, "u64"], unit: [2, "u64"], burst: [3, "u32"], type: [4, "u32"], flags: [5, "u32"] },
-  log: { group: [1, "u16"], prefix: [2, "text"], snaplen: [3, "u32"], qthreshold: [4, "u16"] },
   lookup: { set: [1, "text"], sreg: [2, "u32"], dreg: [3, "u32"], setId: [4, "u32"], flags: [5, "u32"] },
   masq: { flags: [1, "u32"], protoMin: [2, "u32"], protoMax: [3, "u32"] },
   /** An extension of iptables; `info` is its structure. */

@@ -24,7 +24,6 @@ import {
   goto,
   jump,
   limitPerSecond,
-  log,
   masquerade,
   match,
   type NamedSet,
@@ -180,10 +179,7 @@ const inet: TableCase = {
       "meta l4proto { tcp, udp } th dport { 6783, 6784 } drop",
       [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", [6783, 6784]), discard],
     ],
-    [
-      'limit rate 20/second burst 40 packets log prefix "ingress" group 6783 snaplen 128',
-      [limitPerSecond({ packets: 20, burst: 40 }), log("ingress", 6783, 128)],
-    ],
+    ["limit rate 20/second burst 40 packets", [limitPerSecond({ packets: 20, burst: 40 })]],
     [
       "udp dport 53 ip saddr @senders accept",
       [match("udp dport", "==", 53), match("ip saddr", "==", set("senders")), accept],

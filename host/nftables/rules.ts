@@ -70,7 +70,6 @@ export type Statement =
   | { readonly extension: string; readonly info: Uint8Array }
   | { readonly counter: string }
   | { readonly limitPerSecond: Limit }
-  | { readonly log: { readonly prefix: string; readonly group: number; readonly snaplen: number } }
   | { readonly assign: Assignable; readonly source: Source }
   | { readonly addToMark: number }
   | { readonly labelConnection: number }
@@ -155,9 +154,6 @@ export const counterNamed = (name: string): Statement => ({ counter: name });
 export const counter: Statement = { counter: "" };
 
 export const limitPerSecond = (limit: Limit): Statement => ({ limitPerSecond: limit });
-
-/** Logs packets to a group of nfnetlink_log. `snaplen`: the bytes copied from each packet. */
-export const log = (prefix: string, group: number, snaplen: number): Statement => ({ log: { prefix, group, snaplen } });
 
 export const assign = (what: Assignable, source: Source): Statement => ({ assign: what, source });
 /** Sets these bits of the packet's mark, and keeps those of other programs. */

@@ -19,7 +19,6 @@ const required = {
 };
 const optional = {
   br_netfilter: "BRIDGE_NETFILTER",
-  nft_log: "NFT_LOG",
   nf_conntrack_netlink: "NF_CT_NETLINK",
   nft_nat: "NFT_NAT",
   nft_masq: "NFT_MASQ",

@@ -46,7 +46,7 @@ function verdictOf(
       if (!matches(rules, probe, statement)) return undefined;
     } else if ("counter" in statement) {
       if (!rules.counters.has(statement.counter)) throw new Error(`no counter ${statement.counter}`);
-    } else if (!("limitPerSecond" in statement || "log" in statement)) throw new Error(unknown(statement));
+    } else throw new Error(unknown(statement));
   }
   return undefined;
 }

@@ -53,7 +53,6 @@ async function hostOf(mesh: MemoryMesh, side: Side) {
     filterBridgedFrames: nothing,
     releaseBridgedFrames: () => {},
     forgetConnections: nothing,
-    openDropLog: () => undefined,
   };
   const deps = {
     ...host.context,

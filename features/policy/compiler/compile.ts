@@ -37,16 +37,11 @@ interface Isolated extends Omit<Compiled, "rules"> {
 }
 
 export class Compiler {
-  readonly #frames: Readonly<Record<"kubernetes" | "mesh", RuleGroup>>;
+  readonly #frames = { kubernetes: frameOf(false), mesh: frameOf(true) };
   readonly #directions = new Map<Direction, DirectionRules>();
   #from: Pick<Cluster, "here" | "policies" | "namespaces" | "waysOut"> | undefined;
   #known = new WeakMap<Pod, Subjects>();
   #isolated = isolatedOf({ egress: [], ingress: [] }, { judgesHost: false, waysOut: [] });
-
-  /** `isLogging`: the kernel reports dropped packets. */
-  constructor(isLogging = true) {
-    this.#frames = { kubernetes: frameOf(isLogging, false), mesh: frameOf(isLogging, true) };
-  }
 
   compile(cluster: Cluster): Compiled {
     const { subjects, ruleGroup, hostRules, closed, restricted, cut } = this.#isolatedIn(cluster);

@@ -9,14 +9,11 @@
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { linkLocalAddress } from "../../../host/bridge.ts";
 import { anyBridge, clientDevice, wayOutBridge } from "../../../host/network-devices.ts";
-import { accept, drop, goto, jump, limitPerSecond, log, match, set } from "../../../host/nftables/rules.ts";
+import { accept, drop, goto, jump, match, set } from "../../../host/nftables/rules.ts";
 import type { Hook } from "../../../host/nftables/transaction.ts";
 import { addressOf, version } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
 import type { Chain, RuleGroup, Table } from "./rule-set.ts";
-
-/** The nfnetlink_log group that receives a sample of the dropped packets. */
-export const dropGroup = 6783;
 
 /**
  * Where the kernel sends packets to the rules, behind the translation of addresses and before others' filters. There is one for both
@@ -73,15 +70,11 @@ const resolverQuestions: Chain = ipFamilies.map((family) => [
 ]);
 
 /**
- * `isLogging`: the kernel can log packets to programs; where it cannot it refuses such rules. `judgesHost`: as in `Cluster`.
+ * `judgesHost`: as in `Cluster`.
  *
  * They lead to the chains `egress_peers` and `ingress_peers`, which judge new connections of subjects (`direction-rules.ts`).
  */
-export function frameOf(isLogging: boolean, judgesHost: boolean): RuleGroup {
-  const denied = (direction: Direction): readonly [string, Chain] => {
-    const sample = [limitPerSecond({ packets: 20, burst: 40 }), log(direction, dropGroup, 128)];
-    return [`denied_${direction}`, [...(isLogging ? [sample] : []), [drop(`policy_${direction}`)]]];
-  };
+export function frameOf(judgesHost: boolean): RuleGroup {
   const subjects = (direction: Direction, subject: "client" | "server"): readonly [string, Chain] => [
     direction,
     [
@@ -147,8 +140,8 @@ export function frameOf(isLogging: boolean, judgesHost: boolean): RuleGroup {
     subjects("ingress", "server"),
     // A packet to the host itself has no outgoing interface.
     [unmatched.egress, [[...(judgesHost ? [] : [match("meta oif", "!=", 0)]), goto("denied_egress")]]],
-    denied("egress"),
-    denied("ingress"),
+    ["denied_egress", [[drop("policy_egress")]]],
+    ["denied_ingress", [[drop("policy_ingress")]]],
   ];
   return { chains };
 }

@@ -233,7 +233,6 @@ export class FeatureRouter {
       filterBridgedFrames: nothing,
       releaseBridgedFrames: () => {},
       forgetConnections: nothing,
-      openDropLog: () => ({ take: () => [], close: () => {} }),
     };
   }
 
