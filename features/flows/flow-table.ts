@@ -43,6 +43,8 @@ interface Slice {
 const sliceMs: Millis = 600_000;
 const keptMs: Millis = 3_600_000;
 const flowsMax = 4_096;
+/** The kernel keeps times in ticks, and its sets are read one after the other. */
+const inexactMs: Millis = 20;
 const IPPROTO_TCP = 6;
 const none: Amount = { packets: 0, bytes: 0 };
 const allowedEarlier: Decision = { verdict: "allowed", policies: [] };
@@ -71,7 +73,7 @@ export class FlowTable {
       const before = known.packets > one.packets ? none : known;
       return one.packets === before.packets ? [] : { ...one, before };
     });
-    const answered = new Set(grown.filter(isReturn).map(nameOf));
+    const answeredAt = new Map(grown.filter(isReturn).map((one) => [nameOf(one), one.lastAt]));
     // The other packets belong to the flow that these open.
     for (const one of grown.toSorted((a, b) => Number(b.kind === "opening") - Number(a.kind === "opening"))) {
       const { client, server, protocol, port, packets, bytes, lastAt, before } = one;
@@ -79,12 +81,13 @@ export class FlowTable {
         packets: Math.round(weight * (packets - before.packets)),
         bytes: Math.round(weight * (bytes - before.bytes)),
       };
+      const isAnswered = (answeredAt.get(nameOf(one)) ?? -Infinity) >= lastAt - inexactMs;
       this.#add(flows, {
         client,
         server,
         protocol,
         port,
-        ...this.#beginningOf(one, answered.has(nameOf(one)), past),
+        ...this.#beginningOf(one, isAnswered, past),
         out: isReturn(one) ? none : amount,
         in: isReturn(one) ? amount : none,
         firstAt: packets === 1 ? lastAt : Math.min(lastAt, this.#readAt ?? lastAt),

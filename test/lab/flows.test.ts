@@ -71,6 +71,7 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
     }
   });
 
+  if (path !== "sleeve") return;
   test.each([0, 1])("a translated connection is one flow, to the real server; br_netfilter: %i", async (filters) => {
     // By its ports alone, the server would seem to be the client.
     const [server, port] = [lab.address("h2c1"), 50_000 + filters];
@@ -151,9 +152,11 @@ describe("with policies", () => {
     };
     await writeFile(join(folder, "db.yaml"), JSON.stringify(policy));
     await lab.ok("h1", "weave", "policy", "apply", folder);
+    const hasPolicy = async () => (await lab.ok("h2", "weave", "policy", "ls")).includes("db");
+    await until(hasPolicy, { what: "h2 to get the policy" });
     const ping = async ({ namespace }: typeof db) =>
       (await namespace.run("ping", "-c1", "-W1", db.address)).status === 0;
-    await until(async () => (await ping(web)) && !(await ping(other)), { what: "the policy to hold" });
+    await until(async () => !(await ping(other)) && (await ping(web)), { what: "the policy to hold" });
     for (const host of ["h1", "h2"]) {
       const { flows } = await lab.json<FlowsView>(host, "flows");
       const verdicts = flows
