@@ -19,7 +19,7 @@ const labs = labFiles(`
   multicast-stream netavark networks policy-mesh reference-core routes runtime-table-core runtimes services tls
 `);
 /** These count every packet or byte of memory, or keep all processors busy. */
-const labsAlone = labFiles("faults join map-large names-restart reach restart strangers");
+const labsAlone = labFiles("faults join names-restart reach restart strangers");
 /** Only `./test/run --full`: soaks, rarer setups, and labs of what the simulator or another lab also tests. */
 const labsNightly = labFiles(`
   addresses bgp compose-files datapath-nat dialled docker-options failover fast-path-meshes faults finding-again

@@ -36,7 +36,7 @@ export interface MapOptions {
 
 /** Where `prepare-clone.sh` builds the page. */
 const folder = `${installation}/build/map`;
-const shown = ["GET /v1/map", "GET /v1/members", "GET /v1/networks", "GET /v1/routes", "GET /v1/events"] as const;
+const shown = ["GET /v1/map", "GET /v1/members", "GET /v1/routes"] as const;
 const connectionsMax = 64;
 const guardedPortsMax = 16;
 /** After a link, its session may last this long. */

@@ -4,8 +4,9 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { MapLinkView } from "../../api/mesh-map.ts";
+import { labKill } from "../../weave-cli/lab/power.ts";
 import { openBrowser, type Visit, visit } from "../map/browser.ts";
-import { meshLab } from "./mesh-lab.ts";
+import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 3, words: ["--nat=h2=port-restricted"] });
 let browser: Browser;
@@ -24,44 +25,55 @@ afterAll(() => browser?.close());
 const shows = (part: string, text: string | RegExp) =>
   page.getByLabel(part, { exact: true }).getByText(text).first().waitFor();
 
-test("any host's page has the whole mesh: hosts, their containers, and the reason of every path", async () => {
+const inGraph = (name: string | RegExp) => page.getByRole("main").getByRole("link", { name }).first();
+
+test("the graph has every host with its containers, their traffic and network, its paths and routes", async () => {
   // Paths without traffic are shown as idle.
   for (const to of ["h2c1", "h3c1"]) lab.start("h1c1", "ping", "-i0.2", lab.address(to));
-  await page.getByRole("link", { name: "h2 1 container" }).click();
-  await shows("Host", lab.address("h2c1"));
-  await shows("Host", "encrypted, direct");
-  await page.getByRole("complementary").getByRole("link", { name: "h3" }).click();
-  await shows("Host", lab.address("h3c1"));
-  await page.getByRole("button", { name: "Close" }).click();
-});
-
-test("the graph has the admin, the NAT, a separate network and a route; flows of other hosts show", async () => {
-  const card = (name: RegExp) => page.getByRole("region", { name: "Graph" }).getByRole("link", { name }).waitFor();
-  await lab.ok("h2c1", "ping", "-c1", "-w10", lab.address("h3c1"));
-  await lab.ok("h2", "ping", "-c1", "-w10", lab.address("h3c1"));
   const h3 = lab.client("h3");
   await h3.call("POST /v1/networks", { name: "shop" });
   const container = lab.containers().find(({ name }) => name === "h3c1")?.netns ?? "";
   await lab.ok("h3", "weave", "attach", "--network", "shop", container);
   await h3.call("PUT /v1/routes", { network: "192.168.77.0/24", twoWay: false });
-  await card(/^h1 admin (?!behind)/);
-  await card(/^h2 behind NAT/);
-  await card(/^h3 (?!admin|behind).* shop .* route, unapproved 192.168.77.0\/24$/);
+  for (const row of [
+    "h2 behind NAT",
+    /^h3c1 shop [\d.]+ k?B$/,
+    /^h2 direct, [\d.]+ ms$/,
+    "192.168.77.0/24 unapproved",
+    "h1c1 to h2c1",
+  ])
+    await inGraph(row).waitFor();
+  await inGraph(/^h2c1 [\d.]+ k?B$/).click();
+  await shows("Details", lab.address("h2c1"));
+  await page.getByRole("link", { name: "Close" }).click();
+});
+
+test("a connection between two other hosts that a policy refuses shows, and a click names the policy", async () => {
+  const spec = { podSelector: {}, ingress: [{ from: [{ podSelector: { matchLabels: { "weave.host": "h1" } } }] }] };
+  const metadata = { name: "only-h1", namespace: "default" };
+  const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata, spec };
+  await lab.client("h1").call("POST /v1/policy/objects", { manifests: [policy] });
+  await until(async () => (await lab.exec("h2c1", "ping", "-c1", "-w1", lab.address("h3c1"))).status !== 0, {
+    what: "the policy to refuse h2c1",
+  });
+  await inGraph("h2c1 to h3c1, refused").press("Enter");
+  await shows("Details", "Refused by policy default/only-h1");
+  await page.keyboard.press("Escape");
 });
 
 test("a cut shows as a way over the third host, until it is healed", async () => {
   await lab.lab("cut", "h1", "h2");
   await shows("Graph", "via h3");
   await lab.lab("heal", "h1", "h2");
-  await page.getByText("via h3").waitFor({ state: "detached" });
+  await page.getByText("via h3").first().waitFor({ state: "detached" });
 });
 
 test("lost packets show, and a router that is away", async () => {
   await lab.lab("loss", "h1", "h3", "40%");
-  await shows("Hosts", /h1 – h3: \d+ % lost/);
+  await shows("Warnings", /h1 – h3: \d+ % lost/);
   await lab.lab("loss", "h1", "h3", "0");
   await lab.lab("kill", "h2");
-  await shows("Hosts", "h2: its router is away, its containers still answer");
+  await shows("Down", /^h2, since .* its containers still answer/);
   await lab.lab("start", "h2");
 });
 
@@ -70,6 +82,12 @@ test("a page whose router dies says so, and goes on with the next one", async ()
   await page.getByText("The router does not answer").waitFor();
   await lab.lab("start", "h1");
   await page.getByText("The router does not answer").waitFor({ state: "detached" });
-  await shows("Hosts", "this host");
+  await shows("Graph", "this host");
   expect(looking.faults).toEqual([]);
+});
+
+test("a host without power keeps its containers, and is down since then", async () => {
+  await labKill(lab.name, "h3", "host");
+  await inGraph(/^down since \d/).waitFor();
+  await inGraph(/^h3c1 shop$/).waitFor();
 });

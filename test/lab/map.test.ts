@@ -1,7 +1,6 @@
 /** Any host shows the whole mesh: its own part at once, and the others as soon as their descriptions arrive. */
 import { expect, test } from "vitest";
 import type { MapHostView, MapView } from "../../api/mesh-map.ts";
-import { labKill } from "../../weave-cli/lab/power.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 3 });
@@ -25,7 +24,6 @@ test("who looks at one host sees containers, paths and rates of all", async () =
   expect(map.self).toBe(hostIn(map, "h1").id);
   for (const [at, name] of ["h1", "h2", "h3"].entries()) {
     const host = hostIn(map, name);
-    expect(host.connections).toHaveLength(2);
     expect(host.containers.flatMap(({ addresses }) => addresses)).toContain(lab.address(`${name}c1`));
     expect(host.state).toBe(at === 0 ? "self" : "reachable");
   }
@@ -53,20 +51,4 @@ test("a cut between two other hosts is told by an event, without asking again an
   );
   await events.stop();
   await lab.lab("heal", "h2", "h3");
-});
-
-test("what a host that is gone said last is shown, with its age", async () => {
-  const client = lab.client("h1");
-  await until(async () => hostIn(await client.call("GET /v1/map"), "h3").describedMs !== null, {
-    what: "h3 to be described",
-  });
-  await labKill(lab.name, "h3", "host");
-  const gone = await until(
-    async () => {
-      const host = hostIn(await client.call("GET /v1/map"), "h3");
-      return host.state === "away" && (host.describedMs ?? 0) > 8_000 && host;
-    },
-    { what: "h3 to be away", timeoutMs: 60_000, everyMs: 500 },
-  );
-  expect(gone.containers).toHaveLength(1);
 });

@@ -1,105 +1,90 @@
-/** A rented server and three machines behind NATs, for the page's tests and the documentation's pictures. The figures are invented. */
-import type { MapHostView, MapPathView } from "../../api/mesh-map.ts";
-import { generatedMesh, idOf, type MeshAnswers } from "./generated-mesh.ts";
+/** A mesh of any size as a router would show it, for the page's tests. The figures are invented. */
+import type { RouteView } from "../../api/announced-routes.ts";
+import type { MembersView } from "../../api/members.ts";
+import type { MapContainerView, MapFlowView, MapHostView, MapPathView, MapView } from "../../api/mesh-map.ts";
 
-const names = ["vps", "home", "office", "laptop"];
+/** The answers of a router that the page reads. */
+export interface MeshAnswers {
+  readonly map: MapView;
+  readonly members: MembersView;
+  readonly routes: readonly RouteView[];
+}
 
-/** For each host: name, address and network. */
-const containers: readonly (readonly (readonly [string, string, string?])[])[] = [
-  [
-    ["proxy", "10.32.0.2"],
-    ["grafana", "10.32.0.3"],
-    ["api", "10.47.0.2", "shop"],
-  ],
-  [
-    ["web", "10.40.0.2"],
-    ["photos", "10.40.0.3"],
-    ["backup", "10.40.0.4"],
-  ],
-  [
-    ["git", "10.36.0.2"],
-    ["db", "10.47.0.130", "shop"],
-  ],
-  [
-    ["dev", "10.44.0.2"],
-    ["notebook", "10.44.0.3"],
-  ],
-];
+export const longName = "monitoring/prometheus-kube-state-metrics-7f9c6d5b8-x2x4q";
+const services = ["proxy", "grafana", "shop-frontend-1", "shop-api-1", "photos", "shop-database-1", "backup", "git"];
 
-/** Two hosts, their round trip in milliseconds, and bytes a second. */
-const pairs = [
-  [0, 1, 14, 2e6],
-  [0, 2, 9, 3e5],
-  [0, 3, 31, 2e3],
-  [1, 2, 18, 9e5],
-  [1, 3, 36, 1e3],
-  [2, 3, 40, 8e3],
-] as const;
-
-/** `warnings`: those of `home`. */
-export function exampleMesh(warnings: readonly string[] = []): MeshAnswers {
-  const { map, members, networks } = generatedMesh({ hosts: names.length, containersEach: 0 });
-  const hosts = map.hosts.map((host, number) => ({
-    ...host,
-    ...hostOf(number),
-    warnings: number === 1 ? warnings : [],
-  }));
-  const endOf = (host: number, at: number) => {
-    const [name = "", address = ""] = containers[host]?.[at] ?? [];
-    return { name, address, host: idOf(host) };
-  };
-  const flow = { protocol: "tcp", bytesOut: 4e6, bytesIn: 9e7, lastMs: 2_000, policies: ["default/web"] };
-  const flows = [
-    { ...flow, from: endOf(0, 0), to: endOf(1, 0), port: 80, verdict: "allowed" },
-    { ...flow, from: endOf(3, 0), to: endOf(2, 0), port: 22, verdict: "denied", bytesOut: 180, bytesIn: 0 },
-  ] as const;
-  const office = { id: idOf(2), name: "office" };
+/**
+ * Each host has three containers, and talks to the next. `home` and `office` need a relay, a container of `home` is refused
+ * by one of `office`, and one is unhealthy. The fourth host is down.
+ */
+export function exampleMesh(size: number): MeshAnswers {
+  const numbers = Array.from({ length: size }, (_, number) => number);
+  const flows = numbers.slice(1).flatMap((to) => [flowOf([to - 1, 0], [to, 0]), flowOf([to >> 2, 1], [to, 2])]);
+  const refused = { ...flowOf([1, 1], [2, 0]), verdict: "denied", policies: ["shop/db"], bytesIn: 0 } as const;
+  const hosts = numbers.map((number) => hostOf(number, numbers));
+  const members = hosts.map(({ id, name }) => ({ id, name, key: id.replaceAll(":", "f"), state: "member" }));
+  const host = { id: idOf(2), name: "office" };
   return {
-    map: { ...map, hosts, flows },
-    members: {
-      ...members,
-      members: members.members.map((one, at) => ({ ...one, name: names[at] ?? "old", by: one.by && "vps" })),
-    },
-    networks: [
-      ...networks,
-      { name: "shop", number: 1, subnet: "10.47.0.0/24", ipv6: false, hosts: ["vps", "office"], warnings: [] },
-    ],
-    routes: [
-      { network: "192.168.5.0/24", host: office, state: "active", twoWay: false, conflict: null, services: null },
-    ],
+    map: { self: idOf(0), time: Date.now(), hosts, flows: [...flows, flowOf([2, 1], [1, 0]), refused] },
+    members: { admin: true, members } as unknown as MembersView,
+    routes: [{ network: "192.168.5.0/24", host, state: "active", twoWay: false, conflict: null, services: null }],
   };
 }
 
-function hostOf(number: number): Pick<MapHostView, "name" | "behindNat" | "containers" | "paths"> {
+function hostOf(number: number, numbers: readonly number[]): MapHostView {
+  const isDown = number === 3;
   return {
-    name: names[number] ?? "",
-    behindNat: number > 0,
-    containers: (containers[number] ?? []).map(([name, address, network = "weave"]) => ({
-      id: name,
-      name,
-      addresses: [address],
-      networks: [network],
-      names: [`${name}.weave.internal`],
-      health: "ok",
-      bytesIn: null,
-      bytesOut: null,
-    })),
-    paths: pairs.filter(([a, b]) => a === number || b === number).map((pair) => pathOf(number, pair)),
+    id: idOf(number),
+    name: ["vps", "home", "office", "laptop"][number] ?? `worker-${number}`,
+    state: number === 0 ? "self" : isDown ? "away" : "reachable",
+    downSince: isDown ? Date.UTC(2020, 2, 1, 12) : null,
+    ephemeral: false,
+    underlay: `192.0.2.${number % 250}:6783`,
+    describedMs: 900,
+    version: "0.3.0",
+    containers: [0, 1, 2].map((at) => containerOf(number, at)),
+    paths: numbers.slice(0, 32).flatMap((other) => (other === number ? [] : pathOf(number, other))),
+    warnings: number === 1 ? [`container ${"4f".repeat(32)} of ${"x".repeat(70)} sends from 10.40.0.7`] : [],
+    address: null,
+    exposed: false,
+    behindNat: number === 1 || number === 2,
+    cutOff: [],
   };
 }
 
-function pathOf(from: number, [a, b, ms, bytes]: (typeof pairs)[number]): MapPathView {
+function containerOf(host: number, at: number): MapContainerView {
+  const name = host === 4 && at === 1 ? longName : (services[(3 * host + at) % services.length] ?? "");
+  return {
+    id: `${host}c${at}`.padStart(64, "a"),
+    name,
+    addresses: [`10.${32 + (host >> 8)}.${host & 255}.${at + 1}`],
+    networks: ["weave"],
+    names: [`${name}.weave.internal`],
+    health: host === 3 ? "unknown" : host === 1 && at === 2 ? "unhealthy" : "ok",
+    bytesIn: 10 ** (4 + ((host + at) % 5)),
+    bytesOut: 23_000,
+  };
+}
+
+function flowOf(...ends: readonly [from: [host: number, at: number], to: [host: number, at: number]]): MapFlowView {
+  const endOf = ([host, at]: [number, number]) => {
+    const { name, addresses } = containerOf(host, at);
+    return { name, address: addresses[0] ?? "", host: idOf(host) };
+  };
+  const bytes = { bytesOut: 180, bytesIn: 10 ** (4 + (ends[1][0] % 5)), lastMs: 2_000 };
+  const verdict = { verdict: "allowed", policies: ["shop/web"] } as const;
+  return { from: endOf(ends[0]), to: endOf(ends[1]), protocol: "tcp", port: 80, ...bytes, ...verdict };
+}
+
+function pathOf(from: number, to: number): MapPathView {
   const way =
-    a === 2
+    from * to === 2
       ? { path: "relay", via: idOf(0), why: "the direct path does not work, and the relay answers" }
       : { path: "sleeve", via: null, why: "the peer answers probes sent directly to it" };
-  return {
-    ...way,
-    to: idOf(from === a ? b : a),
-    rttMicros: 1_000 * ms,
-    loss: 0,
-    bytesInPerSecond: bytes,
-    bytesOutPerSecond: bytes,
-    encrypted: true,
-  };
+  const rates = { bytesInPerSecond: 0, bytesOutPerSecond: 0 };
+  return { ...way, ...rates, to: idOf(to), rttMicros: 7_000 * (from + to), loss: 0, encrypted: true };
+}
+
+function idOf(number: number): string {
+  return `02:00:00:00:${[number >> 8, number & 255].map((byte) => byte.toString(16).padStart(2, "0")).join(":")}`;
 }

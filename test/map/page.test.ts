@@ -1,77 +1,113 @@
 /** The map's page in a real browser, used as a person would: clicked, searched, by keyboard, on a phone, without its router. */
-import type { Browser } from "playwright-core";
+import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { openBrowser, type Visit, visit } from "./browser.ts";
-import { exampleMesh } from "./example-mesh.ts";
+import { openBrowser, type Visit, type VisitOptions, visit } from "./browser.ts";
+import { exampleMesh, longName } from "./example-mesh.ts";
 import { type ServedMesh, serveMesh } from "./served-mesh.ts";
 
 let browser: Browser;
 let served: ServedMesh;
+let size = 4;
 
 beforeAll(async () => {
   browser = await openBrowser();
-  served = serveMesh(() => exampleMesh([`container ${"4f".repeat(32)} of ${"x".repeat(70)} sends from 10.40.0.7`]));
+  served = serveMesh(() => exampleMesh(size));
 });
 afterAll(async () => {
   await browser?.close();
   served?.end();
 });
 
-async function looking(options: Parameters<typeof visit>[2], look: (visited: Visit) => Promise<void>): Promise<void> {
+async function looking(
+  options: VisitOptions & { hosts?: number },
+  look: (visited: Visit) => Promise<void>,
+): Promise<void> {
+  size = options.hosts ?? 4;
   const visited = await visit(browser, await served.link(), options);
-  await visited.page.getByRole("heading", { name: "4 hosts" }).waitFor();
+  await inGraph(visited.page, "vps this host").waitFor();
   await look(visited);
   expect(visited.faults).toEqual([]);
   await visited.page.context().close();
 }
 
-test("a host's page has its containers and the reason of every path", () =>
+const inGraph = (page: Page, name: string) => page.getByRole("main").getByRole("link", { name }).first();
+const panelOf = (page: Page) => page.getByRole("complementary");
+
+test("the first page has health, traffic, paths and a host that is down", () =>
   looking({}, async ({ page }) => {
-    await page.getByRole("link", { name: "office 2 containers" }).click();
-    const host = page.getByRole("complementary", { name: "Host" });
-    await host.getByText("10.36.0.2").waitFor();
-    await host.getByText("the direct path does not work").waitFor();
+    for (const row of [
+      "shop-database-1 unhealthy",
+      "proxy 33 kB",
+      "office via vps",
+      "home direct, 7 ms",
+      "down since 1 Mar",
+    ])
+      await inGraph(page, row).waitFor();
+    await panelOf(page).getByText("home: container 4f4f4f4f4f4f of").waitFor();
+  }));
+
+test("a click on a refused connection names the policy", () =>
+  looking({}, async ({ page }) => {
+    await inGraph(page, "photos to backup, refused").locator("circle").click({ force: true });
+    await panelOf(page).getByText("Refused by policy shop/db").waitFor();
     await page.keyboard.press("Escape");
-    await host.waitFor({ state: "detached" });
+    await panelOf(page).getByRole("link", { name: "proxy → shop-api-1" }).click();
+    await panelOf(page).getByText("Allowed by policy shop/web").waitFor();
   }));
 
-test("a box of the graph opens its host's page, and a line tells of both directions", () =>
+test("ids, and the reason of a path, appear on request", () =>
   looking({}, async ({ page }) => {
-    // The label lets the pointer through to its line.
-    await page.getByText("via vps").hover({ force: true });
-    expect(await page.getByRole("tooltip").textContent()).toMatch(/office → laptop.*laptop → office/);
-    await page.getByRole("link", { name: /^vps admin proxy/ }).click();
-    await page.getByRole("complementary", { name: "Host" }).getByText("this host").waitFor();
+    await inGraph(page, "office behind NAT").click();
+    const ids = page.getByText(/02:00|[\da-f]{13}/).filter({ visible: true });
+    await panelOf(page).getByText("via vps").click();
+    await panelOf(page).getByText("the direct path does not work").waitFor();
+    expect(await ids.count()).toBe(0);
+    await panelOf(page).getByText("Ids and keys").click();
+    expect(await ids.allTextContents()).toEqual(["02:00:00:00:00:02", "02f00f00f00f00f02"]);
   }));
 
-test("a warning with long words stays inside the sidebar", () =>
-  looking({}, async ({ page }) => {
-    const warning = page.getByText("home: container 4f4f4f4f4f4f of");
-    for (const part of [warning, page.getByRole("navigation", { name: "Hosts" })])
-      expect(await part.evaluate(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth)).toBe(0);
-  }));
-
-test("what is searched stays, in every view", () =>
+test("a search marks a container and those that it talks to", () =>
   looking({}, async ({ page }) => {
     await page.keyboard.press("/");
-    await page.keyboard.type("10.44.0.2");
-    await page.getByRole("heading", { name: "1 host" }).waitFor();
+    await page.keyboard.type("10.32.0.1");
+    const marked = () => page.locator("[data-marked=true] span").allTextContents();
+    await expect.poll(marked).toEqual(["proxy", "shop-api-1"]);
   }));
 
+/** For the page: the texts that leave their rows, and the cards that another card or a wire touches. */
+const flaws = `(() => {
+  const boxOf = (element) => element.getBoundingClientRect();
+  const cut = [...document.querySelectorAll(".card .row > *")].filter((text) => {
+    const [own, row] = [boxOf(text), boxOf(text.parentElement)];
+    return own.height > row.height || own.right > row.right || own.right > innerWidth || own.left < 0;
+  });
+  const drawing = document.querySelector(".drawing");
+  const [origin, zoom] = [boxOf(drawing), Number(drawing.style.zoom)];
+  const points = [...document.querySelectorAll(".stroke")].flatMap((wire) =>
+    Array.from({ length: 50 }, (_, at) => wire.getPointAtLength((wire.getTotalLength() * (at + 0.5)) / 50)),
+  ).map(({ x, y }) => ({ x: origin.x + x * zoom, y: origin.y + y * zoom }));
+  const cards = [...document.querySelectorAll(".card")];
+  const touched = cards.filter((card) => {
+    const { left, right, top, bottom } = boxOf(card);
+    const corners = cards.filter((other) => other !== card).map(boxOf).map(({ x, y }) => ({ x: x + 9, y }));
+    return [...points, ...corners].some(({ x, y }) => x > left + 1 && x < right - 1 && y > top && y < bottom);
+  });
+  return [...cut, ...touched].map((element) => element.textContent);
+})()`;
+
 test.each([
-  ["light", {}],
-  ["dark", { dark: true }],
-  ["on a phone", { isPhone: true, width: 390, height: 800 }],
-])("every view is accessible, %s", (_, options) =>
+  ["light", { hosts: 3 }],
+  ["dark", { hosts: 20, dark: true }],
+  ["on a phone", { hosts: 5, isPhone: true, width: 390, height: 800 }],
+])("the page is accessible, no name is cut and no wire crosses a host, %s", (_, options) =>
   looking(options, async ({ page, accessibility }) => {
-    for (const name of ["Graph"]) {
-      await page.getByRole("link", { name, exact: true }).press("Enter");
-      await page.getByRole("region", { name, exact: true }).waitFor();
-      expect(await accessibility(), name).toEqual([]);
-      expect(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), name).toBe(true);
-    }
-    await page.getByRole("link", { name: "home 3 containers" }).press("Enter");
-    expect(await accessibility(), "a host's page").toEqual([]);
+    if (options.hosts > 4) await page.getByRole("main").getByText(longName, { exact: true }).waitFor();
+    expect(await page.evaluate(flaws)).toEqual([]);
+    expect(await page.evaluate("document.documentElement.scrollWidth <= innerWidth")).toBe(true);
+    expect(await accessibility()).toEqual([]);
+    await inGraph(page, "home behind NAT").press("Enter");
+    await panelOf(page).getByRole("heading", { name: "home" }).waitFor();
+    expect(await accessibility(), "with a host's details").toEqual([]);
   }),
 );
 
@@ -80,7 +116,7 @@ test("a hidden page sends no requests", () =>
     // With a clock of ours a minute takes no time.
     await page.clock.install();
     await page.reload();
-    await page.getByRole("heading", { name: "4 hosts" }).waitFor();
+    await inGraph(page, "vps this host").waitFor();
     const hide = (hidden: boolean) =>
       page.evaluate(`Object.defineProperty(document, "hidden", { value: ${hidden}, configurable: true });
         document.dispatchEvent(new Event("visibilitychange"));`);

@@ -1,8 +1,8 @@
-/** Serves a generated mesh by the router's own server, so that the page cannot tell it from a real one. */
+/** Serves an example by the router's own server, so that the page cannot tell it from a real one. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { MapServer } from "../../router/map/map-server.ts";
-import type { MeshAnswers } from "./generated-mesh.ts";
+import type { MeshAnswers } from "./example-mesh.ts";
 
 export interface ServedMesh {
   link(): Promise<string>;
@@ -11,13 +11,11 @@ export interface ServedMesh {
 }
 
 export function serveMesh(answers: () => MeshAnswers): ServedMesh {
-  const { members, networks, routes } = answers();
+  const { members, routes } = answers();
   const handlers = {
     "GET /v1/map": () => answers().map,
     "GET /v1/members": () => members,
-    "GET /v1/networks": () => networks,
     "GET /v1/routes": () => ({ mode: null, routes, uses: [], exported: [] }),
-    "GET /v1/events": () => () => () => {},
   };
   const folder = mkdtempSync(`${tmpdir()}/weave-map-`);
   const options = { port: 0, self: "02:00:00:00:00:00", keyFile: `${folder}/map.key` };

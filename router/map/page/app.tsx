@@ -1,49 +1,55 @@
-/** The page's frame: the connection to the router, the views, the list of hosts and the selected host's page. */
-import type { ComponentType } from "preact";
+/** The page's frame: the search, the connection to the router, the graph with its legend, and the side panel. */
 import { useEffect, useRef } from "preact/hooks";
-import { formatTime } from "./format.ts";
+import { Panel } from "./details.tsx";
+import { count, formatTime } from "./format.ts";
 import { Graph } from "./graph.tsx";
-import { HostPage } from "./host-page.tsx";
-import { Hosts } from "./hosts.tsx";
 import { mesh, standing } from "./live.ts";
-import { type Mesh, titleOf } from "./mesh.ts";
-import { addressOf, open, search, type View, view, views } from "./place.ts";
-import { theme, themes } from "./theme.ts";
-
-const pages: Readonly<Record<View, readonly [string, ComponentType<{ readonly mesh: Mesh }>]>> = {
-  graph: ["Graph", Graph],
-};
+import type { Mesh } from "./mesh.ts";
+import { isDown, tones, toneTexts } from "./paths.ts";
+import { linkTo, search } from "./place.ts";
 
 export function App() {
-  const [, Page] = pages[view.value];
-  const self = mesh.value && titleOf(mesh.value.hosts, mesh.value.view.self);
+  const self = mesh.value?.cards[0]?.name;
   useEffect(() => {
     // Several hosts' maps may be open at once.
     if (self !== undefined) document.title = `${self} – weave map`;
   }, [self]);
   return (
     <>
-      <header class="bar">
-        <h1>
-          weave <span>{self}</span>
-        </h1>
-        <nav aria-label="Views">
-          {views.map((name) => (
-            <a key={name} href={addressOf({ view: name })} aria-current={view.value === name ? "page" : undefined}>
-              {pages[name][0]}
-            </a>
-          ))}
-        </nav>
+      <header>
+        <h1>weave</h1>
+        {mesh.value && <Totals mesh={mesh.value} />}
+        {mesh.value && <Legend mesh={mesh.value} />}
         <Search />
-        <ThemeChoice />
       </header>
       <Notice />
-      <div class="body" data-away={standing.value.kind === "away" ? "" : undefined}>
-        <Hosts />
-        <main>{mesh.value === undefined ? <p class="empty">Asking the router…</p> : <Page mesh={mesh.value} />}</main>
-        <HostPage />
-      </div>
+      {mesh.value && <Graph mesh={mesh.value} />}
+      {mesh.value && <Panel mesh={mesh.value} />}
     </>
+  );
+}
+
+function Totals({ mesh: { view } }: { readonly mesh: Mesh }) {
+  const down = view.hosts.filter(isDown).length;
+  const containers = view.hosts.flatMap((host) => host.containers).length;
+  return (
+    <p>{`${count(view.hosts.length, "host")}${down > 0 ? ` (${down} down)` : ""}, ${count(containers, "container")}`}</p>
+  );
+}
+
+/** Explains the wires that the graph has now. */
+function Legend({ mesh: { links } }: { readonly mesh: Mesh }) {
+  const texts = { ...toneTexts, idle: "local or inactive", refused: "refused" };
+  return (
+    <ul aria-label="Legend">
+      {[...tones.toReversed(), "refused" as const]
+        .filter((tone) => links.some((link) => link.tone === tone))
+        .map((tone) => (
+          <li key={tone} class={`row path ${tone}`}>
+            {texts[tone]}
+          </li>
+        ))}
+    </ul>
   );
 }
 
@@ -51,7 +57,7 @@ export function App() {
 function Notice() {
   const { value } = standing;
   return (
-    <div role="status" class={`notice ${value.kind}`}>
+    <div role="status" class="notice">
       {value.kind === "away" && (
         <p>
           The router does not answer since {formatTime(value.since)}; what you see is from before. This page tries again
@@ -68,13 +74,13 @@ function Notice() {
   );
 }
 
-/** `/` leads here from anywhere; Escape closes the open host's page. */
+/** `/` leads here from anywhere; Escape ends the selection. */
 function Search() {
   const field = useRef<HTMLInputElement>(null);
   useEffect(() => {
     const obey = (event: KeyboardEvent) => {
       if (event.target instanceof HTMLInputElement) return;
-      if (event.key === "Escape") open(undefined);
+      if (event.key === "Escape") location.hash = linkTo("");
       if (event.key !== "/") return;
       event.preventDefault();
       field.current?.focus();
@@ -93,23 +99,5 @@ function Search() {
         search.value = currentTarget.value;
       }}
     />
-  );
-}
-
-function ThemeChoice() {
-  return (
-    <select
-      aria-label="Theme"
-      value={theme.value}
-      onChange={({ currentTarget }) => {
-        theme.value = themes.find((one) => one === currentTarget.value) ?? "system";
-      }}
-    >
-      {themes.map((one) => (
-        <option key={one} value={one}>
-          Theme: {one}
-        </option>
-      ))}
-    </select>
   );
 }

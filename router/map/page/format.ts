@@ -1,29 +1,32 @@
-/** Formats figures for display: short, with their unit, and a dash if unknown. */
-
-const unknown = "–";
+/** Formats figures for display: short, with their unit. */
+import type { MapFlowView } from "../../../api/mesh-map.ts";
 
 /** `0.3 ms`, `12 ms`, `1.2 s`. */
-export function formatMicros(micros: number | null): string {
-  if (micros === null) return unknown;
+export function formatMicros(micros: number): string {
   return micros < 1_000_000 ? `${significant(micros / 1_000)} ms` : `${significant(micros / 1_000_000)} s`;
 }
 
 /** Formats a share from 0 to 1: `0 %`, `0.4 %`, `12 %`. */
-export function formatShare(share: number | null): string {
-  return share === null ? unknown : `${significant(share * 100)} %`;
+export function formatShare(share: number): string {
+  return `${significant(share * 100)} %`;
 }
 
 const prefixes = ["", "k", "M", "G", "T", "P"];
 
 /** `0 B`, `1.2 kB`, `340 MB`: powers of a thousand. */
-export function formatBytes(bytes: number | null): string {
-  if (bytes === null) return unknown;
+export function formatBytes(bytes: number): string {
   const power = Math.min(prefixes.length - 1, Math.max(0, Math.floor(Math.log10(Math.max(1, bytes)) / 3)));
   return `${significant(bytes / 1_000 ** power)} ${prefixes[power]}B`;
 }
 
-export function formatRate(bytesPerSecond: number | null): string {
-  return bytesPerSecond === null ? unknown : `${formatBytes(bytesPerSecond)}/s`;
+/** `tcp/80`, `icmp`. */
+export function formatPort({ protocol, port }: MapFlowView): string {
+  return port === null ? protocol : `${protocol}/${port}`;
+}
+
+/** Cuts ids and keys to the 12 digits that Docker shows. */
+export function withShortIds(text: string): string {
+  return text.replace(/\b([0-9a-f]{12})[0-9a-f]{52}\b/g, "$1");
 }
 
 /** `5 s`, `3 min`, `2 h`, `4 d`. */
@@ -34,9 +37,11 @@ export function formatAge(ms: number): string {
   return seconds < 129_600 ? `${Math.round(seconds / 3_600)} h` : `${Math.round(seconds / 86_400)} d`;
 }
 
-/** `14:03:22`, of the browser's clock and zone. */
+/** `14:03` today, else `3 Jan, 14:03`, in the browser's zone. */
 export function formatTime(ms: number): string {
-  return new Date(ms).toLocaleTimeString("en-GB");
+  const isToday = new Date(ms).toDateString() === new Date().toDateString();
+  const day = isToday ? {} : ({ day: "numeric", month: "short" } as const);
+  return new Date(ms).toLocaleString("en-GB", { ...day, hour: "2-digit", minute: "2-digit" });
 }
 
 /** `1 host`, `3 hosts`. */

@@ -1,195 +1,93 @@
-/** The mesh as a graph: a card for each host, or a dot in a large mesh, and a line for each pair. */
-import { type Signal, useSignal } from "@preact/signals";
-import { useMemo } from "preact/hooks";
-import type { MapHostView } from "../../../api/mesh-map.ts";
-import { cardSize, HostCard } from "./host-card.tsx";
-import { along, type Box, byForces, inRing, type Layout, type Size } from "./layout.ts";
-import { Legend } from "./legend.tsx";
-import { mesh as liveMesh } from "./live.ts";
-import { isAbout, isHealthy, labelOf, type Mesh, type Pair, toneOfPath } from "./mesh.ts";
-import { PairText } from "./pair-text.tsx";
-import { open, search, selected } from "./place.ts";
+/** The drawing: a card for each host, and a wire for each link between two services. */
+import { useEffect, useMemo } from "preact/hooks";
+import { type Face, facesOf, HostCard } from "./host-card.tsx";
+import { type Box, gridFor, orderFor, place, type Route, routesOf, type Size, type Wire } from "./layout.ts";
+import { isAbout, type Link, type Mesh, type Service, touches } from "./mesh.ts";
+import { linkTo, search, selected } from "./place.ts";
 import { useRoom } from "./room.ts";
 
-/** Hosts of a larger mesh are dots. */
-const cardsMax = 12;
-/** With more pairs, healthy ones have no label. */
-const labelsMax = 10;
-/** With more pairs, healthy ones without traffic have no line. */
-const linesMax = 200;
-const scaleMax = 1.2;
-const zoomStep = 1.5;
-
-/** The line under the pointer, and the pointer's place in the window. */
-interface Pointed {
-  readonly pair: string;
-  readonly x: number;
-  readonly y: number;
-}
+/** A link without a packet for this long is pale. */
+const recentMs = 300_000;
 
 export function Graph({ mesh }: { readonly mesh: Mesh }) {
   const { frame, room } = useRoom();
-  const pointed = useSignal<Pointed | undefined>(undefined);
-  const zoom = useSignal(0);
   return (
-    <section class="graph" aria-label="Graph">
-      <div ref={frame} class="board">
-        {room.value && <Drawing mesh={mesh} room={room.value} zoom={zoomStep ** zoom.value} pointed={pointed} />}
-      </div>
-      <Tip pointed={pointed} />
-      <Legend>
-        <button type="button" aria-label="Zoom out" disabled={zoom.value === 0} onClick={() => zoom.value--}>
-          −
-        </button>
-        <button type="button" aria-label="Zoom in" disabled={zoom.value === 6} onClick={() => zoom.value++}>
-          +
-        </button>
-      </Legend>
-    </section>
+    <main ref={frame} aria-label="Graph">
+      {room.value && <Drawing mesh={mesh} room={room.value} />}
+    </main>
   );
 }
 
-interface DrawingProps {
-  readonly mesh: Mesh;
-  readonly room: Size;
-  /** 1: the whole mesh is visible. */
-  readonly zoom: number;
-  readonly pointed: Signal<Pointed | undefined>;
-}
+function Drawing({ mesh: { cards, links }, room }: { readonly mesh: Mesh; readonly room: Size }) {
+  const found = search.value
+    ? cards.flatMap(({ services }) => services).filter((one) => isAbout(one, search.value))
+    : [];
+  const focus = search.value ? found.map(({ id }) => id) : selected.value ? [selected.value] : [];
+  const lit = links.filter((link) => focus.some((id) => touches(link, id)));
+  const marked = new Set([...focus, ...lit.flatMap(({ from, to }) => [from.id, to.id])]);
 
-function Drawing({ mesh, room, zoom, pointed }: DrawingProps) {
-  const hosts = [...mesh.hosts.values()];
-  const pairs = drawnPairs(mesh);
-  const hasCards = hosts.length <= cardsMax;
-  // Dots keep their places until hosts come or go.
-  const dots = useMemo(() => (hasCards ? undefined : dotsOf(hosts, pairs)), [[...mesh.hosts.keys()].join()]);
-  const { width, height, boxes } =
-    dots ??
-    inRing(
-      hosts.map((host) => cardSize(host, mesh)),
-      room,
-    );
-  const scale = zoom * Math.min(scaleMax, room.width / width, room.height / height);
-  const boxOf = (host: MapHostView) => boxes[hosts.indexOf(host)] as Box;
-  const found = new Set(hosts.filter((host) => isAbout(host, search.value)));
-  const isLit = ({ a, b }: Pair) => [a, b].some((host) => found.has(host) && (selected.value ?? host.id) === host.id);
-  const labelled = pairs.filter(
-    (pair) => hasCards && isLit(pair) && (pairs.length <= labelsMax || !isHealthy(pair.tone)),
+  const wanted = new Set([...found, ...links.flatMap(({ from, to }) => [from, to])]);
+  const { width, faces } = facesOf(cards, (service) => wanted.has(service));
+  const sizes = { width, heights: faces.map(({ height }) => height) };
+  // Other wires keep clear of the arrow of those that reach a service.
+  const reached = new Set(links.filter(({ tone }) => tone !== "refused").map(({ to }) => to));
+  const wires = links.map(
+    ({ from, to, tone }): Wire => [
+      endAt(faces, from, reached.has(from) ? -7 : 0),
+      endAt(faces, to, reached.has(to) && tone === "refused" ? 8 : 0),
+    ],
   );
+  const grid = gridFor(sizes, room);
+  // Cards keep their places until hosts come or go, or other hosts begin to talk.
+  const talking = [...new Set(wires.map(([from, to]) => `${from.card}-${to.card}`))].sort().join();
+  const order = useMemo(() => orderFor(sizes, wires, grid), [cards.length, grid.columns, talking]);
+  const { boxes, height } = place(sizes, order, grid);
+  const routes = routesOf(boxes, wires);
+  useEffect(() => {
+    if (selected.value) document.querySelector("[data-marked=true]")?.scrollIntoView({ block: "nearest" });
+  }, [selected.value]);
+
   return (
-    <div class="extent" style={{ width: `${width * scale}px`, height: `${height * scale}px` }}>
-      <div class="drawing" style={{ transform: `scale(${scale})` }}>
-        <svg width={width} height={height} aria-hidden="true">
-          {pairs.map((pair) => (
-            <Line
-              key={pair.id}
-              pair={pair}
-              ends={[boxOf(pair.a), boxOf(pair.b)]}
-              isFaded={!isLit(pair)}
-              pointed={pointed}
-            />
+    <div class="drawing" style={{ zoom: `${grid.scale}`, height: `${Math.floor(height)}px` }}>
+      <svg aria-label="Connections">
+        {links
+          .map((link, at) => ({ link, route: routes[at] as Route, isFaded: focus.length > 0 && !lit.includes(link) }))
+          // Later ones are on top.
+          .toSorted((one, other) => Number(one.link.tone === "refused") - Number(other.link.tone === "refused"))
+          .map((props) => (
+            <Line key={props.link.id} {...props} />
           ))}
-          {!hasCards &&
-            hosts.map((host) => <Dot key={host.id} host={host} box={boxOf(host)} isFaded={!found.has(host)} />)}
-        </svg>
-        {labelled.map((pair) => (
-          <Label key={pair.id} pair={pair} mesh={mesh} boxes={boxes} />
-        ))}
-        {hasCards &&
-          hosts.map((host) => (
-            <HostCard key={host.id} host={host} mesh={mesh} box={boxOf(host)} isFaded={!found.has(host)} />
-          ))}
-      </div>
+      </svg>
+      {faces.map((face, at) => (
+        <HostCard key={face.card.id} face={face} box={boxes[at] as Box} marked={marked} />
+      ))}
     </div>
   );
 }
 
-function drawnPairs({ pairs }: Mesh): readonly Pair[] {
-  return [...pairs.values()]
-    .filter(({ a, b }) => a.state !== "away" && b.state !== "away")
-    .filter(({ tone, bytesPerSecond }) => pairs.size <= linesMax || !isHealthy(tone) || (bytesPerSecond ?? 0) > 0);
+function endAt(faces: readonly Face[], service: Service, offset: number): Wire[number] {
+  const card = faces.findIndex((face) => face.card === service.card);
+  const { y = 0, height = 0 } = faces[card]?.rows.find(({ id }) => id === service.id) ?? {};
+  return { card, y: y + height / 2 + 1 + offset };
 }
 
-function dotsOf(hosts: readonly MapHostView[], pairs: readonly Pair[]): Layout {
-  return byForces(
-    hosts.length,
-    pairs.map(({ a, b }) => [hosts.indexOf(a), hosts.indexOf(b)]),
-  );
-}
-
-interface LineProps extends Pick<DrawingProps, "pointed"> {
-  readonly pair: Pair;
-  readonly ends: readonly [Box, Box];
-  readonly isFaded: boolean;
-}
-
-function Line({ pair, ends: [from, to], isFaded, pointed }: LineProps) {
-  const path = `M${from.x} ${from.y}L${to.x} ${to.y}`;
-  // By the traffic's order of magnitude, from a kilobyte a second on.
-  const width = 1.5 + Math.min(4, Math.max(0, Math.round(Math.log10(pair.bytesPerSecond || 1) - 3) / 2));
+function Line({ link, route, isFaded }: { readonly link: Link; readonly route: Route; readonly isFaded: boolean }) {
+  const { id, from, to, tone, bytes, flows } = link;
+  const isOld = flows.every(({ lastMs }) => lastMs > recentMs);
+  // By the order of magnitude, from 10 kB to 10 GB.
+  const width = 1.4 + Math.min(6, Math.max(0, Math.log10(bytes) - 4)) / 3;
   return (
-    <g
-      data-faded={isFaded}
-      onPointerEnter={({ clientX: x, clientY: y }) => {
-        pointed.value = { pair: pair.id, x, y };
-      }}
-      onPointerLeave={() => {
-        pointed.value = undefined;
-      }}
-    >
-      <path d={path} class={`stroke ${pair.tone}`} stroke-width={width} />
-      <path d={path} stroke-width="16" pointer-events="stroke" />
-    </g>
-  );
-}
-
-function Label({ pair, mesh, boxes }: { readonly pair: Pair; readonly mesh: Mesh; readonly boxes: readonly Box[] }) {
-  const path = [pair.there, pair.back].find((one) => one && toneOfPath(one) === pair.tone);
-  if (path === undefined || pair.tone === "idle") return null;
-  const places = [pair.a, pair.b].map(({ id }) => [...mesh.hosts.keys()].indexOf(id));
-  const [first, second] = [Math.min(...places), Math.max(...places)];
-  // The lines between opposite hosts cross in the middle.
-  const isOpposite = boxes.length > 2 && 2 * (second - first) === boxes.length;
-  const { x, y } = along(boxes[first] as Box, boxes[second] as Box, isOpposite ? 0.22 : 0.5);
-  return (
-    <span class={`label ${pair.tone}`} style={{ left: `${x}px`, top: `${y}px` }}>
-      {labelOf(path, mesh)}
-    </span>
-  );
-}
-
-/** With a keyboard, the list of hosts opens the same page. */
-function Dot({
-  host,
-  box: { x, y },
-  isFaded,
-}: {
-  readonly host: MapHostView;
-  readonly box: Box;
-  readonly isFaded: boolean;
-}) {
-  return (
-    <g class={`spot ${host.state}`} data-faded={isFaded} onPointerUp={() => open(host.id)}>
-      <circle cx={x} cy={y} r="7" />
-      <text x={x} y={y + 20}>
-        {host.name}
-      </text>
-    </g>
-  );
-}
-
-/** Beside the pointer, and inside the window. */
-function Tip({ pointed }: Pick<DrawingProps, "pointed">) {
-  const { pair: id = "", x = 0, y = 0 } = pointed.value ?? {};
-  const pair = liveMesh.value?.pairs.get(id);
-  if (pair === undefined) return null;
-  const place = {
-    ...(x < innerWidth / 2 ? { left: `${x + 14}px` } : { right: `${innerWidth - x + 14}px` }),
-    ...(y < innerHeight / 2 ? { top: `${y + 14}px` } : { bottom: `${innerHeight - y + 14}px` }),
-  };
-  return (
-    <div class="tip" role="tooltip" style={place}>
-      <PairText pair={pair} />
-    </div>
+    <a href={linkTo(id)} class={`wire ${tone}`} data-faded={isFaded} data-old={isOld}>
+      <title>{`${from.name} to ${to.name}${tone === "refused" ? ", refused" : ""}`}</title>
+      <path d={route.path} class="reach" />
+      <path d={route.path} class="stroke" stroke-width={width} />
+      <path d={route.arrow} class="arrow" />
+      {tone === "refused" && (
+        <g transform={`translate(${route.mark.x} ${route.mark.y})`}>
+          <circle r="8" />
+          <path d="M-3-3L3 3M-3 3L3-3" class="cross" />
+        </g>
+      )}
+    </a>
   );
 }

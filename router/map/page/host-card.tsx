@@ -1,76 +1,146 @@
-/** A host in the graph of a small mesh: its roles, its containers with their separate networks, and its routes. */
-import { hostLabel } from "../../../api/host-label.ts";
-import type { MapContainerView, MapHostView } from "../../../api/mesh-map.ts";
-import type { Box, Size } from "./layout.ts";
-import { containerTitle, type Mesh, routesOf } from "./mesh.ts";
-import { addressOf } from "./place.ts";
-import { HostTags, NetworkTags } from "./tags.tsx";
+/** A card of the graph: a host with its services, and below them its routes and its paths to the other hosts. */
+import { count, formatBytes, formatTime } from "./format.ts";
+import type { Box } from "./layout.ts";
+import { type Card, faultOf, type Service } from "./mesh.ts";
+import { isDown, type Path, toneTexts } from "./paths.ts";
+import { linkTo } from "./place.ts";
 
-const containersMax = 5;
-const routesMax = 2;
+const defaultNetwork = "weave";
+/** Services without a link or a fault are listed up to this number of rows. */
+const quietRowsMax = 8;
+/** With more paths, those of one kind share a row. */
+const pathsMax = 3;
 /** Pixels, as in `style.css`. */
-const [width, frameHeight, rowHeight, routeHeight] = [232, 52, 22, 28];
+const [lineHeight, rowPadding, titlePadding, listPadding] = [16, 6, 18, 4];
+/** A row that needs more than `most` wraps, in cards of at least the width `wrapped`. */
+const widths = { least: 200, wrapped: 230, most: 290 };
 
-export function cardSize(host: MapHostView, mesh: Mesh): Size {
-  const rows = Math.min(containersMax, host.containers.length) + (remarkOn(host) === undefined ? 0 : 1);
-  const routes = Math.min(routesMax, routesOf(mesh, host).length);
-  return { width, height: frameHeight + rows * rowHeight + routes * routeHeight };
+interface Row {
+  /** The address of its details. */
+  readonly id: string;
+  readonly name: string;
+  readonly tag?: string;
+  readonly remark: string;
+  /** Classes of `style.css`. */
+  readonly kind: string;
+}
+
+/** A card's rows with their places, which the layout needs before they are drawn. */
+export interface Face {
+  readonly card: Card;
+  readonly rows: readonly (Row & { readonly y: number; readonly height: number })[];
+  readonly height: number;
+}
+
+/** `isWanted`: this service is listed even on a crowded host. All faces have one width. */
+export function facesOf(cards: readonly Card[], isWanted: (service: Service) => boolean) {
+  const all = cards.map((card) => ({ card, rows: [titleOf(card), ...listOf(card, isWanted), ...footOf(card)] }));
+  const needed = all.flatMap(({ rows }) => rows.map((row) => measure(row).whole));
+  const width = Math.max(widths.least, ...needed.map((one) => (one > widths.most ? widths.wrapped : one)));
+  const faces = all.map(({ card, rows }): Face => {
+    let y = 0;
+    const placed = rows.map((row, at) => {
+      const { name, whole } = measure(row);
+      // A line ends up to one letter early.
+      const lines = whole <= width ? 1 : Math.ceil(name / Math.max(40, width - (whole - name) - 12));
+      const height = lines * lineHeight + (at === 0 ? titlePadding : rowPadding);
+      const top = y + (at === 1 || isFirstOfFoot(rows, at) ? listPadding : 0);
+      y = top + height;
+      return { ...row, y: top, height };
+    });
+    return { card, rows: placed, height: y + listPadding + 2 };
+  });
+  return { width, faces };
+}
+
+function isFirstOfFoot(rows: readonly Row[], at: number): boolean {
+  return at === rows.findIndex(({ kind }) => kind.startsWith("foot"));
+}
+
+/** Returns a function that measures a text. Each font has its own canvas, because changing a font is slow. */
+function rulerFor(font: string): (text: string) => number {
+  const context = new OffscreenCanvas(1, 1).getContext("2d") as OffscreenCanvasRenderingContext2D;
+  context.font = `${font} Inter, system-ui, sans-serif`;
+  return (text) => Math.ceil(context.measureText(text).width);
+}
+
+const [inTitle, inName, inRemark] = [rulerFor("600 14px"), rulerFor("13px"), rulerFor("12px")];
+
+/** The widths of the name, and of a card in which the row needs one line. */
+function measure({ name, tag, remark, kind }: Row): { readonly name: number; readonly whole: number } {
+  const own = kind === "title" ? inTitle(name) : inName(name);
+  // The traffic changes, and the layout must not.
+  const beside = inRemark(kind === "service" ? "000 MB" : remark) + (tag ? inRemark(tag) + 19 : 0);
+  return { name: own, whole: own + beside + 52 };
+}
+
+function titleOf({ id, name, host }: Card): Row {
+  if (host === undefined) return { id, name, remark: "", kind: "title" };
+  const remark = host.state === "self" ? "this host" : host.behindNat ? "behind NAT" : "";
+  return { id, name, remark, kind: "title" };
+}
+
+function listOf({ id, services }: Card, isWanted: (service: Service) => boolean): readonly Row[] {
+  const wanted = services.filter((service) => isWanted(service) || faultOf(service) !== undefined);
+  const quiet = services.filter((service) => !wanted.includes(service));
+  const hidden = quiet.slice(Math.max(0, quietRowsMax - wanted.length));
+  const rows = services.filter((service) => !hidden.includes(service)).map(rowOf);
+  if (hidden.length > 0) return [...rows, { id, name: `and ${hidden.length} more`, remark: "", kind: "quiet" }];
+  return rows.length > 0 ? rows : [{ id, name: "no containers", remark: "", kind: "quiet" }];
+}
+
+export function rowOf(service: Service): Row {
+  const { id, name, container, hasEnded } = service;
+  const row = { id, name, tag: container?.networks.filter((one) => one !== defaultNetwork).join(", ") ?? "" };
+  const fault = faultOf(service);
+  if (fault !== undefined) return { ...row, remark: fault, kind: "service sick" };
+  if (container?.health !== "ok") return { ...row, remark: hasEnded ? "ended" : "", kind: "service absent" };
+  const { bytesIn, bytesOut } = container;
+  return { ...row, remark: bytesIn === null ? "" : formatBytes(bytesIn + (bytesOut ?? 0)), kind: "service" };
+}
+
+function footOf({ id, host, paths, routes }: Card): readonly Row[] {
+  const row = (name: string, remark: string, kind: string) => ({ id, name, remark, kind: `foot ${kind}` });
+  if (host?.downSince) return [row(`down since ${formatTime(host.downSince)}`, "", host.ephemeral ? "" : "alarm")];
+  const groups = Map.groupBy(paths, ({ tone, peer }) => (paths.length > pathsMax ? tone : peer));
+  return [
+    ...routes.map(({ network, state }) => row(network, state === "active" ? "route" : state, "")),
+    ...Array.from(groups.values(), (some) => {
+      const { peer, tone, text } = some[0] as Path;
+      return some.length === 1
+        ? row(peer.name, text, `path ${tone}`)
+        : row(count(some.length, "host"), toneTexts[tone], `path ${tone}`);
+    }),
+  ];
 }
 
 interface Props {
-  readonly host: MapHostView;
-  readonly mesh: Mesh;
+  readonly face: Face;
   readonly box: Box;
-  readonly isFaded: boolean;
+  /** The ids of the rows that the selection or the search concerns. */
+  readonly marked: ReadonlySet<string>;
 }
 
-export function HostCard({ host, mesh, box, isFaded }: Props) {
-  const remark = remarkOn(host);
+export function HostCard({ face: { card, rows }, box: { x, y, width, height }, marked }: Props) {
+  const state = card.host === undefined ? "outside" : isDown(card.host) ? "down" : "";
   return (
-    <a
-      class={`card ${host.state}`}
-      data-faded={isFaded}
-      href={addressOf({ host: host.id })}
-      style={{ left: `${box.x}px`, top: `${box.y}px`, width: `${box.width}px`, height: `${box.height}px` }}
-    >
-      <div class="title">
-        <span class={`dot ${host.state}`} />
-        <b>{hostLabel(host)}</b>
-        <HostTags host={host} mesh={mesh} />
-      </div>
-      <ul>
-        {host.containers.slice(0, containersMax).map((container) => (
-          <Container key={container.id} container={container} mesh={mesh} />
-        ))}
-        {remark && (
-          <li>
-            <small>{remark}</small>
-          </li>
-        )}
-      </ul>
-      {routesOf(mesh, host)
-        .slice(0, routesMax)
-        .map(({ network, state }) => (
-          <div key={network} class="route">
-            <small>{state === "active" ? "route to" : `route, ${state}`}</small> <code>{network}</code>
-          </div>
-        ))}
-    </a>
+    <div class={`card ${state}`} style={inPixels({ left: x, top: y, width, height })}>
+      {rows.map(({ id, name, tag, remark, kind, y, height }, at) => (
+        <a
+          key={y}
+          href={linkTo(id)}
+          class={`row ${kind}`}
+          style={inPixels({ top: y, height })}
+          data-marked={marked.has(id) && (at === 0 || id !== card.id)}
+          tabIndex={at > 0 && id === card.id ? -1 : 0}
+        >
+          <span>{name}</span> {tag && <i>{tag}</i>} <small>{remark}</small>
+        </a>
+      ))}
+    </div>
   );
 }
 
-function Container({ container, mesh }: { readonly container: MapContainerView; readonly mesh: Mesh }) {
-  return (
-    <li>
-      <span>{containerTitle(container)}</span>
-      <NetworkTags names={container.networks} mesh={mesh} />
-      <code>{container.addresses[0]}</code>
-    </li>
-  );
-}
-
-function remarkOn({ containers }: MapHostView): string | undefined {
-  const hidden = containers.length - containersMax;
-  if (hidden > 0) return `and ${hidden} more`;
-  return containers.length > 0 ? undefined : "no containers";
+function inPixels(lengths: Readonly<Record<string, number>>): Record<string, string> {
+  return Object.fromEntries(Object.entries(lengths).map(([name, value]) => [name, `${value}px`]));
 }

@@ -1,100 +1,196 @@
 /**
- * Positions of the hosts in the graph, in pixels. Cards form a ring that fills the window. The dots of a large mesh use
- * a force layout that puts communicating hosts close together. Deterministic. Pure.
+ * Positions in the graph, in pixels. Cards stand in columns. A wire bends between two columns, and crosses a column
+ * between two cards, so it never covers a text. Deterministic. Pure.
  */
-import { forceCollide, forceLink, forceManyBody, forceSimulation, forceX, forceY } from "d3-force";
 
 export interface Size {
   readonly width: number;
   readonly height: number;
 }
 
-/** `x` and `y` are its centre. */
-export interface Box extends Size {
+export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
-export interface Layout extends Size {
-  /** In the order of the hosts. */
-  readonly boxes: readonly Box[];
+/** `x` and `y` are its top left corner. */
+export interface Box extends Size, Point {
+  readonly column: number;
 }
 
-const margin = 20;
-/** Between two cards: room for a line's label. */
-const gap: Size = { width: 84, height: 56 };
-/** In a larger window the cards would be too far apart to read together. */
-const roomMax: Size = { width: 900, height: 680 };
-const dotRoom: Size = { width: 56, height: 40 };
+/** The index of a card, and the distance from its top. */
+interface End {
+  readonly card: number;
+  readonly y: number;
+}
 
-/** The layout is larger than `room` if the cards need that. */
-export function inRing(cards: readonly Size[], room: Size): Layout {
-  const shrink = Math.min(1, Math.max(roomMax.width / room.width, roomMax.height / room.height));
-  for (let growth = shrink; ; growth *= 1.03) {
-    const size = { width: room.width * growth, height: room.height * growth };
-    const boxes = around(cards, size);
-    const fits = cards.every(
-      ({ width, height }) => width + 2 * margin <= size.width && height + 2 * margin <= size.height,
-    );
-    if (fits && boxes.every((one, at) => boxes.slice(at + 1).every((other) => areApart(one, other))))
-      return { ...size, boxes };
+export type Wire = readonly [from: End, to: End];
+
+export interface Cards {
+  readonly width: number;
+  readonly heights: readonly number[];
+}
+
+export interface Grid extends Size {
+  readonly columns: number;
+  /** The factor by which the drawing fills the room. */
+  readonly scale: number;
+}
+
+/** The least and the most room between two cards. */
+const gap = { across: [68, 190], down: [26, 64] } as const;
+/** It has room for the wires within an outer column. */
+const margin: Size = { width: 40, height: 22 };
+/** Smaller text is hard to read, so a larger mesh scrolls. */
+const scales = [0.8, 1.5] as const;
+/** The search for an order takes O(cards² × wires). */
+const orderedMax = 40;
+
+function clamp(value: number, [least, most]: readonly [number, number]): number {
+  return Math.min(most, Math.max(least, value));
+}
+
+/** The number of columns with which the cards are largest in the room. */
+export function gridFor({ width, heights }: Cards, room: Size): Grid {
+  const fitOf = (columns: number, across: number) =>
+    room.width / (2 * margin.width + columns * (width + across) - across);
+  const fits = heights.map((_, at) => {
+    const [columns, across] = [at + 1, fitOf(at + 1, gap.across[0])];
+    return { columns, across, scale: Math.min(across, room.height / heightOf(heights, columns)) };
+  });
+  const best = fits
+    .filter(({ columns, across }) => columns === 1 || across >= scales[0])
+    .reduce((one, other) => (other.scale > one.scale ? other : one));
+  // Room for the wires comes before larger text.
+  const roomy = Math.max(1, fitOf(best.columns, 2 * gap.across[0]));
+  const scale = Math.min(best.across, roomy, best.scale < scales[0] ? 1 : clamp(best.scale, scales));
+  return { columns: best.columns, scale, width: room.width / scale, height: room.height / scale };
+}
+
+/** Deals the cards from the right, so that the first column has the fewest. */
+function dealt<Item>(items: readonly Item[], columns: number): readonly (readonly Item[])[] {
+  return Array.from({ length: columns }, (_, column) =>
+    items.filter((_, at) => columns - 1 - (at % columns) === column),
+  );
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((one, other) => one + other, 0);
+}
+
+function heightOf(heights: readonly number[], columns: number): number {
+  const stacks = dealt(heights, columns).map((stack) => sum(stack) + (stack.length - 1) * gap.down[0]);
+  return 2 * margin.height + Math.max(...stacks);
+}
+
+/** `order`: the indices of the cards. The boxes are in the order of the cards. The height may exceed that of the grid. */
+export function place({ width, heights }: Cards, order: readonly number[], grid: Grid) {
+  const { columns } = grid;
+  const heightsIn = (cards: readonly number[]) => cards.map((card) => heights[card] ?? 0);
+  const height = Math.max(grid.height, heightOf(heightsIn(order), columns));
+  const across = clamp((grid.width - 2 * margin.width - columns * width) / Math.max(1, columns - 1), gap.across);
+  const left = (grid.width - columns * (width + across) + across) / 2;
+  const boxes: Box[] = [];
+  for (const [column, stack] of dealt(order, columns).entries()) {
+    const free = height - sum(heightsIn(stack));
+    const down = clamp((free - 2 * margin.height) / Math.max(1, stack.length - 1), gap.down);
+    let y = (free - down * (stack.length - 1)) / 2;
+    for (const card of stack) {
+      boxes[card] = { column, x: left + column * (width + across), y, width, height: heights[card] ?? 0 };
+      y += (heights[card] ?? 0) + down;
+    }
   }
+  return { boxes, height };
 }
 
-function around(cards: readonly Size[], size: Size): readonly Box[] {
-  // An even number of cards has two at the top, which saves a row.
-  const angles = cards.map((_, at) => (Math.PI * (2 * at - (cards.length % 2 === 0 ? 1 : 0))) / cards.length);
-  const xs = spread(angles.map(Math.sin), size.width, Math.max(...cards.map(({ width }) => width)));
-  const ys = spread(
-    angles.map((angle) => -Math.cos(angle)),
-    size.height,
-    Math.max(...cards.map(({ height }) => height)),
-  );
-  return cards.map((card, at) => ({ ...card, x: xs[at] ?? 0, y: ys[at] ?? 0 }));
+/** Swaps cards as long as that makes the wires shorter, and the columns not much higher. */
+export function orderFor(cards: Cards, wires: readonly Wire[], grid: Grid): readonly number[] {
+  const costOf = (order: readonly number[]) => {
+    const { boxes, height } = place(cards, order, grid);
+    const lengths = wires.map(([from, to]) => {
+      const [start, end] = [boxes[from.card] as Box, boxes[to.card] as Box];
+      const columns = end.column - start.column;
+      // Wires are clearest between neighbouring columns, and from left to right.
+      const detour = (columns === 0 ? 150 : 400 * (Math.abs(columns) - 1)) + (columns < 0 ? 30 : 0);
+      return detour + Math.abs(end.y + to.y - start.y - from.y);
+    });
+    return sum(lengths) + 20 * height;
+  };
+  let order = cards.heights.map((_, at) => at);
+  if (order.length > orderedMax) return order;
+  for (let cost = costOf(order), before = Number.POSITIVE_INFINITY; cost < before; ) {
+    before = cost;
+    for (const one of order.keys())
+      for (let other = 0; other < one; other++) {
+        const swapped = order.with(one, order[other] as number).with(other, order[one] as number);
+        const next = costOf(swapped);
+        if (next < cost) [order, cost] = [swapped, next];
+      }
+  }
+  return order;
 }
 
-/** Stretches coordinates, so that boxes of the length `box` fill `length`. */
-function spread(values: readonly number[], length: number, box: number): readonly number[] {
-  const [least, extent] = [Math.min(...values), extentOf(values)];
-  const edge = margin + box / 2;
-  return values.map((value) => (extent < 1e-6 ? length / 2 : edge + ((value - least) / extent) * (length - 2 * edge)));
+export interface Route {
+  /** For SVG, like `arrow`. */
+  readonly path: string;
+  readonly arrow: string;
+  /** On its last bend, past the middle, where wires often cross. */
+  readonly mark: Point;
 }
 
-function extentOf(values: readonly number[]): number {
-  return Math.max(...values) - Math.min(...values);
+export function routesOf(boxes: readonly Box[], wires: readonly Wire[]): readonly Route[] {
+  const columns = Map.groupBy(boxes, ({ column }) => column);
+  const lanes = new Map<string, number>();
+  /** The height at which a wire crosses a column. Each wire in a gap gets a lane of its own, until the gap is full. */
+  const crossing = (column: number, wanted: number) => {
+    const stack = (columns.get(column) ?? []).toSorted((one, other) => one.y - other.y);
+    const above = (stack[0]?.y ?? 0) - margin.height / 2;
+    const below = stack.map(({ y, height }, at) => (y + height + (stack[at + 1]?.y ?? y + height + margin.height)) / 2);
+    const y = below.reduce((best, one) => (Math.abs(one - wanted) < Math.abs(best - wanted) ? one : best), above);
+    const lane = lanes.get(`${column} ${y}`) ?? 0;
+    lanes.set(`${column} ${y}`, lane + 1);
+    return { x: stack[0]?.x ?? 0, y: y + 4 * (((lane + 2) % 5) - 2) };
+  };
+  return wires.map(([from, to]) => {
+    const [start, end] = [boxes[from.card] as Box, boxes[to.card] as Box];
+    const [fromY, toY] = [start.y + from.y, end.y + to.y];
+    const step = Math.sign(end.column - start.column);
+    if (step === 0) return loop(start, fromY, toY);
+    const [entry, exit] = step > 0 ? [0, start.width] : [start.width, 0];
+    let at = { x: start.x + exit, y: fromY };
+    let path = `M${at.x} ${at.y}`;
+    for (let column = start.column + step; column !== end.column; column += step) {
+      const { x, y } = crossing(column, at.y + (toY - at.y) / (Math.abs(end.column - column) + 1));
+      path += `${bend(at, { x: x + entry, y })}H${x + exit}`;
+      at = { x: x + exit, y };
+    }
+    const last = { x: end.x + entry - step * arrowLength, y: toY };
+    // The point of `bend` at t = 0.7.
+    const mark = { x: at.x + 0.658 * (last.x - at.x), y: at.y + 0.784 * (toY - at.y) };
+    return { path: path + bend(at, last), arrow: arrowAt(last, step), mark };
+  });
 }
 
-function areApart(one: Box, other: Box): boolean {
-  return (
-    Math.abs(one.x - other.x) >= (one.width + other.width) / 2 + gap.width ||
-    Math.abs(one.y - other.y) >= (one.height + other.height) / 2 + gap.height
-  );
+const arrowLength = 8;
+
+/** `step`: 1 if it points to the right, -1 to the left. */
+function arrowAt({ x, y }: Point, step: number): string {
+  return `M${x} ${y - 3.5}v7l${step * arrowLength} -3.5z`;
 }
 
-/** `pulls`: the indices of hosts that communicate. */
-export function byForces(hosts: number, pulls: readonly (readonly [number, number])[]): Layout {
-  // The simulation chooses a start for a coordinate that is not a number.
-  const dots = Array.from({ length: hosts }, () => ({ x: Number.NaN, y: Number.NaN }));
-  forceSimulation(dots)
-    .force("apart", forceManyBody().strength(-260).distanceMax(900))
-    .force("together", forceLink(pulls.map(([source, target]) => ({ source, target }))).distance(70))
-    .force("room", forceCollide(dotRoom.width / 2))
-    .force("x", forceX(0).strength(0.05))
-    .force("y", forceY(0).strength(0.09))
-    .alphaDecay(0.05)
-    .stop()
-    .tick(100);
-  const [across, down] = [dots.map(({ x }) => x), dots.map(({ y }) => y)];
-  const width = extentOf(across) + dotRoom.width + 2 * margin;
-  const height = extentOf(down) + dotRoom.height + 2 * margin;
-  const [xs, ys] = [spread(across, width, dotRoom.width), spread(down, height, dotRoom.height)];
-  return { width, height, boxes: xs.map((x, at) => ({ x, y: ys[at] ?? 0, width: 0, height: 0 })) };
+function bend(from: Point, to: Point): string {
+  const middle = (from.x + to.x) / 2;
+  return `C${middle} ${from.y} ${middle} ${to.y} ${to.x} ${to.y}`;
 }
 
-/** The point at `share` (0 to 1) of the part of a line that the boxes at its ends do not cover. */
-export function along(from: Box, to: Box, share: number): Pick<Box, "x" | "y"> {
-  const [dx, dy] = [to.x - from.x, to.y - from.y];
-  const covered = ({ width, height }: Box) => Math.min(width / Math.abs(dx), height / Math.abs(dy)) / 2;
-  const at = covered(from) + share * (1 - covered(from) - covered(to));
-  return { x: from.x + at * dx, y: from.y + at * dy };
+/** Within a column. In the first one it uses the margin, which no other wire needs. */
+function loop({ x, width, column }: Box, fromY: number, toY: number): Route {
+  const [edge, side] = column === 0 ? [x, -1] : [x + width, 1];
+  const reach = side * clamp(Math.abs(toY - fromY) / 7, [14, 32]);
+  const base = edge + side * arrowLength;
+  return {
+    path: `M${edge} ${fromY}H${base}C${base + reach} ${fromY} ${base + reach} ${toY} ${base} ${toY}`,
+    arrow: arrowAt({ x: base, y: toY }, -side),
+    mark: { x: base + 0.75 * reach, y: (fromY + toY) / 2 },
+  };
 }

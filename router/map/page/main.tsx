@@ -3,9 +3,7 @@ import { render } from "preact";
 import { App } from "./app.tsx";
 import { begin } from "./live.ts";
 import { beginPlace } from "./place.ts";
-import { beginTheme } from "./theme.ts";
 
-beginTheme();
 // Handle the login link first, because it uses the same part of the URL as the page's navigation.
 const following = begin();
 beginPlace();

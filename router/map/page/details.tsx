@@ -1,0 +1,153 @@
+/** The side panel with a selection: a host, a service, or a link with the policies that decided. */
+import type { MapFlowView } from "../../../api/mesh-map.ts";
+import { formatAge, formatBytes, formatPort, formatTime, withShortIds } from "./format.ts";
+import { rowOf } from "./host-card.tsx";
+import { type Card, faultOf, type Link, type Mesh, type Service, touches } from "./mesh.ts";
+import type { Path } from "./paths.ts";
+import { linkTo, selected } from "./place.ts";
+import { Links, List, Summary } from "./summary.tsx";
+
+export function Panel({ mesh }: { readonly mesh: Mesh }) {
+  const isSelected = ({ id }: { readonly id: string }) => id === selected.value;
+  const card = mesh.cards.find(isSelected);
+  const service = mesh.cards.flatMap(({ services }) => services).find(isSelected);
+  const link = mesh.links.find(isSelected);
+  const title = link ? `${link.from.name} → ${link.to.name}` : (card ?? service)?.name;
+  return (
+    <aside key={selected.value} aria-label="Details">
+      {title === undefined ? (
+        <Summary mesh={mesh} />
+      ) : (
+        <h2>
+          {title}
+          <a href={linkTo("")} aria-label="Close">
+            ✕
+          </a>
+        </h2>
+      )}
+      {card && <AboutCard card={card} mesh={mesh} />}
+      {service && <AboutService service={service} mesh={mesh} />}
+      {link && <AboutLink link={link} />}
+    </aside>
+  );
+}
+
+function AboutCard({ card: { id, host, services, paths }, mesh }: { readonly card: Card; readonly mesh: Mesh }) {
+  if (host === undefined) return <Links links={mesh.links.filter((link) => touches(link, id))} />;
+  const member = mesh.members.members.find((one) => one.id === id);
+  return (
+    <>
+      <Facts
+        facts={{
+          State: host.downSince === null ? "up" : `down since ${formatTime(host.downSince)}`,
+          Role: host.ephemeral ? "ephemeral" : member?.state,
+          Address: host.address && `${host.address}, ${host.exposed ? "exposed" : "not exposed"}`,
+          Version: host.version,
+        }}
+      />
+      <List title="Warnings">
+        {host.warnings.map((text) => (
+          <p key={text} class="warning">
+            {withShortIds(text)}
+          </p>
+        ))}
+      </List>
+      <List title="Containers">
+        {services.map(rowOf).map(({ id, name, remark, kind }) => (
+          <a key={id} href={linkTo(id)} class={`row ${kind}`}>
+            <span>{name}</span> <small>{remark}</small>
+          </a>
+        ))}
+      </List>
+      <List title="Paths">{paths.map(aboutPath)}</List>
+      <Ids facts={{ Id: id, Key: member?.key, "Seen at": host.underlay }} />
+    </>
+  );
+}
+
+function AboutService({ service, mesh }: { readonly service: Service; readonly mesh: Mesh }) {
+  const { id, card, container, hasEnded } = service;
+  const { bytesIn = null, bytesOut = null } = container ?? {};
+  return (
+    <>
+      <Facts
+        facts={{
+          Host: card.host?.name,
+          Health: hasEnded ? "ended" : (faultOf(service) ?? container?.health),
+          Networks: container?.networks.join(", "),
+          Names: container?.names.join("\n"),
+          Addresses: container?.addresses.join("\n"),
+          Traffic: bytesIn === null ? null : `${formatBytes(bytesIn)} in, ${formatBytes(bytesOut ?? 0)} out`,
+        }}
+      />
+      <Links links={mesh.links.filter((link) => touches(link, id))} />
+      {container && <Ids facts={{ Id: container.id }} />}
+    </>
+  );
+}
+
+function AboutLink({ link: { from, flows, path } }: { readonly link: Link }) {
+  return (
+    <>
+      {flows.map(aboutFlow)}
+      <List title={`Path from ${from.card.name}`}>{path ? [aboutPath(path)] : []}</List>
+    </>
+  );
+}
+
+function aboutFlow(flow: MapFlowView) {
+  const { from, to, verdict, policies, bytesOut, bytesIn, lastMs } = flow;
+  const verdictText = { allowed: "Allowed", denied: "Refused", unjudged: "No policy applies" }[verdict];
+  return (
+    <section>
+      <p class={`verdict ${verdict}`}>
+        <b>{policies.length === 0 ? verdictText : `${verdictText} by policy ${policies.join(", ")}`}</b>
+        {policies[0] && <code>weave policy show {policies[0]}</code>}
+      </p>
+      <Facts
+        facts={{
+          Port: formatPort(flow),
+          From: from.address,
+          To: to.address,
+          Traffic: `${formatBytes(bytesOut)} sent, ${formatBytes(bytesIn)} answered`,
+          Last: `${formatAge(lastMs)} ago`,
+        }}
+      />
+    </section>
+  );
+}
+
+function aboutPath({ peer, tone, text, why }: Path) {
+  return (
+    <details key={peer.id}>
+      <summary class={`row path ${tone}`}>
+        <span>{peer.name}</span> <small>{text}</small>
+      </summary>
+      <p>{why}</p>
+    </details>
+  );
+}
+
+interface FactsProps {
+  /** Those without a value are left out. */
+  readonly facts: Readonly<Record<string, string | null | undefined>>;
+}
+
+function Facts({ facts }: FactsProps) {
+  return (
+    <dl>
+      {Object.entries(facts).map(
+        ([name, value]) => value && [<dt key={name}>{name}</dt>, <dd key={value}>{value}</dd>],
+      )}
+    </dl>
+  );
+}
+
+function Ids({ facts }: FactsProps) {
+  return (
+    <details class="ids">
+      <summary>Ids and keys</summary>
+      <Facts facts={facts} />
+    </details>
+  );
+}
