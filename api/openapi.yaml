@@ -733,8 +733,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/map:
     get:
-      summary: Get the whole mesh. For 30 s the router asks other hosts for their part, and reports changes as the event
-        host-changed
+      summary: Get the whole mesh. For 30 s the router asks other hosts for their part
       responses:
         "200":
           description: Success
@@ -2617,10 +2616,6 @@ components:
           description: "Since the host last described itself; null: never. Then `version` and the fields after `containers` are
             empty."
         version: {anyOf: [{type: string}, {type: "null"}]}
-        connections:
-          type: array
-          items: {type: string}
-          description: The hosts with a control connection to this one.
         containers:
           type: array
           items: {$ref: "#/components/schemas/MapContainerView"}
@@ -2633,7 +2628,6 @@ components:
             required: [address, reason]
           description: The host drops all packets of the containers with these addresses.
         paths: {type: array, items: {$ref: "#/components/schemas/MapPathView"}}
-        morePaths: {type: integer, description: The number of paths that did not fit into the list.}
         warnings: {type: array, items: {type: string}}
         address: {anyOf: [{type: string}, {type: "null"}], description: "Its own, on the default network."}
         exposed: {type: boolean, description: That address accepts connections.}
@@ -2648,11 +2642,9 @@ components:
           underlay,
           describedMs,
           version,
-          connections,
           containers,
           cutOff,
           paths,
-          morePaths,
           warnings,
           address,
           exposed,

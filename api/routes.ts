@@ -273,8 +273,7 @@ export const routes = {
     answer: v.array(HostContainersView),
   },
   "GET /v1/map": {
-    summary:
-      "Get the whole mesh. For 30 s the router asks other hosts for their part, and reports changes as the event host-changed",
+    summary: "Get the whole mesh. For 30 s the router asks other hosts for their part",
     answer: MapView,
   },
   "POST /v1/map/link": {

@@ -68,10 +68,6 @@ export function messagesOf(
     case "process-up":
     case "process-down":
     case "process":
-      return [
-        { to: "datapath", input },
-        ...(mayChangePaths(input) ? [{ to: "survey", input: { kind: "changed" } } as const] : []),
-      ];
     case "probe":
     case "accept-mtu":
     case "fast-path-kernel":
@@ -130,9 +126,4 @@ export function deliveryOf({
     default:
       return [];
   }
-}
-
-/** Whether a message of the datapath process may change the map. Most are about MACs and do not. */
-function mayChangePaths(input: Extract<DatapathInput, { readonly kind: `process${string}` }>): boolean {
-  return input.kind !== "process" || ["path", "fast-path", "counters"].includes(input.message.kind);
 }

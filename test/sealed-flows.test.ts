@@ -34,7 +34,6 @@ const description: Description = {
   ready: true,
   flows: [{ ...ends, bytesOut: 1, bytesIn: 2, lastMs: 3, verdict: "allowed", policies: ["default/db"] }],
   traffic: [],
-  morePaths: 0,
 };
 
 /** A router whose only neighbour is the relay. Its functions return the frames that it sends. */

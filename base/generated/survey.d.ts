@@ -33,7 +33,6 @@ export namespace weave_survey {
         constructor(properties?: weave_survey.Question.$Properties);
         $unknowns?: Uint8Array[];
         nonce: Uint8Array;
-        waitMs: number;
         key: Uint8Array;
         static encode(message: weave_survey.Question.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Question & weave_survey.Question.$Shape;
@@ -43,7 +42,6 @@ export namespace weave_survey {
     namespace Question {
         interface $Properties {
             nonce?: (Uint8Array|null);
-            waitMs?: (number|null);
             key?: (Uint8Array|null);
             $unknowns?: Uint8Array[];
         }
@@ -84,7 +82,6 @@ export namespace weave_survey {
         cutOff: weave_survey.CutOff.$Properties[];
         paths: weave_survey.Path.$Properties[];
         warnings: string[];
-        morePaths: number;
         address?: (number|null);
         behindNat: boolean;
         flows: weave_survey.Flow.$Properties[];
@@ -102,7 +99,6 @@ export namespace weave_survey {
             cutOff?: (weave_survey.CutOff.$Properties[]|null);
             paths?: (weave_survey.Path.$Properties[]|null);
             warnings?: (string[]|null);
-            morePaths?: (number|null);
             address?: (number|null);
             behindNat?: (boolean|null);
             flows?: (weave_survey.Flow.$Properties[]|null);

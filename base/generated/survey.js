@@ -115,7 +115,6 @@ export const weave_survey = $root.weave_survey = (() => {
         };
 
         Question.prototype.nonce = $util.newBuffer([]);
-        Question.prototype.waitMs = 0;
         Question.prototype.key = $util.newBuffer([]);
 
         Question.encode = function (message, writer, _depth) {
@@ -127,8 +126,6 @@ export const weave_survey = $root.weave_survey = (() => {
                 throw $Error("max depth exceeded");
             if (message.nonce != null && $Object.hasOwnProperty.call(message, "nonce") && message.nonce.length)
                 writer.uint32(10).bytes(message.nonce);
-            if (message.waitMs != null && $Object.hasOwnProperty.call(message, "waitMs") && message.waitMs !== 0)
-                writer.uint32(16).uint32(message.waitMs);
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key.length)
                 writer.uint32(26).bytes(message.key);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -171,15 +168,6 @@ export const weave_survey = $root.weave_survey = (() => {
                             message.nonce = value;
                         else
                             delete message.nonce;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.waitMs = value;
-                        else
-                            delete message.waitMs;
                         continue;
                     }
                 case 3: {
@@ -347,7 +335,6 @@ export const weave_survey = $root.weave_survey = (() => {
         Description.prototype.cutOff = $util.emptyArray;
         Description.prototype.paths = $util.emptyArray;
         Description.prototype.warnings = $util.emptyArray;
-        Description.prototype.morePaths = 0;
         Description.prototype.address = null;
         Description.prototype.behindNat = false;
         Description.prototype.flows = $util.emptyArray;
@@ -381,8 +368,6 @@ export const weave_survey = $root.weave_survey = (() => {
             if (message.warnings != null && message.warnings.length)
                 for (let i = 0; i < message.warnings.length; ++i)
                     writer.uint32(34).string(message.warnings[i]);
-            if (message.morePaths != null && $Object.hasOwnProperty.call(message, "morePaths") && message.morePaths !== 0)
-                writer.uint32(48).uint32(message.morePaths);
             if (message.address != null && $Object.hasOwnProperty.call(message, "address"))
                 writer.uint32(69).fixed32(message.address);
             if (message.behindNat != null && $Object.hasOwnProperty.call(message, "behindNat") && message.behindNat !== false)
@@ -461,15 +446,6 @@ export const weave_survey = $root.weave_survey = (() => {
                         if (!(message.warnings && message.warnings.length))
                             message.warnings = [];
                         message.warnings.push(reader.stringVerify());
-                        continue;
-                    }
-                case 6: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.morePaths = value;
-                        else
-                            delete message.morePaths;
                         continue;
                     }
                 case 8: {

@@ -20,8 +20,6 @@ export interface Description {
   readonly ready: boolean;
   /** The busiest first. */
   readonly flows: readonly MapFlowView[];
-  /** The number of paths that did not fit into the list. */
-  readonly morePaths: number;
 }
 
 export const pathsMax = 32;
@@ -36,7 +34,7 @@ export const textLengthMax = 512;
 
 /** The first of each list, and its texts' beginnings. */
 export function bounded(description: Description): Description {
-  const { version, cutOff, paths, warnings, flows, morePaths } = description;
+  const { version, cutOff, paths, warnings, flows } = description;
   return {
     ...description,
     version: cut(version),
@@ -45,14 +43,7 @@ export function bounded(description: Description): Description {
     warnings: warnings.slice(0, warningsMax).map(cut),
     flows: flows.slice(0, flowsMax).map((flow) => ({ ...flow, policies: flow.policies.slice(0, policiesMax) })),
     traffic: description.traffic.slice(0, trafficMax),
-    morePaths: morePaths + Math.max(0, paths.length - pathsMax),
   };
-}
-
-/** A fingerprint of the visible state. It is equal for two descriptions that differ only in measurements. */
-export function outlineOf({ version, paths, warnings }: Description): string {
-  const ways = paths.map(({ to, path, via, loss }) => [to, path, via, (loss ?? 0) > 0].join(" "));
-  return JSON.stringify([version, ways.toSorted(), warnings.length]);
 }
 
 /** Truncates a text, and keeps it valid Unicode. */

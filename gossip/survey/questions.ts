@@ -1,29 +1,26 @@
 /**
- * Asks other hosts while a user looks at the mesh, and keeps their answers. A host without a known description answers
- * at once. Others may wait until they have news, or until their description is old: the time that it takes to ask all,
- * and at least a second.
+ * Asks other hosts while a user looks at the mesh, and keeps their answers. Asks a host again when its description
+ * is old: after the time that it takes to ask all, and at least a second.
  *
  * Bounds: `asksPerBeat` hosts are asked in `beatMs`, so that 300 are known after 8 s and 1,000 after 25 s, and half as
- * many when nothing changes; each host once in `spacingMs`, and anew after `patienceMs` without an answer. The latest
+ * many from then on; each host once in `spacingMs`, and anew after `patienceMs` without an answer. The latest
  * `keptBytesMax` of answers are kept.
  */
 import { bytesEqual } from "../../base/bytes.ts";
-import { keyBytes, type PeerKey } from "../../base/host-id.ts";
-import { event } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
-import { hostIdOf } from "../../crypto/identity.ts";
-import { type Description, outlineOf } from "./description.ts";
+import type { Description } from "./description.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import { type Answer, boxKeyBytes, decodeDescription, encodeMessage, nonceBytes } from "./wire.ts";
 
 /** Asks for this long after a user looked. */
-export const lookMs: Millis = 30_000;
+const lookMs: Millis = 30_000;
 const beatMs: Millis = 100;
 const asksPerBeat = 4;
 const spacingMs: Millis = 250;
 const patienceMs: Millis = 5_000;
 const ageMsLeast: Millis = 1_000;
-/** Refreshing uses half of the allowed questions. The other half is left for changes. */
+/** Refreshing uses half of the allowed questions. The other half is left for commands. */
 const ageMsPerHost: Millis = (2 * beatMs) / asksPerBeat;
 /** Forgets all descriptions when no user has looked for this long. */
 const keptMs: Millis = 600_000;
@@ -73,7 +70,7 @@ export class Questions {
     return this.#ask(now);
   }
 
-  /** Asks each host for an immediate answer, and does not repeat the question. */
+  /** Asks each host now, and does not repeat the question. */
   askOnce(now: Millis): readonly SurveyOutput[] {
     this.#owed = new Set(this.#present);
     this.#keptUntil = now + keptMs;
@@ -90,22 +87,21 @@ export class Questions {
     return this.kept.size > 0 ? this.#keptUntil : never;
   }
 
-  /** Undefined: the answer was not requested, or is not valid. */
-  answered(now: Millis, source: PeerKey, answer: Answer): readonly SurveyOutput[] | undefined {
+  /** False: the answer was not requested, or is not valid. */
+  answered(now: Millis, source: PeerKey, answer: Answer): boolean {
     const { crypto } = this.#deps;
     const { nonce, key } = answer;
     const question = this.#questions.get(source);
-    if (question?.open === undefined || !bytesEqual(question.open.nonce, nonce)) return undefined;
+    if (question?.open === undefined || !bytesEqual(question.open.nonce, nonce)) return false;
     const bytes = crypto.openBox(answer.description, nonce, key, question.open.secret);
     const description = bytes && decodeDescription(bytes);
-    if (bytes === undefined || description === undefined) return undefined;
-    this.#questions.set(source, { at: question.at, open: undefined, againAt: question.at + spacingMs });
-    const before = this.kept.get(source);
+    if (bytes === undefined || description === undefined) return false;
+    const ageMs = Math.max(ageMsLeast, ageMsPerHost * this.#present.size);
+    this.#questions.set(source, { at: question.at, open: undefined, againAt: question.at + ageMs });
     this.kept.delete(source);
     this.kept.set(source, { at: now, description, bytes: bytes.length });
     this.#dropOldest();
-    if (before !== undefined && outlineOf(before.description) === outlineOf(description)) return [];
-    return [event("debug", "host-changed", { peer: hostIdOf(crypto, keyBytes(source)) })];
+    return true;
   }
 
   /** Asks hosts that were never asked first, then those asked longest ago. */
@@ -123,23 +119,16 @@ export class Questions {
     return next.map((to) => {
       const { crypto, random } = this.#deps;
       const [nonce, secret] = [random.bytes(nonceBytes), random.bytes(boxKeyBytes)];
-      const waitMs = this.#owed.delete(to) ? 0 : this.#waitMsOf(to, now);
+      this.#owed.delete(to);
       this.#questions.set(to, {
         at: now,
         open: { nonce, secret },
-        againAt: now + waitMs + patienceMs + (this.#deps.roundTripMs?.() ?? 0),
+        againAt: now + patienceMs + (this.#deps.roundTripMs?.() ?? 0),
       });
       this.asked++;
       const key = crypto.x25519PublicKey(secret);
-      return { kind: "unicast", to, payload: encodeMessage({ kind: "question", nonce, waitMs, key }) };
+      return { kind: "unicast", to, payload: encodeMessage({ kind: "question", nonce, key }) };
     });
-  }
-
-  /** The time until the host's description is out of date. */
-  #waitMsOf(host: PeerKey, now: Millis): Millis {
-    const knownAt = this.kept.get(host)?.at ?? Number.NEGATIVE_INFINITY;
-    const ageMsMost = Math.max(ageMsLeast, ageMsPerHost * this.#present.size);
-    return Math.max(0, Math.round(knownAt + ageMsMost - now));
   }
 
   #dropOldest(): void {

@@ -1,7 +1,7 @@
 /** Inputs and outputs of the survey machine. */
 
 import type { PeerKey } from "../../base/host-id.ts";
-import type { EventOutput, Wake } from "../../base/machine.ts";
+import type { Wake } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -24,17 +24,13 @@ export type SurveyInput =
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
   /** A delivery on the unicast channel `survey`. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
-  /** This host may have changed since its last description. */
-  | { readonly kind: "changed" }
   /** The answer to `describe`. */
   | { readonly kind: "description"; readonly description: Description };
 
 export type SurveyOutput =
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
   /** Asks the router for this host's description. */
-  | { readonly kind: "describe" }
-  /** `host-changed`: the description of a host changed. */
-  | EventOutput;
+  | { readonly kind: "describe" };
 
 export interface SurveyStatus {
   /** By host; `at` is on the machine's clock. */

@@ -31,8 +31,6 @@ class Mesh {
   /** The messages, with sender and receiver. */
   readonly sent: { readonly at: Millis; readonly from: PeerKey; readonly to: PeerKey; readonly payload: Uint8Array }[] =
     [];
-  /** The peers that `host-changed` named, and the reporting host. */
-  readonly changes: { readonly at: Millis; readonly by: PeerKey; readonly peer: unknown }[] = [];
   descriptions = 0;
   /** The current version of each host. */
   readonly versions = new Map<PeerKey, string>();
@@ -58,7 +56,6 @@ class Mesh {
     const host = this.hosts.find(({ key }) => key === to)!;
     for (const output of host.survey.step(this.now, input)) {
       if (output.kind === "describe") this.#due.push({ at: this.now + this.#describeMs, of: to });
-      else if (output.kind === "event") this.changes.push({ at: this.now, by: to, peer: output.facts["peer"] });
       else {
         this.sent.push({ at: this.now, from: to, to: output.to, payload: output.payload });
         if (!this.silent.has(output.to)) this.feed(output.to, { kind: "unicast", source: to, payload: output.payload });
@@ -90,14 +87,7 @@ class Mesh {
       exposed: false,
       ready: true,
       flows: [flow],
-      morePaths: 0,
     };
-  }
-
-  /** Its datapath process has news. */
-  change(key: PeerKey, version: string): void {
-    this.versions.set(key, version);
-    this.feed(key, { kind: "changed" });
   }
 
   /** `looker` looks every second while time passes. */
@@ -145,44 +135,14 @@ describe("a survey", () => {
     expect(seen.map((one) => JSON.stringify(one).includes("container db"))).toEqual([true, true, false]);
   });
 
-  it("reports each change at once to hosts with an open map, and to no others", () => {
+  it("asks each host once a second while the map is open, and so sees its changes", () => {
     const mesh = new Mesh(5);
-    const [looker, other, ...rest] = mesh.hosts as [Mesh["hosts"][number], Mesh["hosts"][number], ...Mesh["hosts"]];
-    mesh.change(other.key, "unseen");
-    expect([mesh.descriptions, mesh.changes]).toEqual([0, []]);
-    mesh.run(5_050, looker.key);
-    mesh.changes.splice(0);
-    const before = mesh.sent.length;
+    const [looker, other] = mesh.hosts as [Mesh["hosts"][number], Mesh["hosts"][number]];
     mesh.run(20_000, looker.key);
-    // A question and an answer a second with each of four, the same rate as without news.
-    expect(mesh.sent.length - before).toBeLessThanOrEqual(20 * 2 * 4);
-    expect(mesh.changes).toEqual([]);
-    for (const version of ["one", "two", "three"]) {
-      mesh.run(970, looker.key);
-      const since = mesh.now;
-      mesh.change(other.key, version);
-      while (told(looker).get(other.key) !== version) mesh.run(50, looker.key);
-      expect(mesh.now - since).toBeLessThanOrEqual(500);
-    }
-    expect(mesh.changes.map(({ by }) => by)).toEqual([looker.key, looker.key, looker.key]);
-    expect(new Set(mesh.changes.map(({ peer }) => peer)).size).toBe(1);
-    // A change of the asker's own host is reported as well.
+    expect(mesh.hosts.map(({ survey }) => survey.status().asked)).toEqual([20 * 4, 0, 0, 0, 0]);
+    mesh.versions.set(other.key, "new");
     mesh.run(1_000, looker.key);
-    mesh.change(looker.key, "itself");
-    expect(mesh.changes).toHaveLength(4);
-    expect(rest.flatMap(({ survey }) => survey.status().asked)).toEqual([0, 0, 0]);
-  });
-
-  it("is not flooded by a host that changes all the time", () => {
-    const mesh = new Mesh(3);
-    const [looker, restless] = mesh.hosts as [Mesh["hosts"][number], Mesh["hosts"][number]];
-    for (let change = 0; change < 2_000; change++) {
-      mesh.change(restless.key, `${change}`);
-      mesh.run(5, looker.key);
-    }
-    const answers = mesh.sent.filter(({ from }) => from === restless.key);
-    expect(answers.length).toBeLessThanOrEqual((4 * mesh.now) / 1_000 + 1);
-    expect(mesh.descriptions).toBeLessThanOrEqual((3 * 4 * mesh.now) / 1_000 + 3);
+    expect(told(looker).get(other.key)).toBe("new");
   });
 
   it("reaches 300 hosts in 8 s with 40 questions a second, and keeps all of them young with half as many", () => {
@@ -252,7 +212,7 @@ describe("a survey", () => {
     const nonce = new Uint8Array(24);
     for (let sent = 0; sent < 10_000; sent++) {
       mesh.now = sent;
-      const payload = encodeMessage({ kind: "question", nonce, waitMs: 0, key: new Uint8Array(32) });
+      const payload = encodeMessage({ kind: "question", nonce, key: new Uint8Array(32) });
       mesh.feed(victim.key, { kind: "unicast", source: flooder.key, payload });
     }
     const answers = mesh.sent.filter(({ payload }) => decodeMessage(payload)?.kind === "answer");

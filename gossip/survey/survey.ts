@@ -2,9 +2,8 @@
  * Asks the other hosts for their descriptions while a user looks at the mesh (`questions.ts`), and answers their questions
  * (`answers.ts`). Without a user nothing is sent.
  *
- * A question can stay open until the host has news, or until the time that it names (a long poll). So the user sees a fault as soon as
- * the hosts that it concerns notice it. An answer repeats the question's nonce, so an old answer is not accepted. Malformed answers, and
- * answers without a question, are counted.
+ * An answer repeats the question's nonce, so an old answer is not accepted. Malformed answers, and answers without
+ * a question, are counted.
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
@@ -25,7 +24,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   constructor(deps: SurveyDeps, identity: Identity) {
     this.#identity = identity;
     this.#questions = new Questions(deps);
-    this.#answers = new Answers(identity.id, deps);
+    this.#answers = new Answers(deps);
   }
 
   step(now: Millis, input: SurveyInput): readonly SurveyOutput[] {
@@ -33,9 +32,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
       case "wake":
         return [...this.#questions.advance(now), ...this.#answers.advance(now)];
       case "look":
-        if (input.once === true) return this.#questions.askOnce(now);
-        this.#answers.look(now);
-        return this.#questions.look(now);
+        return input.once === true ? this.#questions.askOnce(now) : this.#questions.look(now);
       case "peers": {
         const others = new Set([...input.present].filter((key) => key !== this.#identity.key));
         this.#questions.peers(others);
@@ -44,8 +41,6 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
       }
       case "unicast":
         return this.#receive(now, input.source, input.payload);
-      case "changed":
-        return this.#answers.changed(now);
       case "description":
         return this.#answers.describe(now, input.description);
     }
@@ -64,8 +59,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   #receive(now: Millis, source: PeerKey, payload: Uint8Array): readonly SurveyOutput[] {
     const message = decodeMessage(payload);
     if (message?.kind === "question") return this.#answers.asked(now, source, message);
-    const outputs = message && this.#questions.answered(now, source, message);
-    if (outputs === undefined) this.#refused++;
-    return outputs ?? [];
+    if (message === undefined || !this.#questions.answered(now, source, message)) this.#refused++;
+    return [];
   }
 }

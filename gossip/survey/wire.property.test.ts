@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MapPathView } from "../../api/mesh-map.ts";
 import { fromHex, toHex } from "../../base/bytes.ts";
-import { bounded, cutOffMax, type Description, pathsMax, textLengthMax } from "./description.ts";
+import { bounded, cutOffMax, type Description, textLengthMax } from "./description.ts";
 import { decodeDescription, decodeMessage, encodeDescription, encodeMessage } from "./wire.ts";
 
 const aText = fc.string({ unit: "grapheme", maxLength: 20 });
@@ -42,7 +42,6 @@ const aDescription = fc.record<Description>({
   ready: fc.boolean(),
   flows: fc.array(aFlow, { maxLength: 3 }),
   traffic: fc.array(fc.record({ id: aText, bytesIn: fc.maxSafeNat(), bytesOut: fc.maxSafeNat() }), { maxLength: 3 }),
-  morePaths: fc.nat(),
 });
 
 test("a description is read as it was written", () => {
@@ -53,7 +52,7 @@ test("a description is read as it was written", () => {
   );
 });
 
-test("whatever a host has, what it says can be read, and what is left out is counted", () => {
+test("whatever a host has, what it says can be read", () => {
   fc.assert(
     fc.property(aDescription, fc.constantFrom(0, 1, 300), fc.constantFrom(1, 40), (said, times, length) => {
       const many = <T>(items: readonly T[]) => Array.from({ length: times }, () => items).flat();
@@ -61,7 +60,6 @@ test("whatever a host has, what it says can be read, and what is left out is cou
       const warnings = said.warnings.map((text) => text.repeat(length));
       const read = decodeDescription(encodeDescription(bounded({ ...said, cutOff, paths, warnings })));
       expect(read?.cutOff).toEqual(cutOff.slice(0, cutOffMax));
-      expect(read!.morePaths - said.morePaths).toBe(Math.max(0, paths.length - pathsMax));
     }),
     { numRuns: 50 },
   );
@@ -90,7 +88,6 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
     ready: true,
     flows: [],
     traffic: [],
-    morePaths: 0,
   };
   const container = { address: "10.32.0.1", reason: "" };
   const path: MapPathView = {
@@ -115,7 +112,7 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
 
 test("a question and an answer keep their bytes for ever", () => {
   const [nonce, key] = [new Uint8Array(24).fill(1), new Uint8Array(32).fill(2)];
-  const question = { kind: "question", nonce, waitMs: 0, key } as const;
+  const question = { kind: "question", nonce, key } as const;
   expect(toHex(encodeMessage(question))).toBe(`0a3c0a18${toHex(nonce)}1a20${toHex(key)}`);
   const answer = { kind: "answer", nonce, description: Uint8Array.of(7), key } as const;
   expect(toHex(encodeMessage(answer))).toBe(`123f0a18${toHex(nonce)}1201071a20${toHex(key)}`);

@@ -1,14 +1,13 @@
 /**
  * Questions, answers and descriptions as bytes, decoded and bounded. Nothing here throws on foreign ones. Version history: 1.
  *
- *   Question     nonce (24), key (32), how long its answer may wait (to `waitMsMax`)
+ *   Question     nonce (24), key (32)
  *   Answer       nonce (24), description (to `descriptionBytesMax`) in a box, key (32)
  *   Description  as `description.ts` bounds it
  */
 import type { FlowEndView, MapFlowView, MapPathView } from "../../api/mesh-map.ts";
 import { decodeSafely, plain } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
-import type { Millis } from "../../base/time.ts";
 import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {
   cutOffMax,
@@ -24,8 +23,6 @@ import {
 export interface Question {
   readonly kind: "question";
   readonly nonce: Uint8Array;
-  /** How long the answer may wait for a change. */
-  readonly waitMs: Millis;
   /** The X25519 key for which the answer is sealed. */
   readonly key: Uint8Array;
 }
@@ -43,15 +40,11 @@ export const nonceBytes = 24;
 export const boxKeyBytes = 32;
 /** More than a description with full lists. */
 export const descriptionBytesMax = 131_072;
-/** Longer than it takes to ask a thousand hosts. */
-const waitMsMax: Millis = 60_000;
 
 export function encodeMessage(message: Question | Answer): Uint8Array {
   const { nonce, key } = message;
   if (message.kind === "question") {
-    // Zero is the default, so omit it.
-    const waitMs = message.waitMs || null;
-    return plain(wire.Message.encode({ question: { nonce, waitMs, key: message.key } }).finish());
+    return plain(wire.Message.encode({ question: { nonce, key: message.key } }).finish());
   }
   return plain(wire.Message.encode({ answer: { nonce, description: message.description, key } }).finish());
 }
@@ -64,7 +57,7 @@ export function decodeMessage(bytes: Uint8Array): Question | Answer | undefined 
   const nonce = plain((answer ?? question)?.nonce ?? nothing);
   const key = plain((answer ?? question)?.key ?? nothing);
   if (nonce.length !== nonceBytes || key.length !== boxKeyBytes) return undefined;
-  if (!answer) return { kind: "question", nonce, key, waitMs: Math.min(question?.waitMs ?? 0, waitMsMax) };
+  if (!answer) return { kind: "question", nonce, key };
   const description = plain(answer.description ?? nothing);
   if (description.length > descriptionBytesMax + boxOverheadBytes) return undefined;
   return { kind: "answer", nonce, description, key };
@@ -87,7 +80,7 @@ export function encodeDescription(description: Description): Uint8Array {
 export function decodeDescription(bytes: Uint8Array): Description | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Description.decode(payload));
   if (!decoded.ok) return undefined;
-  const { version, cutOff, paths, warnings, behindNat, flows, morePaths } = decoded.value;
+  const { version, cutOff, paths, warnings, behindNat, flows } = decoded.value;
   const traffic = decoded.value.traffic.map(({ id, bytesIn, bytesOut }) => ({
     id: id ?? "",
     bytesIn: Math.round(bytesIn ?? 0),
@@ -123,7 +116,6 @@ export function decodeDescription(bytes: Uint8Array): Description | undefined {
     ready: decoded.value.ready,
     flows: flows.map(flowOf),
     traffic,
-    morePaths,
   };
 }
 

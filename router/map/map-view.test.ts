@@ -106,7 +106,6 @@ test("the map has all hosts, what they said and how old that is, with containers
     ready: true,
     flows: ["10.32.0.9", "10.32.0.9", "10.32.0.7"].map((to) => ({ ...flow, to: endOf(to) })),
     traffic: [],
-    morePaths: 3,
   };
   const db = {
     id: "b",
@@ -144,8 +143,6 @@ test("the map has all hosts, what they said and how old that is, with containers
     ["h5", "away", null, null],
   ]);
   expect(map.hosts[1]).toMatchObject({
-    connections: [idOf("1")],
-    morePaths: 3,
     containers: [db],
   });
 });

@@ -11,7 +11,6 @@ import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
 import type { Overview } from "../status/overview.ts";
 import type { RouterStatus } from "../status/router-status.ts";
-import { namesIn } from "../status/status-view.ts";
 
 export interface MapFacts {
   /** Wall time. */
@@ -37,14 +36,12 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
   const { time, now, own, descriptions, overview } = facts;
   const reports: Report[] = [];
   const { mesh } = status;
-  const named = namesIn(status);
   const hosts = overview.hosts().map((host): MapHostView => {
     const { key, id, name, downSince, ephemeral } = host;
     const peer = mesh.peers.get(key);
     const said = key === mesh.key ? own && { at: now, description: own } : descriptions.get(key);
     if (said) reports.push({ host: id, description: said.description });
-    const { version, cutOff, paths, warnings, address, exposed, behindNat, morePaths } =
-      said?.description ?? nothingSaid;
+    const { version, cutOff, paths, warnings, address, exposed, behindNat } = said?.description ?? nothingSaid;
     return {
       id,
       name,
@@ -54,11 +51,9 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
       underlay: peer?.underlay ? formatEndpoint(peer.underlay) : null,
       describedMs: said ? Math.max(0, Math.round(now - said.at)) : null,
       version,
-      connections: peer?.connections.map(({ peer: other }) => named(other).id) ?? [],
       containers: overview.containers(host, said?.description),
       cutOff,
       paths,
-      morePaths,
       warnings,
       address: address === null ? null : formatIpv4(address),
       exposed,
@@ -95,7 +90,6 @@ const nothingSaid = {
   address: null,
   exposed: false,
   behindNat: false,
-  morePaths: 0,
 };
 
 /** A stale one counts as reached until its restart window ends. */

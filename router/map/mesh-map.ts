@@ -17,7 +17,7 @@ export interface MapParts {
   known(): Pick<MapFacts, "overview">;
 }
 
-/** After an event, several pages often ask at the same time. */
+/** Several pages and commands may ask at the same time. */
 const freshMs: Millis = 200;
 
 export function meshMap(parts: MapParts) {

@@ -77,7 +77,6 @@ export class SelfDescription {
       ready: facts.ready,
       behindNat: isBehindNat(status),
       flows: facts.flows,
-      morePaths: 0,
     };
   }
 

@@ -195,7 +195,7 @@ export class Member {
     const range = { address: 0x0a200000, prefixLength: 12 };
     this.#learn("ipam", encodeIpamMessage(meshId, { kind: "space-request", number: 3, ...range }));
     const [nonce, key] = [this.#random.bytes(24), this.#random.bytes(32)];
-    this.#learn("survey", encodeMessage({ kind: "question", nonce, waitMs: 5, key }));
+    this.#learn("survey", encodeMessage({ kind: "question", nonce, key }));
     return this.send({ kind: "accept" });
   }
 

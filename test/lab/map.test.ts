@@ -30,25 +30,3 @@ test("who looks at one host sees containers, paths and rates of all", async () =
   const path = hostIn(map, "h2").paths.find(({ to }) => to === hostIn(map, "h3").id);
   expect(path).toMatchObject({ path: "sleeve", encrypted: true, loss: 0, why: expect.stringMatching(/\w/) });
 });
-
-test("a cut between two other hosts is told by an event, without asking again and again", async () => {
-  const client = lab.client("h1");
-  const wayOf = async () => {
-    const view = await client.call("GET /v1/map");
-    return hostIn(view, "h2").paths.find(({ to }) => to === hostIn(view, "h3").id)?.path;
-  };
-  await until(async () => (await wayOf()) === "sleeve", { what: "h1 to know the way from h2 to h3" });
-  const events = lab.start("h1", "weave", "events", "--json");
-  await lab.lab("cut", "h2", "h3");
-  let read = 0;
-  await until(
-    async () => {
-      const news = events.stdout().slice(read);
-      read += news.length;
-      return news.includes("host-changed") && (await wayOf()) !== "sleeve";
-    },
-    { what: "an event after which the way from h2 to h3 is another" },
-  );
-  await events.stop();
-  await lab.lab("heal", "h2", "h3");
-});

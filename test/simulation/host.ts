@@ -403,7 +403,6 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       ready: true,
       flows: [],
       traffic: [],
-      morePaths: 0,
     };
   }
 
