@@ -21,7 +21,7 @@ import { type Exchanged, exchangedIn } from "./exchanged.ts";
 import { countFlows, endCountingFlows, type FlowKey, hookFlows } from "./flow-counters.ts";
 import { type Version, versions } from "./flow-rules.ts";
 import { FlowTable, type Past } from "./flow-table.ts";
-import { flowView, serviceOf } from "./flow-view.ts";
+import { flowView, listed, serviceOf } from "./flow-view.ts";
 import { Holders, type HoldersDeps } from "./holders.ts";
 
 /** Well within the time for which the kernel remembers a flow. */
@@ -130,7 +130,7 @@ export class HostFlows {
     if (this.#trouble !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#trouble}`);
     const now = performance.now();
     const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow));
-    const shown = flows.slice(0, limit).map((flow) => flowView(flow, now, this.#holders));
+    const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
     return { flows: shown, missed: this.#table.missed };
   }
 

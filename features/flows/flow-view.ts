@@ -34,3 +34,10 @@ export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
     policies: flow.policies,
   };
 }
+
+/** The first `limit` of flows that are sorted by traffic. Refused flows have almost none, so they get up to half of the places. */
+export function listed<One extends Pick<FlowView, "verdict">>(flows: readonly One[], limit: number): readonly One[] {
+  const refused = flows.filter(({ verdict }) => verdict === "denied").slice(0, limit / 2);
+  const chosen = new Set([...new Set([...refused, ...flows])].slice(0, limit));
+  return flows.filter((flow) => chosen.has(flow));
+}

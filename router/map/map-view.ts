@@ -6,6 +6,7 @@
 import type { MapFlowView, MapHostView, MapView } from "../../api/mesh-map.ts";
 import { formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
+import { listed } from "../../features/flows/flow-view.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
@@ -74,12 +75,11 @@ function flowsIn(reports: readonly Report[], status: RouterStatus): readonly Map
   const bytesOf = ({ flow }: (typeof reported)[number]) => flow.bytesOut + flow.bytesIn;
   const flows = new Map<string, MapFlowView>();
   for (const { host, flow } of reported.toSorted((a, b) => bytesOf(b) - bytesOf(a))) {
-    if (flows.size === listedMax) break;
     const { from, to, protocol, port, verdict } = flow;
     const key = [from.address, from.name, to.address, to.name, protocol, port, verdict].join();
     if (!flows.has(key) && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
   }
-  return [...flows.values()];
+  return listed([...flows.values()], listedMax);
 }
 
 const nothingSaid = {
