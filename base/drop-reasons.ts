@@ -14,6 +14,7 @@ export const dropReasons = {
   no_gateway: "no announced route allows it",
   local_only: "its protocol or address must stay on one host or link",
   loop: "it would circle, or carry a tunnel inside itself",
+  own_broadcast: "a container does not get its own broadcasts and multicast back; this is normal",
   storm: "its sender exceeded the rate limit for broadcasts and multicast",
   dns_limited: "a container exceeded the rate limit for DNS questions",
   flood: "strangers flood weave's ports",
@@ -21,7 +22,7 @@ export const dropReasons = {
   unconsented: "no fast path is agreed with the receiving host",
   lan_standby: "the LAN port is not the active one",
   lan_full: "the LAN has too many devices",
-  rules_missing: "no rule accepted it, because another program removed weave's rules",
+  rules_missing: "weave's rules were not written yet, or another program had removed them",
   checksum_offload: "its offloaded checksum would overwrite a header",
   tap_queue: "containers sent faster than the datapath process read",
 } as const;

@@ -224,7 +224,7 @@ const chains = {
       match("iifname", "!=", overlayPorts),
       isAt("ether saddr", "==", macs),
       isAt("ether daddr", "!=", macs),
-      drop("loop"),
+      drop("own_broadcast"),
     ],
     [isIpv6, goto("received6")],
     [match("ether type", "!=", "ip"), accept],

@@ -25,7 +25,7 @@ const filterProgram = `
     nftables: {
       begin: () => declare(true),
       write: (next) => ((known = next), declare(true)),
-      dropped: async () => (await listCounters(floodTable)).get("dropped").packets,
+      dropped: async () => (await listCounters(floodTable)).get("dropped_flood").packets,
     },
     xdp: {
       begin: () => (xdp = new XdpFilter()).attach([eth0]),

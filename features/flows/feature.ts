@@ -72,7 +72,7 @@ export class HostFlows {
       return then?.judge(flow.client, flow.server, serviceOf(flow)) ?? unjudged;
     },
   };
-  /** Of the last reading. */
+  /** The number of counters in the last reading. */
   #counters = 0;
   /** As in `flowRules`. */
   #switched: readonly Version[] = versions;

@@ -15,7 +15,7 @@ export interface Amount {
   readonly bytes: number;
 }
 
-/** What was true at a time since the last reading. */
+/** Holders and policies at a time since the last reading. */
 export interface Past {
   holder(address: string, time: Millis): Holder;
   decision(flow: FlowKey, time: Millis): Decision;

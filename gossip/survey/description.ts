@@ -26,7 +26,7 @@ export const pathsMax = 32;
 export const warningsMax = 16;
 export const cutOffMax = 16;
 export const flowsMax = 64;
-/** Of one flow. */
+/** The limit for each flow. */
 export const policiesMax = 4;
 export const trafficMax = 256;
 /** Limit of every text field, in characters. */
