@@ -65,6 +65,12 @@ export type RouterErrorCode =
   | "ROUTE_REFUSED"
   /** The route is not announced, or not approved. Facts: network. */
   | "ROUTE_UNKNOWN"
+  /** The host has no such approval of published ports. */
+  | "PUBLISH_UNKNOWN"
+  /** Not a port or a range of ports. Facts: ports. */
+  | "PUBLISH_INVALID"
+  /** This host uses the port, or cannot publish ports. */
+  | "PUBLISH_REFUSED"
   /** The datapath process does not start. */
   | "DATAPATH_NOT_STARTED"
   /** It hangs in the kernel, or in another PID namespace. Facts: socket. */

@@ -1218,6 +1218,178 @@ paths:
         default:
           description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/published:
+    get:
+      summary: List the ports that this host publishes, and the approvals of all hosts
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  published:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        network: {type: string}
+                        ports: {type: string, description: The container's.}
+                        hostPorts: {type: string}
+                        masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
+                        target: {type: string, description: The address of the container that gets the connections.}
+                        host: {type: string, description: The name of that container's host.}
+                        trouble: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
+                      required: [name, network, ports, hostPorts, masquerade]
+                  approvals:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        network: {type: string}
+                        ports: {type: string, description: The container's.}
+                        host: {type: string}
+                      required: [name, network, ports, host]
+                required: [published, approvals]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    put:
+      summary: Forward ports of this host to a container
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                name: {type: string, minLength: 1, maxLength: 4096, description: The container's name.}
+                network: {type: string, minLength: 1, maxLength: 4096, default: weave}
+                ports:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
+                masquerade:
+                  type: boolean
+                  description: The container sees this host's address in place of the client's.
+                  default: false
+              required: [name, ports]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  name: {type: string}
+                  network: {type: string}
+                  ports: {type: string, description: The container's.}
+                  hostPorts: {type: string}
+                  masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
+                  target: {type: string, description: The address of the container that gets the connections.}
+                  host: {type: string, description: The name of that container's host.}
+                  trouble: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [name, network, ports, hostPorts, masquerade, changed]
+        default:
+          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Stop forwarding ports of this host, and end their connections
+      parameters:
+        - name: ports
+          in: query
+          required: true
+          description: Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, PUBLISH_INVALID, PUBLISH_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/published/approvals:
+    put:
+      summary: Let a host publish ports of a container
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                name: {type: string, minLength: 1, maxLength: 4096, description: The container's name.}
+                network: {type: string, minLength: 1, maxLength: 4096, default: weave}
+                ports:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
+                host:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: The publishing host's name, id or key.
+              required: [name, ports, host]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN,
+            PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Withdraw the approval of published ports
+      parameters:
+        - name: name
+          in: query
+          required: true
+          description: The container's name.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: network
+          in: query
+          required: false
+          schema: {type: string, minLength: 1, maxLength: 4096, default: weave}
+        - name: ports
+          in: query
+          required: true
+          description: Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: host
+          in: query
+          required: true
+          description: The publishing host's name, id or key.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN,
+            PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/lan-ports:
     get:
       summary: List this host's LAN ports

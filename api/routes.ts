@@ -56,6 +56,7 @@ import {
   PolicyVerdictRequest,
   PolicyVerdictView,
 } from "./policy.ts";
+import { publishRoutes } from "./publish.ts";
 import { ReportView } from "./report.ts";
 import { about, ChangeView, done, type Json, listOf, type Parsed, withChanged, word } from "./schema.ts";
 import { ReadyView, StatusView, VersionView } from "./status.ts";
@@ -330,6 +331,7 @@ export const routes = {
     answer: ExposedView,
   },
   ...announcedRoutes,
+  ...publishRoutes,
   ...lanRoutes,
 
   "GET /v1/ring": {

@@ -1,6 +1,7 @@
 /** Finds and changes an interface that exists, whichever runtime put it into its container. */
 
 import { formatCidr } from "../base/address.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { type AttachRequest, arePair } from "./attach.ts";
 import type { Attachment } from "./attachment.ts";
 import { linkLocalAddress } from "./bridge.ts";
@@ -10,6 +11,7 @@ import { getLink, listLinks, namesOf, setLink } from "./netlink/link.ts";
 import { namespaceId } from "./netlink/namespace-id.ts";
 import { mainTable, type Route, replaceRoutes } from "./netlink/route.ts";
 import { deleteListed } from "./netlink/rtnetlink.ts";
+import { listNamespaces } from "./netns.ts";
 import { pinDefaultRoute, unpinDefaultRoute } from "./pinned-default-route.ts";
 import { learnsMacs, portIdentityOf } from "./port.ts";
 import { allowPort } from "./spoof.ts";
@@ -18,6 +20,7 @@ export interface InterfaceIn<Found> {
   readonly attachment: Found;
   /** Its name in the container. Docker chooses it after the attach. */
   readonly name: string;
+  readonly mtu: number;
 }
 
 /** Those of `attached` that are in a network namespace. They are found by their pairs, because a container can change its MAC. */
@@ -32,9 +35,24 @@ export async function interfacesIn<Found extends Pick<Attachment, "hostInterface
     const port = attachment && (await getLink(attachment.hostInterface));
     // Indexes repeat in other namespaces, such as those of Docker in Docker.
     if (port && arePair(port, inside) && port.parent?.netns === (await namespaceId(netns)))
-      found.push({ attachment, name: inside.name });
+      found.push({ attachment, name: inside.name, mtu: inside.mtu });
   }
   return found;
+}
+
+/** The process by which a namespace was found may end before the visit. */
+const passesMax = 3;
+
+/** Attachments do not name their namespaces, so this visits all while one is outdated. It ignores the errors of `visit`. */
+export async function visitNamespaces(
+  outdated: () => readonly Attachment[],
+  visit: (netns: string) => Promise<void>,
+): Promise<void> {
+  for (let pass = 0; pass < passesMax && outdated().length > 0; pass++) {
+    const paths = outdated().flatMap(({ containerId }) => (containerId.startsWith("/") ? containerId : []));
+    for (const netns of [...paths, ...(await listNamespaces())])
+      await visit(netns).catch(() => ignoreError("namespace-may-have-ended"));
+  }
 }
 
 /** Brings a change of `allowed` into force. @throws HOST_NETLINK_REFUSED */

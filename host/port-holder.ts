@@ -1,10 +1,28 @@
-/** Finds the user whose socket keeps the router from binding a UDP port. */
+/** Finds the sockets that hold ports of this host. */
 import { readText } from "./text-file.ts";
 
-/** The id of a user other than root that has bound the port, at any address. proc_net(5) has the columns. */
+/** TCP_LISTEN, and TCP_CLOSE for a UDP socket without a peer. */
+const listening = { tcp: "0A", udp: "07" };
+/** 127.0.0.0/8, also mapped to IPv6, and ::1. The kernel prints each 4 bytes in reverse. */
+const loopback = /^((0{16}FFFF0000)?.{6}7F|0{24}01000000)$/;
+
+/** proc_net(5) has the columns. */
+function socketsOf(protocol: "tcp" | "udp") {
+  const lines = ["", "6"].flatMap((family) => readText(`/proc/net/${protocol}${family}`)?.split("\n").slice(1) ?? []);
+  return lines.map((line) => {
+    const [, local = "", , state, , , , user] = line.trim().split(/\s+/);
+    const [address = "", port = ""] = local.split(":");
+    return { address, port: Number.parseInt(port, 16), state, user: Number(user) };
+  });
+}
+
+/** The id of a user other than root that has bound the port, at any address. */
 export function userOfUdpPort(port: number): number | undefined {
-  const lines = ["udp", "udp6"].flatMap((file) => readText(`/proc/net/${file}`)?.split("\n").slice(1) ?? []);
-  const sockets = lines.map((line) => line.trim().split(/\s+/));
-  const held = sockets.filter(([, local = ""]) => Number.parseInt(local.split(":")[1] ?? "", 16) === port);
-  return held.map((columns) => Number(columns[7])).find((user) => user > 0);
+  return socketsOf("udp").find((one) => one.port === port && one.user > 0)?.user;
+}
+
+/** The ports at which programs wait for other machines. Docker and podman hold a socket for each port that they publish. */
+export function listeningPorts(protocol: "tcp" | "udp"): readonly number[] {
+  const open = socketsOf(protocol).filter((one) => one.state === listening[protocol] && !loopback.test(one.address));
+  return open.map(({ port }) => port);
 }

@@ -15,7 +15,8 @@ import { sharedTurns } from "./turns.ts";
 
 /** IPCTNL_MSG_CT_* of linux/netfilter/nfnetlink_conntrack.h, with their subsystem. */
 const [CT_GET, CT_DELETE] = [0x101, 0x102];
-const CTA = { TUPLE_ORIG: 1, TUPLE_REPLY: 2, TUPLE_IP: 1, IP_V4_SRC: 1, IP_V6_SRC: 3, LABELS: 22 };
+const CTA = { TUPLE_ORIG: 1, TUPLE_REPLY: 2, TUPLE_IP: 1, IP_V4_SRC: 1, IP_V4_DST: 2, IP_V6_SRC: 3, LABELS: 22 };
+const CTA_PROTO = { TUPLE: 2, NUM: 1, DST_PORT: 3 };
 
 const socket = new NetlinkSocket(NETLINK_NETFILTER);
 const waiting = new Set<string>();
@@ -45,6 +46,22 @@ const forgetWaiting = sharedTurns(async () => {
 export function forgetUnlabelled(label: number, isMeant: (address: string) => boolean): Promise<void> {
   const hasLabel = ({ attributes }: Message) => (attributes.bytes(CTA.LABELS)?.[label >> 3] ?? 0) & (1 << (label & 7));
   return forget((connection) => !hasLabel(connection) && sendersOf(connection).some(isMeant));
+}
+
+/** The IPv4 address and the port that a client asked for, and the address that answers after destination NAT. */
+export type Destination = Readonly<
+  Record<"protocol" | "port", number | undefined> & Record<"address" | "server", string | undefined>
+>;
+
+/** Deletes the connections with such a destination. @throws HOST_NETLINK_REFUSED */
+export function forgetByDestination(isMeant: (destination: Destination) => boolean): Promise<void> {
+  return forget((connection) => {
+    const original = connection.attributes.nested(CTA.TUPLE_ORIG);
+    const ports = original?.nested(CTA_PROTO.TUPLE);
+    const [protocol, port] = [ports?.number(CTA_PROTO.NUM), ports?.number(CTA_PROTO.DST_PORT)];
+    const address = decodeIp(original?.nested(CTA.TUPLE_IP)?.bytes(CTA.IP_V4_DST));
+    return isMeant({ protocol, port, address, server: sendersOf(connection)[1] });
+  });
 }
 
 /** `wanted`: each connection that is meant contains one of these bytes. The addon then leaves the others out. */

@@ -30,6 +30,7 @@ import { addressReserveFeature } from "../features/networks/address-reserve.ts";
 import { Networks } from "../features/networks/host-networks.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { policyFeature } from "../features/policy/feature.ts";
+import { publishFeature } from "../features/publish/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { missingProtections } from "../host/protections.ts";
@@ -105,6 +106,7 @@ export function featuresOf(
   const flows = new HostFlows({ ...context, directory, isProbe }, config.countFlows);
   policy.enforced = (judge) => flows.enforced(judge);
   const refusedSenders = new RefusedSenders({ ...context, table, networks });
+  const publishing = { names: names.server.index, domain: config.dns.domain };
   const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
@@ -138,6 +140,7 @@ export function featuresOf(
     reversePathFeature(context, networks),
     hostNameFeature(context, config),
     routes,
+    publishFeature({ ...context, ...publishing, table, directory, entrances, networks, isNode: config.isNode }),
     docker,
     new HostMulticast({ ...context, networks }),
     refusedSenders,

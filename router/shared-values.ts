@@ -8,6 +8,7 @@ import { tunnelEnds } from "../features/lan/tunnel-ends.ts";
 import { memberships } from "../features/multicast/memberships.ts";
 import { declarations } from "../features/networks/declaration.ts";
 import { policyValues } from "../features/policy/objects/shared-values.ts";
+import { publishApprovals } from "../features/publish/ports.ts";
 import type { SharedValue } from "../features/shared-value.ts";
 import { announcements } from "../features/subnet-routes/announcement.ts";
 import { routeApprovals, useApprovals } from "../features/subnet-routes/approval.ts";
@@ -29,6 +30,7 @@ const kinds: readonly Kind[] = [
   routeApprovals,
   useApprovals,
   grants,
+  publishApprovals,
 ];
 
 const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);

@@ -161,6 +161,10 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "which hosts listen to which multicast groups",
     imports: ["features/containers", "features/networks"],
   },
+  "features/publish": {
+    job: "forwards ports of a host to containers on other hosts",
+    imports: ["features/containers", "features/networks", "features/dns", "features/subnet-routes"],
+  },
   "features/subnet-routes": {
     job: "routes to networks behind hosts: announcements, the choice of gateways, failover",
     imports: ["features/containers", "datapath/kernel"],

@@ -181,7 +181,10 @@ export class Containers implements Feature {
     const lessee = own === undefined ? joining.lessee : lesseeOn(this.#deps.networks.get(network).number, own);
     await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, lessee);
     // A repeated attach may delete the container's routes.
-    const row = await this.#attacher.join({ ...joining, lessee, row: { ...joining.row, offered: undefined } }, signal);
+    const row = await this.#attacher.join(
+      { ...joining, lessee, row: { ...joining.row, offered: undefined, waysBack: undefined } },
+      signal,
+    );
     await this.offered.reconcile(joining.netns);
     if (own !== undefined) await this.stored.keep(row).catch(() => ignoreError("lease-is-optional"));
     return row;

@@ -50,6 +50,8 @@ export class Entrances {
   readonly #origins: readonly string[];
   /** The networks to which this host forwards. Subnet routes set it. */
   routes = async (): Promise<Destinations> => ({ announced: [], twoWay: [], sites: [], approved: [] });
+  /** The bridges to which this host forwards the ports of `weave publish`. That feature sets it. */
+  published: readonly string[] = [];
   readonly #servesDns: boolean;
   /** The guard depends on the host's other interfaces. */
   #isForwarding = false;
@@ -117,12 +119,12 @@ export class Entrances {
 
   async #declare(guard: Omit<EntranceGuard, "opened" | "openedBridges">): Promise<void> {
     const origins = Object.values(guard.origins).flat();
-    this.#isForwarding = origins.length + guard.announced.length > 0;
-    // A network may be behind any interface.
-    const wanted =
-      guard.announced.length > 0 || origins.some(isNetwork) ? [...origins, ...(await outsideInterfaces())] : origins;
+    // A network or a client may be behind any interface.
+    const needsAll = guard.announced.length + this.published.length > 0 || origins.some(isNetwork);
+    this.#isForwarding = needsAll || origins.length > 0;
+    const wanted = needsAll ? [...origins, ...(await outsideInterfaces())] : origins;
     const entered = Object.keys(guard.origins).filter((bridge) => this.originsOf(bridge).length > 0);
-    const sysctls = Object.fromEntries(entered.map((bridge) => [forwardingOf(bridge), "1"]));
+    const sysctls = Object.fromEntries([...entered, ...this.published].map((bridge) => [forwardingOf(bridge), "1"]));
     await forwardFrom(
       [...new Set(wanted)].filter((origin) => !isNetwork(origin)),
       async (opened) => {

@@ -3,13 +3,11 @@
  * them a container's packets take its interface on the mesh, where its policies apply. A row notes the routes that its container has.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
-import { interfacesIn } from "../../host/attached-interface.ts";
+import { interfacesIn, visitNamespaces } from "../../host/attached-interface.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { routesThrough } from "../../host/inside.ts";
 import { mainTable, replaceRoutes } from "../../host/netlink/route.ts";
 import { deleteListed } from "../../host/netlink/rtnetlink.ts";
-import { listNamespaces } from "../../host/netns.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
@@ -17,8 +15,6 @@ import type { EndpointTable } from "./endpoint-table.ts";
 
 /** A route of the container's own to the same network wins. */
 const metric = 6783;
-/** The process by which a namespace was found may end before the visit. */
-const passesMax = 3;
 
 export class OfferedRoutes {
   readonly #table: EndpointTable;
@@ -44,13 +40,9 @@ export class OfferedRoutes {
     await this.reconcileAll();
   }
 
-  /** Rows do not name their namespaces, so it visits all if a row is outdated. A task repeats it. */
+  /** A task repeats it. */
   async reconcileAll(): Promise<void> {
-    for (let pass = 0; pass < passesMax && this.#outdated().length > 0; pass++) {
-      const paths = this.#outdated().flatMap(({ containerId }) => (containerId.startsWith("/") ? containerId : []));
-      for (const netns of [...paths, ...(await listNamespaces())])
-        await this.reconcile(netns).catch(() => ignoreError("namespace-may-have-ended"));
-    }
+    await visitNamespaces(this.#outdated.bind(this), (netns) => this.reconcile(netns));
     this.#missed = new Set(this.#outdated().map(({ hostInterface }) => hostInterface));
   }
 

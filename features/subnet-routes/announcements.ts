@@ -1,7 +1,7 @@
 /** The routes that all hosts announce, and the changes that this host makes to them. A change returns false if it was already so. */
 
 import { apiError } from "../../api/error.ts";
-import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr, parseCidr } from "../../base/address.ts";
+import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { oneAtATime } from "../../host/turns.ts";
@@ -157,10 +157,7 @@ export class Announcements {
 
   /** The addresses that an admin lets confined hosts use. */
   uses(): readonly Approval[] {
-    return this.#uses.all().flatMap(([{ host, id }]) => {
-      const network = parseCidr(id);
-      return network ? { host, network } : [];
-    });
+    return approvalsIn(this.#deps.values, useApprovals);
   }
 
   /** The approved routes whose next hop is an address of their own host. */

@@ -46,18 +46,9 @@ function placed(wanted: readonly DeclaredRule[], present: readonly RoutingRule[]
 }
 
 function textOf(rule: RoutingRule): string {
-  const {
-    family = "IPv4",
-    priority,
-    table,
-    from,
-    to,
-    inputDevice,
-    markBits,
-    suppressPrefixLength,
-    isOther = false,
-  } = rule;
-  return [family, priority, table, from, to, inputDevice, markBits, suppressPrefixLength, isOther].join();
+  const { family = "IPv4", priority, table, from, to, inputDevice, markBits, isOther = false } = rule;
+  const others = [rule.withoutMarkBits, rule.sourcePorts, rule.suppressPrefixLength, isOther];
+  return [family, priority, table, from, to, inputDevice, markBits, ...others].join();
 }
 
 /** Pure. `present` is in the kernel's order. Only our rules that lead to `ruleTables` can be stale. */

@@ -27,13 +27,7 @@ const FRA = {
   FWMASK: 16,
   PROTOCOL: 21,
 };
-const otherSelectors = Object.values({
-  OIFNAME: 17,
-  UID_RANGE: 20,
-  IP_PROTO: 22,
-  SPORT_RANGE: 23,
-  DPORT_RANGE: 24,
-});
+const OTHER = { OIFNAME: 17, UID_RANGE: 20, IP_PROTO: 22, SPORT_RANGE: 23, DPORT_RANGE: 24 };
 const FR_ACT_TO_TBL = 1;
 const FR_ACT_BLACKHOLE = 6;
 const FIB_RULE_INVERT = 2;
@@ -54,6 +48,10 @@ export interface RoutingRule {
   readonly inputDevice?: string | undefined;
   /** Bits that the packet's mark must have. */
   readonly markBits?: number | undefined;
+  /** Bits that it must not have. A listed rule shows this and the next one as `isOther`. */
+  readonly withoutMarkBits?: number | undefined;
+  /** The IP protocol's number, and the first and the last port. */
+  readonly sourcePorts?: readonly [number, number, number] | undefined;
   /** Routes with a prefix up to this length are ignored. */
   readonly suppressPrefixLength?: number | undefined;
   /** Only in a listed rule: it has a selector or an action that these fields do not show. */
@@ -93,7 +91,7 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
           mark !== mask ||
           action !== FR_ACT_TO_TBL ||
           (flags & FIB_RULE_INVERT) !== 0 ||
-          otherSelectors.some((type) => attributes.bytes(type) !== undefined),
+          Object.values(OTHER).some((type) => attributes.bytes(type) !== undefined),
         ...((flags & FIB_RULE_INVERT) !== 0 && { isInverted: true }),
         ...(action >= FR_ACT_BLACKHOLE && { discards: true }),
         deletion: deletionOf(message, `the routing rule ${priority}`),
@@ -116,7 +114,13 @@ export function addRoutingRules(rules: readonly RoutingRule[], netns?: string): 
         to.hostU32(FRA.TABLE, rule.table);
         to.u8(FRA.PROTOCOL, RTPROT_KERNEL);
         to.hostU32(FRA.SUPPRESS_PREFIXLEN, rule.suppressPrefixLength);
-        for (const type of [FRA.FWMARK, FRA.FWMASK]) to.hostU32(type, rule.markBits);
+        to.hostU32(FRA.FWMARK, rule.markBits);
+        to.hostU32(FRA.FWMASK, rule.markBits ?? rule.withoutMarkBits);
+        if (rule.sourcePorts !== undefined) {
+          const [protocol, ...ports] = rule.sourcePorts;
+          to.u8(OTHER.IP_PROTO, protocol);
+          to.bytes(OTHER.SPORT_RANGE, new Uint8Array(Uint16Array.from(ports).buffer));
+        }
         if (from !== undefined) to.bytes(FRA.SRC, from.bytes);
         if (target !== undefined) to.bytes(FRA.DST, target.bytes);
         if (rule.inputDevice !== undefined) to.text(FRA.IIFNAME, rule.inputDevice);

@@ -37,7 +37,7 @@ const ethernet = 1;
 /** NF_NAT_RANGE_* */
 const portGiven = 2;
 const fullyRandom = 16;
-const destinationNat = 1;
+const [sourceNat, destinationNat] = [0, 1];
 const ipv4 = 2;
 /** NFT_SOCKET_CGROUPV2 */
 const socketCgroup = 3;
@@ -53,6 +53,7 @@ const assignments = {
   "meta priority": { type: "classid", store: { name: "meta", key: metaKeys.priority, sreg: first } },
   "meta nftrace": { type: "boolean", store: { name: "meta", key: metaKeys.nftrace, sreg: first } },
   "ct original zone": { type: "zone", store: { name: "ct", key: trackedKeys.zone, direction: 0, sreg: first } },
+  "ct mark": { type: "mark", store: { name: "ct", key: trackedKeys.mark, sreg: first } },
   "ct zone": { type: "zone", store: { name: "ct", key: trackedKeys.zone, sreg: first } },
 } as const;
 
@@ -136,7 +137,13 @@ class RuleCompiler {
       });
     } else if ("translateTo" in statement) {
       this.#load("ipv4_addr", statement.translateTo);
-      this.#put({ name: "nat", type: destinationNat, family: ipv4, addrMin: first });
+      const { port } = statement;
+      if (port !== undefined) this.#put({ name: "immediate", dreg: first + 1, data: bytesOf("inet_service", port) });
+      const ports = port === undefined ? {} : { protoMin: first + 1 };
+      this.#put({ name: "nat", type: destinationNat, family: ipv4, addrMin: first, ...ports });
+    } else if ("keepSource" in statement) {
+      this.#select("ip saddr");
+      this.#put({ name: "nat", type: sourceNat, family: ipv4, addrMin: first });
     } else if ("forwardTo" in statement) {
       this.#load("integer", statement.forwardTo);
       this.#put({ name: "fwd", sregDev: first });

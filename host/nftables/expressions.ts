@@ -72,7 +72,7 @@ const formats = {
   /** An extension of iptables; `info` is its structure. */
   match: { extension: [1, "text"], revision: [2, "u32"], info: [3, "bytes"] },
   meta: { dreg: [1, "u32"], key: [2, "u32"], sreg: [3, "u32"] },
-  nat: { type: [1, "u32"], family: [2, "u32"], addrMin: [3, "u32"], addrMax: [4, "u32"] },
+  nat: { type: [1, "u32"], family: [2, "u32"], addrMin: [3, "u32"], addrMax: [4, "u32"], protoMin: [5, "u32"] },
   notrack: {},
   numgen: { dreg: [1, "u32"], modulus: [2, "u32"], type: [3, "u32"], offset: [4, "u32"] },
   objref: { type: [1, "u32"], object: [2, "text"] },

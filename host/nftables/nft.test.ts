@@ -243,6 +243,8 @@ const natting: readonly (readonly [chain: string, text: string, rule: Rule])[] =
     ],
   ],
   ["base1", "udp dport 5 dnat to 192.168.1.2", [match("udp dport", "==", 5), translateTo("192.168.1.2")]],
+  ["base1", "udp dport 6 dnat to 192.168.1.2:7", [match("udp dport", "==", 6), translateTo("192.168.1.2", 7)]],
+  ["base1", "ct direction reply ct mark set 7", [match("ct direction", "==", "reply"), assign("ct mark", 7)]],
 ];
 
 const bridge: TableCase = {

@@ -54,6 +54,7 @@ export type Assignable =
   | "meta mark"
   | "meta priority"
   | "meta nftrace"
+  | "ct mark"
   | "ct zone"
   | "ct original zone"
   | "ether saddr"
@@ -82,7 +83,8 @@ export type Statement =
       readonly each?: Statement;
     }
   | { readonly masquerade: { readonly isRandom?: boolean; readonly port?: Source } }
-  | { readonly translateTo: string }
+  | { readonly translateTo: string; readonly port?: number | undefined }
+  | { readonly keepSource: true }
   | { readonly forwardTo: number }
   | { readonly notrack: true }
   | { readonly refuse: "drop" | "tcp reset"; readonly reason?: DropReason };
@@ -181,7 +183,9 @@ export const remove = (name: string, key: Selection): Statement => ({ change: "d
 export const masquerade = (how: { readonly isRandom?: boolean; readonly port?: Source } = {}): Statement => ({
   masquerade: how,
 });
-/** Destination NAT to an IPv4 address. */
-export const translateTo = (address: string): Statement => ({ translateTo: address });
+/** Destination NAT to an IPv4 address. Without `port` the port stays. */
+export const translateTo = (address: string, port?: number): Statement => ({ translateTo: address, port });
+/** Source NAT to the same IPv4 address, so that no later chain masquerades the connection. */
+export const keepSource: Statement = { keepSource: true };
 /** Sends it out of the interface with this index. Family `netdev` only. */
 export const forwardTo = (interfaceIndex: number): Statement => ({ forwardTo: interfaceIndex });

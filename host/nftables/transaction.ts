@@ -17,7 +17,7 @@ export interface Table {
 
 /** Where the kernel calls a chain. */
 export interface Hook {
-  readonly type: "filter" | "nat";
+  readonly type: "filter" | "nat" | "route";
   readonly hook: keyof typeof hooks;
   readonly priority: number;
   /** Default: `accept`. */

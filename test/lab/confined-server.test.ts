@@ -5,15 +5,16 @@
 import { cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { anyStatus, run } from "../../host/run.ts";
 import { labFolder } from "../../weave-cli/lab/state.ts";
 import { cniGround } from "./cni-ground.ts";
 import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
-import { machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
+import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
 import { capture, captured, macOf } from "./tap-capture.ts";
 
 const lab = meshLab({ hosts: 3, words: [trustedUnderlay] });
-const site = siteOf(lab);
+const site = siteOf(lab, ["198.51.100.7"]);
 const { newPod } = cniGround(lab);
 const [vps, home, office] = ["h1", "h2", "h3"] as const;
 const stateOfVps = () => join(labFolder(lab.name), vps, "state");
@@ -68,6 +69,18 @@ test("a policy that names a host refuses the same labels on another one", async 
   expect(await spy.pings(db.address)).toBe(false);
   await hasKernelPath(true);
   await cp(stateOfVps(), `${stateOfVps()}.admin`, { recursive: true });
+});
+
+test("a port that `office` publishes shows the client's address, with a kernel path to the container's host", async () => {
+  await lab.start("h1c1", process.execPath, "-e", addressServer, "80").printed("listening");
+  await lab.ok(office, "ip", "route", "add", "198.51.100.7", "via", machine);
+  await weave(vps, "publish", "approve", office, "h1c1", "80");
+  await weave(office, "publish", "add", "h1c1", "8080:80");
+  const words = ["-s", "--noproxy", "*", "-m1", "--interface", "198.51.100.7", `${siteAddressOf(office)}:8080`];
+  const seen = async () => (await run("curl", words, { netns: site.netns(), acceptStatus: anyStatus })).stdout;
+  await expect.poll(seen, { timeout: 20_000 }).toBe("198.51.100.7");
+  expect(await pathToVps()).toBe("fast");
+  await weave(office, "publish", "rm", "8080");
 });
 
 test("the admin moves home and confines the server, which keeps `weave` and loses all else at once", async () => {

@@ -17,6 +17,7 @@ const tables: readonly Table[] = [
   { everyday: ["ps", "attach", "detach", "expose", "hide"], load: () => import("./containers.ts") },
   { everyday: ["network"], load: () => import("./networks.ts") },
   { everyday: ["route"], load: () => import("./routes.ts") },
+  { everyday: ["publish"], load: () => import("./publish.ts") },
   { everyday: ["lan"], load: () => import("./lan.ts") },
   { everyday: ["dns"], load: () => import("./dns.ts") },
   { everyday: ["policy"], load: () => import("./policy.ts") },

@@ -65,7 +65,7 @@ test("3. names in a shell", async () => {
 });
 
 test("4. a published service, and a laptop with WireGuard", async () => {
-  await follow(stepsOf("publish"));
+  await follow(stepsOf("publish", "A proxy"));
   await world.add("laptop");
   await follow(stepsOf("wireguard"));
   await expectItLasts();
@@ -103,7 +103,7 @@ test("8. a dead member", async () => {
 
 test("8. the lost server", async () => {
   await world.add("vps");
-  await follow([...guide("The server is lost"), ...stepsOf("publish")]);
+  await follow([...guide("The server is lost"), ...stepsOf("publish", "A proxy")]);
   await expectItLasts();
 });
 

@@ -1,0 +1,48 @@
+/** Published ports in the API: `weave publish`. */
+import * as v from "valibot";
+import { about, ChangeView, changed, type Json, word } from "./schema.ts";
+
+const ports = about(word, "Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.");
+const service = { name: about(word, "The container's name."), network: v.optional(word, "weave"), ports };
+const masquerade = about(v.boolean(), "The container sees this host's address in place of the client's.");
+const ApprovalRequest = v.object({ ...service, host: about(word, "The publishing host's name, id or key.") });
+const serviceView = { name: v.string(), network: v.string(), ports: about(v.string(), "The container's.") };
+
+export type PublicationView = Json<typeof PublicationView>;
+export const PublicationView = v.object({
+  ...serviceView,
+  hostPorts: v.string(),
+  masquerade,
+  target: about(v.optional(v.string()), "The address of the container that gets the connections."),
+  host: about(v.optional(v.string()), "The name of that container's host."),
+  trouble: about(v.optional(v.string()), 'Completes the sentence "the port ...". Absent: it works.'),
+});
+
+const invalid = ["PUBLISH_INVALID", "NAME_INVALID", "NETWORK_UNKNOWN"] as const;
+const errors = [...invalid, "PUBLISH_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"] as const;
+const approval = { request: ApprovalRequest, answer: ChangeView, errors };
+
+/** Part of the table in `routes.ts`. */
+export const publishRoutes = {
+  "GET /v1/published": {
+    summary: "List the ports that this host publishes, and the approvals of all hosts",
+    answer: v.object({
+      published: v.array(PublicationView),
+      approvals: v.array(v.object({ ...serviceView, host: v.string() })),
+    }),
+  },
+  "PUT /v1/published": {
+    summary: "Forward ports of this host to a container",
+    request: v.object({ ...service, masquerade: v.optional(masquerade, false) }),
+    answer: v.object({ ...PublicationView.entries, changed }),
+    errors: [...invalid, "PUBLISH_REFUSED"],
+  },
+  "DELETE /v1/published": {
+    summary: "Stop forwarding ports of this host, and end their connections",
+    request: v.object({ ports }),
+    answer: ChangeView,
+    errors: ["PUBLISH_INVALID", "PUBLISH_REFUSED"],
+  },
+  "PUT /v1/published/approvals": { summary: "Let a host publish ports of a container", ...approval },
+  "DELETE /v1/published/approvals": { summary: "Withdraw the approval of published ports", ...approval },
+} as const;

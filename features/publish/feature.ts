@@ -1,0 +1,46 @@
+/** `weave publish`: a host forwards its ports to containers on any host (decision 0134). */
+import { event } from "../../base/machine.ts";
+import { sharedTurns } from "../../host/turns.ts";
+import type { Feature } from "../feature.ts";
+import { tableName } from "./forwarding-rules.ts";
+import { publishHandlers } from "./handlers.ts";
+import { approvalsAmong, type Publication, portsText } from "./ports.ts";
+import { type PublishDeps, Publisher } from "./publisher.ts";
+import { keepWaysBack } from "./ways-back.ts";
+
+export function publishFeature(deps: PublishDeps): Feature {
+  const publisher = new Publisher(deps);
+  let isRunning = false;
+  let warnings: readonly string[] = [];
+  const apply = sharedTurns(async () => {
+    if (!isRunning) return;
+    await publisher.reconcile();
+    warnings = await keepWaysBack(deps, approvalsAmong(publisher.approved));
+  });
+  const reconcile = () =>
+    apply().catch(({ message }: Error) => {
+      const warning = `cannot apply the rules of weave publish: ${message}`;
+      if (!warnings.includes(warning)) deps.event(event("warn", "ports-not-published", { reason: message }));
+      warnings = [warning];
+    });
+  const warningOf = (one: Publication) =>
+    publisher.troubleOf(one)?.replace(/^/, `the published port ${portsText(one.hostPorts)} `) ?? [];
+  return {
+    name: "Published",
+    handlers: publishHandlers(deps, publisher, apply),
+    tasks: [{ everyMs: 5_000, run: reconcile }],
+    begin() {
+      isRunning = true;
+      deps.directory.watch(() => void reconcile());
+      deps.kernel.watch((changed) => (changed.table(tableName) ? publisher.forgetFlows([]) : undefined));
+      void reconcile();
+    },
+    close() {
+      isRunning = false;
+    },
+    update: (names) => void (publisher.approved.update(names).length > 0 && reconcile()),
+    presentChanged: () => void reconcile(),
+    statusLine: () => publisher.all.map((one) => `${portsText(one.hostPorts)} to ${one.name}`).join(", ") || undefined,
+    warnings: () => [...warnings, ...publisher.all.flatMap(warningOf)],
+  };
+}

@@ -1,0 +1,78 @@
+/** The API's handlers for `weave publish`. */
+import { apiError } from "../../api/error.ts";
+import type { Handlers } from "../../api/routes.ts";
+import { ignoring } from "../../base/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { checkedName } from "../containers/dns-name.ts";
+import { numberOf } from "../networks/network.ts";
+import { approvalsAmong, idOf, overlap, type Publication, parsePorts, portsText, type Service } from "./ports.ts";
+import type { PublishDeps, Publisher } from "./publisher.ts";
+
+export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: () => Promise<void>) {
+  const mayUse = ({ network }: Service) => deps.mayUseNetwork(deps.self, numberOf(network));
+  const publishedAt = (ports: Publication["ports"]) => publisher.all.find(({ hostPorts }) => overlap(hostPorts, ports));
+  const viewOf = (one: Publication) => ({
+    ...one,
+    hostPorts: portsText(one.hostPorts),
+    ports: portsText(one.ports),
+    host: deps.directory.at(one.target ?? "")?.hostName,
+    trouble: publisher.troubleOf(one),
+  });
+
+  /** @throws NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_INVALID */
+  function serviceOf(request: Record<"name" | "network" | "ports", string>) {
+    const name = checkedName(request.name, deps.domain).slice(0, -deps.domain.length - 1);
+    if (name.startsWith("*")) throw apiError("NAME_INVALID", `${name} is a wildcard. Name a container`, { name });
+    return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
+  }
+
+  /** Undefined withdraws the approval. @throws NOT_AN_ADMIN, PUBLISH_UNKNOWN */
+  async function approve(host: PeerKey, service: Service, value: object | undefined) {
+    const key = { host, id: idOf(service) };
+    if (value || publisher.approved.wasEverSet(key)) return { changed: await publisher.approved.change(key, value) };
+    throw apiError("PUBLISH_UNKNOWN", "that host never had this approval. weave publish ls lists the approvals");
+  }
+
+  /** Replaces or removes the publication at these ports. An admin's approvals for itself follow. */
+  async function change(ports: Publication["ports"], added?: Publication) {
+    const old = publishedAt(ports);
+    if (old && portsText(old.hostPorts) !== portsText(ports))
+      throw apiError("PUBLISH_REFUSED", `this host publishes ${portsText(old.hostPorts)}. Remove these ports first`);
+    const others = publisher.all.filter((one) => one !== old);
+    const changed = publisher.replace(added ? [...others, { ...added, target: old?.target }] : others);
+    for (const one of [old ?? [], added ?? []].flat()) {
+      const isNeeded = publisher.all.some((other) => !other.masquerade && idOf(other) === idOf(one));
+      if (deps.isAdmin(deps.self) && !one.masquerade)
+        await approve(deps.self, one, isNeeded ? {} : undefined).catch(ignoring("PUBLISH_UNKNOWN"));
+    }
+    await apply();
+    return { changed };
+  }
+
+  function refusalOf(one: Publication): string | undefined {
+    if (deps.isNode) return "a Kubernetes node publishes ports by a Service. Use a host outside the cluster";
+    if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
+    if (!mayUse(one)) return `this host is confined to other networks than ${one.network}. weave host ls lists them`;
+    const used = publisher.usedAmong(one.hostPorts);
+    return used && `${used}. Choose another port of this host, as in 2222:22`;
+  }
+
+  return {
+    "GET /v1/published": () => {
+      const nameOf = (host: PeerKey) => deps.members().hosts.find(({ peer }) => peer === host)?.name ?? host;
+      const shown = approvalsAmong(publisher.approved).filter(mayUse);
+      const approvals = shown.map((one) => ({ ...one, ports: portsText(one.ports), host: nameOf(one.host) }));
+      return { published: publisher.all.map(viewOf), approvals };
+    },
+    "PUT /v1/published": async (request, signal) => {
+      await deps.awaitRing(signal);
+      const added = { ...serviceOf(request), masquerade: request.masquerade };
+      const reason = refusalOf(added);
+      if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${portsText(added.hostPorts)}: ${reason}`);
+      return { ...(await change(added.hostPorts, added)), ...viewOf(publishedAt(added.hostPorts) ?? added) };
+    },
+    "DELETE /v1/published": ({ ports }) => change(parsePorts(ports).hostPorts),
+    "PUT /v1/published/approvals": (request) => approve(deps.peerKeyOf(request.host), serviceOf(request), {}),
+    "DELETE /v1/published/approvals": (request) => approve(deps.peerKeyOf(request.host), serviceOf(request), undefined),
+  } satisfies Partial<Handlers>;
+}

@@ -1,0 +1,64 @@
+/** Published ports as users write them, and the approvals that let a host publish them. Pure. */
+import * as v from "valibot";
+import { apiError } from "../../api/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { SharedValue } from "../shared-value.ts";
+
+export const protocolNumbers = { tcp: 6, udp: 17 } as const;
+
+/** Both ends belong to the range. */
+export interface Ports {
+  readonly protocol: keyof typeof protocolNumbers;
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Ports of the containers with one name. */
+export interface Service {
+  readonly network: string;
+  /** Without the mesh's domain. */
+  readonly name: string;
+  readonly ports: Ports;
+}
+
+/** `host` may publish the service with its clients' addresses. */
+export type Approval = Service & { readonly host: PeerKey };
+
+export interface Publication extends Service {
+  readonly hostPorts: Ports;
+  readonly masquerade: boolean;
+  /** The address of the container that gets the connections. */
+  readonly target?: string | undefined;
+}
+
+/** Only its existence counts, and only admins write it. NAME is as `idOf` returns it. */
+export const publishApprovals = new SharedValue({ name: "publish/KEY/NAME", schema: v.object({}) });
+
+export const portsText = ({ protocol, first, last }: Ports) => `${first}${last > first ? `-${last}` : ""}/${protocol}`;
+export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/${portsText(ports)}`;
+export const overlap = (a: Ports, b: Ports) => a.protocol === b.protocol && a.first <= b.last && b.first <= a.last;
+
+export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): readonly Approval[] {
+  return values.all().flatMap(([{ host, id }]) => {
+    const [network = "", name = "", ...rest] = id.split("/");
+    const ports = readPorts(rest.join("/"))?.ports;
+    return ports ? { host, network, name, ports } : [];
+  });
+}
+
+function readPorts(text: string): Pick<Publication, "hostPorts" | "ports"> | undefined {
+  const [, from, to = from, inside, suffix] = /^(\d+)(?:-(\d+)|:(\d+))?(?:\/(tcp|udp))?$/.exec(text) ?? [];
+  const [first, last, port] = [Number(from), Number(to), Number(inside ?? from)];
+  // A routing rule cannot name port 65535.
+  if (![first, last, port].every((one) => one >= 1 && one <= 65_534) || first > last) return undefined;
+  const protocol = suffix === "udp" ? "udp" : "tcp";
+  return { hostPorts: { protocol, first, last }, ports: { protocol, first: port, last: port + last - first } };
+}
+
+/** @throws PUBLISH_INVALID */
+export function parsePorts(text: string): Pick<Publication, "hostPorts" | "ports"> {
+  const parsed = readPorts(text);
+  if (parsed !== undefined) return parsed;
+  const reason = `${text} is not a valid port. Use 1 to 65534, as in 25, 2222:22, 53/udp or 27015-27020/udp`;
+  throw apiError("PUBLISH_INVALID", reason, { ports: text });
+}

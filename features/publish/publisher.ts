@@ -1,0 +1,175 @@
+/** The ports that this host publishes: stores them, chooses a container for each, and keeps the kernel in step. */
+import { isDeepStrictEqual } from "node:util";
+import { formatCidr } from "../../base/address.ts";
+import { utf8Encode } from "../../base/bytes.ts";
+import { jsonIn } from "../../base/fields.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { familyOf, ipOf } from "../../base/ip.ts";
+import { listAddresses } from "../../host/netlink/address.ts";
+import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
+import { listeningPorts } from "../../host/port-holder.ts";
+import { type Destination, forgetByDestination } from "../../host/tracked-connections.ts";
+import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
+import { nameFor } from "../containers/dns-name.ts";
+import { addressesOn } from "../containers/endpoint-row.ts";
+import type { EndpointTable } from "../containers/endpoint-table.ts";
+import type { Entrances } from "../containers/entrances.ts";
+import type { NameIndex } from "../dns/name-index.ts";
+import type { FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName, numberOf } from "../networks/network.ts";
+import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
+import { isDefault, notPublic } from "../subnet-routes/destinations.ts";
+import { forwardingTable } from "./forwarding-rules.ts";
+import { idOf, type Ports, type Publication, portsText, protocolNumbers, publishApprovals } from "./ports.ts";
+
+export interface PublishDeps extends FeatureContext {
+  readonly table: EndpointTable;
+  readonly directory: DirectoryView;
+  readonly entrances: Pick<Entrances, "apply" | "published">;
+  readonly networks: Pick<Networks, "get">;
+  readonly names: NameIndex;
+  readonly domain: string;
+  readonly isNode: boolean;
+}
+
+const storeKey = "publish/ports";
+const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + Number(hostPorts.protocol === "udp");
+
+/** This host's IPv4 addresses, each as a network. */
+export async function ownAddresses(): Promise<readonly string[]> {
+  return (await listAddresses()).flatMap(({ address }) => (familyOf(address) === "IPv4" ? `${ipOf(address)}/32` : []));
+}
+
+/** The networks that are not those of clients: private ones, the mesh's range, and those of routes. O(values). */
+export function notClients({ values, settings }: PublishDeps): readonly string[] {
+  const routes = approvalsIn(values, routeApprovals).map(({ network }) => network);
+  return [...notPublic, settings().range, ...routes.filter((network) => !isDefault(network))].map(formatCidr);
+}
+
+/** The entry with a host's own address on a network. */
+export function hostEntryIn(directory: DirectoryView, host: PeerKey, network: number) {
+  return directory.of(host).find((one) => one.kind === "host" && one.network === network && one.addresses.length > 0);
+}
+
+export class Publisher {
+  readonly approved: ReturnType<typeof publishApprovals.on>;
+  all: readonly Publication[];
+  readonly #deps: PublishDeps;
+  /** As the kernel has them. At first it is a copy, so that the first `reconcile` does all. */
+  #applied: readonly Publication[];
+
+  constructor(deps: PublishDeps) {
+    this.#deps = deps;
+    this.approved = publishApprovals.on(deps);
+    this.all = (jsonIn(deps.store.get(storeKey)) ?? []) as readonly Publication[];
+    this.#applied = [...this.all];
+  }
+
+  /** Stores the publications with their containers, so that a restart chooses the same replicas. False: nothing has changed. */
+  replace(wanted: readonly Publication[]): boolean {
+    const all = wanted
+      .map((one) => ({ ...one, target: this.#choose(one) }))
+      .toSorted((a, b) => orderOf(a) - orderOf(b));
+    if (JSON.stringify(all) === JSON.stringify(this.all)) return false;
+    this.#deps.store.write([{ key: storeKey, value: utf8Encode(JSON.stringify(all)) }]);
+    this.all = all;
+    return true;
+  }
+
+  /** @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED */
+  async reconcile(): Promise<void> {
+    const { entrances, kernel, directory } = this.#deps;
+    this.replace(this.all);
+    const [all, before] = [this.all, this.#applied];
+    this.#deps.check(all.flatMap(({ target = "" }) => directory.at(target)?.host ?? []));
+    const excluded = all.length > 0 ? notClients(this.#deps) : [];
+    await kernel.set("published ports", { tables: [forwardingTable(all, excluded)] });
+    if (all === before || all.length + before.length === 0) return;
+    entrances.published = all.map(({ network }) => bridgeOf(numberOf(network)));
+    await entrances.apply();
+    await this.#deps.assureForwarding();
+    // A TCP connection may finish on a replica that is no longer chosen.
+    const mayStay = (old: Publication, now: Publication) =>
+      isDeepStrictEqual({ ...old, target: "" }, { ...now, target: "" }) &&
+      (old.target === now.target || (old.ports.protocol === "tcp" && now.target !== undefined && this.#hasName(old)));
+    await this.forgetFlows(before.filter((old) => !all.some((now) => mayStay(old, now))));
+    this.#applied = all;
+  }
+
+  /** The kernel translates only a flow's first packet. So this ends the flows of `ended`, and UDP flows that began without a rule. */
+  async forgetFlows(ended: readonly Publication[]): Promise<void> {
+    const udp = this.all.filter(({ ports }) => ports.protocol === "udp");
+    if (ended.length + udp.length === 0) return;
+    const own = await ownAddresses();
+    const isFor = ({ hostPorts: ports }: Publication, { protocol, port = 0 }: Destination) =>
+      protocol === protocolNumbers[ports.protocol] && ports.first <= port && port <= ports.last;
+    await forgetByDestination((flow) => {
+      const meant = flow.server === flow.address ? udp : ended.filter(({ target }) => target === flow.server);
+      return own.includes(`${flow.address}/32`) && meant.some((one) => isFor(one, flow));
+    });
+  }
+
+  /** Completes the sentence "the port ...". Undefined: all is well, as far as this host knows. */
+  troubleOf(publication: Publication): string | undefined {
+    const { self, directory, table, present } = this.#deps;
+    const { name, network, ports, hostPorts, target = "" } = publication;
+    const option = network === defaultNetworkName ? "" : ` --network ${network}`;
+    const [own, entry] = [hostEntryIn(directory, self, numberOf(network)), directory.at(target)];
+    const waitsFor = (command: string) => `waits for an approval. Run this on an admin: ${command}`;
+    if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
+    if (!this.#isApproved(publication))
+      return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${option}`);
+    if (!entry) return `waits for a container with the name ${name} on the network ${network}`;
+    if (entry.host !== self && !present().has(entry.host)) return `leads to ${entry.hostName}, which is unreachable`;
+    const closed = entry.host !== self && !publication.masquerade && [own, entry].find((one) => this.#isClosed(one));
+    if (closed) return waitsFor(`weave route approve --use default ${closed.hostName}`);
+    const isRouted = table.all().some((row) => row.usesRoutes && addressesOn(row).includes(target));
+    if (isRouted && !this.#hostsOfDefault(routeApprovals).includes(self))
+      return "leads to a container of this host that answers by its weave.route. Remove that label";
+    const used = this.usedAmong(hostPorts);
+    return used && `hides another server: ${used}`;
+  }
+
+  /** Why the ports are not free; undefined: they are. */
+  usedAmong({ protocol, first, last }: Ports): string | undefined {
+    // The control port, and those of the fast path and the tunnels.
+    const own = [0, 1, 2].map((offset) => this.#deps.port + offset);
+    const used = [...own, ...listeningPorts(protocol)].find((port) => first <= port && port <= last);
+    if (used === undefined) return undefined;
+    return own.includes(used) ? `weave uses port ${used}` : `this host uses port ${used}/${protocol} (see ss -tulpn)`;
+  }
+
+  /** If the mesh has the route `default`, a confined host carries packets of public addresses only with an approval (decision 0120). */
+  #isClosed({ host, network }: DirectoryEntry): boolean {
+    const isConfined = this.#deps.members().hosts.some(({ peer, terms }) => peer === host && terms.networks);
+    const gateways = this.#hostsOfDefault(routeApprovals);
+    if (!isConfined || network !== defaultNetwork || gateways.length === 0) return false;
+    return ![...gateways, ...this.#hostsOfDefault(useApprovals)].includes(host);
+  }
+
+  #hostsOfDefault(kind: typeof routeApprovals | typeof useApprovals): readonly PeerKey[] {
+    return approvalsIn(this.#deps.values, kind).flatMap(({ host, network }) => (isDefault(network) ? host : []));
+  }
+
+  #isApproved(one: Publication): boolean {
+    return one.masquerade || this.approved.get({ host: this.#deps.self, id: idOf(one) }) !== undefined;
+  }
+
+  /** One of the replicas that DNS would answer with. The present one stays while it is among them. */
+  #choose(publication: Publication): string | undefined {
+    const { names, domain, directory, self } = this.#deps;
+    const [network, name] = [numberOf(publication.network), nameFor(publication.name, domain)];
+    if (!this.#isApproved(publication) || !hostEntryIn(directory, self, network)) return undefined;
+    const holdings = names.seenFrom([network]).named(name) ?? [];
+    const addresses = holdings.flatMap((one) => one.addresses.slice(0, 1));
+    const replicas = addresses.filter((target) => this.#hasName({ ...publication, target }));
+    return replicas.find((one) => one === publication.target) ?? replicas.toSorted()[0];
+  }
+
+  /** Whether the target is a container with the name, and not a host or an address that a user has named. */
+  #hasName({ name, target = "" }: Publication): boolean {
+    const entry = this.#deps.directory.at(target);
+    return entry?.kind === "container" && entry.names.some((one) => one.name === nameFor(name, this.#deps.domain));
+  }
+}

@@ -1,0 +1,48 @@
+/** Keeps the ways back (way-back-rules.ts) in this host's containers. They follow from approvals, so a publishing host cannot add one. */
+import { formatCidr, parseIpv4 } from "../../base/address.ts";
+import { interfacesIn, visitNamespaces } from "../../host/attached-interface.ts";
+import { recordTag } from "../../host/attachment.ts";
+import { Reconciler } from "../../host/kernel/reconciler.ts";
+import { ownNetworks } from "../../host/route.ts";
+import { nameFor } from "../containers/dns-name.ts";
+import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
+import { numberOf } from "../networks/network.ts";
+import type { Approval } from "./ports.ts";
+import { hostEntryIn, notClients, ownAddresses, type PublishDeps } from "./publisher.ts";
+import { type WayBack, waysBackState } from "./way-back-rules.ts";
+
+/** Returns a warning for each container that lacks its rules. */
+export async function keepWaysBack(deps: PublishDeps, approvals: readonly Approval[]) {
+  const { table, self, directory, domain } = deps;
+  const approvalsOf = ({ network, names }: EndpointRow) =>
+    approvals.filter(
+      (one) => numberOf(one.network) === network && names.some(({ name }) => name === nameFor(one.name, domain)),
+    );
+  const isPublished = table.all().some((row) => approvalsOf(row).length > 0);
+  const foreign = isPublished ? notClients(deps) : [];
+  const local = isPublished ? [...(await ownAddresses()), ...(await ownNetworks()).map(formatCidr)] : [];
+  const waysOf = (row: EndpointRow): readonly WayBack[] =>
+    approvalsOf(row).flatMap(({ host, ports }) => {
+      // The directory has no entry of a host that is confined to other networks.
+      const entry = hostEntryIn(directory, host, row.network);
+      const [gateway, address] = [parseIpv4(entry?.addresses[0] ?? ""), addressesOn(row)[0]];
+      const excluded = host === self ? foreign : [...foreign, ...local];
+      return entry && gateway && address ? { address, gateway, gatewayMac: entry.hostId, ports, excluded } : [];
+    });
+  const tagOf = (row: EndpointRow) => (waysOf(row).length > 0 ? recordTag(JSON.stringify(waysOf(row))) : undefined);
+  const outdated = () => table.all().filter((row) => !row.waits && !row.isNew && row.waysBack !== tagOf(row));
+  let reason = "its network namespace is not found. Use weave publish add --masquerade";
+  await visitNamespaces(outdated, async (netns) => {
+    if (outdated().length === 0 || (await interfacesIn(netns, outdated())).length === 0) return;
+    const found = await interfacesIn(netns, table.all());
+    const tags = found.map(({ attachment: row }) => [row.hostInterface, tagOf(row)] as const);
+    const ways = found.flatMap(({ attachment, ...link }) => waysOf(attachment).map((way) => ({ ...way, ...link })));
+    try {
+      await new Reconciler(netns).set("ways back", waysBackState(ways));
+      for (const [port, waysBack] of tags) table.change(port, { waysBack });
+    } catch (error) {
+      reason = (error as Error).message;
+    }
+  });
+  return outdated().map(({ name }) => `${name} cannot answer through the host that publishes its ports: ${reason}`);
+}

@@ -1,0 +1,49 @@
+/** `weave publish ...`. */
+import type { Command } from "commander";
+import { command, lazily } from "./command.ts";
+
+const network = ["--network <name>", "the container's network (default: weave)"] as const;
+
+export function addCommands(program: Command): void {
+  const publish = command(program, {
+    usage: "publish",
+    summary: "Forward ports of this host to a container on any host",
+    examples: [["publish add mail 25", "on the host with the public address"]],
+  }).enablePositionalOptions();
+
+  command(publish, {
+    usage: "add <container> <port>",
+    summary: "Publish a container's TCP or UDP port, or a range",
+    details:
+      "The ports follow the container's name. The container sees the IPv4 addresses of clients on the internet; other clients need --masquerade. If this host is not an admin, an admin must approve the ports.",
+    examples: [
+      ["publish add git 2222:22", "this host's port 2222 leads to port 22"],
+      ["publish add game 27015-27020/udp", ""],
+    ],
+  })
+    .option(...network)
+    .option("--masquerade", "hide clients behind this host's address. This can make a mail server an open relay")
+    .action(lazily(async () => (await import("../publish.ts")).add));
+
+  command(publish, {
+    usage: "rm <port>",
+    summary: "Stop publishing ports, and end their connections",
+    examples: [["publish rm 27015-27020/udp", ""]],
+  }).action(lazily(async () => (await import("../publish.ts")).remove));
+
+  command(publish, {
+    usage: "ls",
+    summary: "List this host's published ports, and all approvals",
+    examples: [["publish ls", ""]],
+  }).action(lazily(async () => (await import("../publish.ts")).list));
+
+  command(publish, {
+    usage: "approve <host> <container> <port>",
+    summary: "Allow a host to publish ports of a container",
+    details: "Run it on an admin. At these ports of the container, the host can pose as any public address.",
+    examples: [["publish approve vps mail 25", ""]],
+  })
+    .option(...network)
+    .option("--undo", "withdraw the approval, and end its connections")
+    .action(lazily(async () => (await import("../publish.ts")).approve));
+}

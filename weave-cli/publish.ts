@@ -1,0 +1,43 @@
+/** `weave publish ...`. */
+import { WeaveClient } from "../api/client.ts";
+import type { PublicationView } from "../api/publish.ts";
+import { type OutputOptions, print } from "./output.ts";
+import { table } from "./render.ts";
+
+type Options = OutputOptions & { readonly network?: string; readonly masquerade?: boolean; readonly undo?: boolean };
+
+export async function add(name: string, ports: string, { json = false, network, masquerade }: Options) {
+  const answer = await new WeaveClient().call("PUT /v1/published", { name, ports, network, masquerade });
+  print({ json }, answer, (one) => publishedText([one]));
+}
+
+export async function remove(ports: string, options: Options): Promise<void> {
+  print(options, await new WeaveClient().call("DELETE /v1/published", { ports }), ({ changed }) =>
+    changed ? "" : `this host does not publish ${ports}; weave publish ls lists the ports`,
+  );
+}
+
+export async function list(options: Options): Promise<void> {
+  print(options, await new WeaveClient().call("GET /v1/published"), ({ published, approvals }) =>
+    [
+      published.length > 0 ? publishedText(published) : "This host publishes no port.",
+      ...approvals.map((one) => `${one.host} may publish ${one.ports} of ${one.name} on ${one.network}.`),
+    ].join("\n"),
+  );
+}
+
+export async function approve(host: string, name: string, ports: string, { json = false, network, undo }: Options) {
+  const request = { host, name, ports, network };
+  const answer = await new WeaveClient().call(`${undo ? "DELETE" : "PUT"} /v1/published/approvals`, request);
+  print({ json }, answer, () => `${host} may ${undo ? "not " : ""}publish ${ports} of ${name}`);
+}
+
+function publishedText(published: readonly PublicationView[]): string {
+  const rows = published.map(({ hostPorts, name, ports, host, masquerade, trouble }) => [
+    hostPorts,
+    `${name}:${ports}`,
+    host ?? "-",
+    trouble ?? (masquerade ? "active, masqueraded" : "active"),
+  ]);
+  return table([["PORT", "CONTAINER", "HOST", "STATE"], ...rows]);
+}
