@@ -104,7 +104,7 @@ describe("help", async () => {
 
 describe("launch", () => {
   test("says that a router runs already", async () => {
-    expect(await json("launch")).toMatchObject({ changed: false });
+    expect(await on("h1", "launch")).toMatchObject({ status: 0, stderr: expect.stringContaining("running already") });
     expect(await fails(3, "ROUTER_ALREADY_RUNNING", "launch", "--relay=off")).toContain("weave stop");
     // The lab launched it with --foreground.
     expect(await statusOf("h1", "set", "relay=off")).toBe(9);
@@ -226,7 +226,7 @@ describe("attach, ps and detach", () => {
     expect((await done("attach", blue)).trim()).toBe(address);
     const byPath = await json<ContainerView>("attach", netnsOfName(blue));
     expect(byPath).toMatchObject({ id: blue, interface: "ethwe", addresses: [`${address}/12`] });
-    expect(byPath).toEqual({ ...(await shown(blue)), warnings: [] });
+    expect(byPath).toEqual({ ...(await shown(blue)), changed: false, warnings: [] });
     expect(await done("ps", blue)).toMatch(new RegExp(`^CONTAINER .*\\n${blue} +weave +ethwe +${address}/12`));
     expect((await done("detach", blue)).trim()).toBe(address);
     expect(await hangs(blue)).toBe(false);

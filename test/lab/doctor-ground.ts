@@ -8,7 +8,8 @@ export async function problemsAt(lab: MeshLab, host: string): Promise<readonly F
   const { status, stdout } = await lab.exec(host, "weave", "doctor", "--json");
   const { findings } = JSON.parse(stdout) as { readonly findings: readonly Finding[] };
   const troubles = findings.filter(({ level }) => level !== "ok");
-  for (const { code, what, why, next } of troubles) expect([what, code === "router" || why, next]).not.toContain("");
+  for (const { what, why, next } of troubles.filter(({ code }) => code !== "router"))
+    expect([what, why, next]).not.toContain("");
   expect(status).toBe(troubles.length > 0 ? 1 : 0);
   return troubles;
 }

@@ -48,7 +48,7 @@ test("a container that sends from what it was not given is named, until that is 
   const trace = () => lab.exec("h1", "weave", "trace", id, lab.address("h2c1"));
   await lab.ok("h1c1", "ip", "addr", "add", `${floating}/12`, "dev", "ethwe");
   expect(await reaches()).toBe(false);
-  const named = new RegExp(`${id} sends from ${floating}.*--allow-address ${floating} ${id}`, "s");
+  const named = new RegExp(`${id} sends from ${floating}.*--allow-address ${floating} ${id}`);
   for (const words of [["status"], ["doctor"]]) expect((await lab.exec("h1", "weave", ...words)).stdout).toMatch(named);
   expect(await trace()).toMatchObject({ status: 0 });
   expect(await lab.ok("h1", "weave", "logs")).toMatch(new RegExp(`sender-refused.*${floating}`));

@@ -112,13 +112,8 @@ function doctorText({ findings, failures, warnings }: DoctorView, isVerbose: boo
   // A terminal shows the end.
   const problemsLast = findings.toSorted((a, b) => Number(a.level !== "ok") - Number(b.level !== "ok"));
   const lines = problemsLast.flatMap(({ code, level, what, why, next }) => {
-    if (level !== "ok")
-      return [
-        "",
-        `${level.toUpperCase()}  ${code}  ${what}`,
-        ...(why === "" ? [] : [`      why: ${why}`]),
-        `      do:  ${next}`,
-      ];
+    const advice = next === "" ? [] : [`      why: ${why}`, `      do:  ${next}`];
+    if (level !== "ok") return ["", `${level.toUpperCase()}  ${code}  ${what}`, ...advice];
     if (next) return [`hint  ${code}  ${what}`, `      do:  ${next}`];
     return isVerbose ? [`ok    ${code.padEnd(width)}  ${what}`] : [];
   });

@@ -12,7 +12,7 @@ export interface Finding {
   readonly what: string;
   /** Why it matters; empty if the check passed, or if `what` covers that. */
   readonly why: string;
-  /** The remedy. If the check passed, it is empty or a hint. */
+  /** The remedy, unless `what` has it. If the check passed, it is empty or a hint. */
   readonly next: string;
 }
 

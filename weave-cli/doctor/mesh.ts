@@ -57,7 +57,8 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     versions(facts),
     ...identity(status),
     ...readiness(facts),
-    ...otherWarnings(facts).map(warningFinding),
+    // Each of the router's warnings has its own effect and remedy.
+    ...otherWarnings(facts).map((text) => warn("router", text, "", "")),
     ...clockFindings(status.connections),
     ...failingConnections(status).map((connection) => connectionFinding(connection, status)),
     ...crashes(status),
@@ -85,12 +86,6 @@ function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
 /** The warnings that no failed readiness check reports. */
 function otherWarnings({ status, ready }: MeshFacts): readonly string[] {
   return status.router.warnings.filter((text) => !ready.checks.some(({ detail }) => detail.includes(text)));
-}
-
-/** The router's warnings state the problem and its effect in their first sentence. The others are the remedy. */
-function warningFinding(text: string): Finding {
-  const [what = "", remedy = "look for the cause in weave logs"] = text.split(/\. (?=[A-Z])(.*)/s);
-  return warn("router", what, "", remedy);
 }
 
 function hasBridge({ ready }: MeshFacts): boolean {
