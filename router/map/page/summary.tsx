@@ -5,10 +5,16 @@ import { type Card, faultOf, isAbout, type Link, type Mesh } from "./mesh.ts";
 import { linkTo, search } from "./place.ts";
 
 const listedMax = 8;
+/** More would push the connections out of sight. */
+const warningsMax = 3;
 
 export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Mesh }) {
   const down = cards.flatMap(({ host }) => (host?.downSince && !host.ephemeral ? host : []));
-  const troubles = cards.flatMap(troublesOf);
+  const warnings = cards.flatMap(troublesOf).map(([id, text]) => (
+    <a key={text} href={linkTo(id)} class="warning">
+      {withShortIds(text)}
+    </a>
+  ));
   const found = search.value
     ? cards.flatMap(({ services }) => services).filter((one) => isAbout(one, search.value))
     : [];
@@ -30,13 +36,13 @@ export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Me
           </a>
         ))}
       </List>
-      <List title="Warnings">
-        {troubles.map(([id, text]) => (
-          <a key={text} href={linkTo(id)} class="warning">
-            {withShortIds(text)}
-          </a>
-        ))}
-      </List>
+      <List title="Warnings">{warnings.slice(0, warningsMax)}</List>
+      {warnings.length > warningsMax && (
+        <details class="more">
+          <summary>{count(warnings.length - warningsMax, "more warning")}</summary>
+          {warnings.slice(warningsMax)}
+        </details>
+      )}
       <Links links={links} most={listedMax} />
       {links.length === 0 && <p>No connections in the last hour.</p>}
       {!members.admin && <p>These are the connections of this host. The map of an admin shows those of all hosts.</p>}
@@ -81,7 +87,7 @@ function entryOf({ id, from, to, flows, tone, bytes }: Link) {
   return (
     <a key={id} href={linkTo(id)} class={`row path ${tone}`}>
       <span>
-        {from.name} → {to.name}
+        <bdi>{from.name} →</bdi> <bdi>{to.name}</bdi>
       </span>{" "}
       <small>{tone === "refused" && flows[0] ? formatPort(flows[0]) : formatBytes(bytes)}</small>
     </a>
