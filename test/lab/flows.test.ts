@@ -184,9 +184,9 @@ describe("with policies", () => {
     await until(async () => (await ping("-c1")).status === 0, { what: "an answer" });
     const drops = async () => (await lab.json<DatapathView>("h1", "status", "datapath")).drops;
     const [datapath] = await processesOf(hostNamed(await readLab(lab.name), "h1"), "datapath");
+    const burst = `exec 3>/dev/udp/${receiver.address}/9; for _ in {1..2000}; do echo >&3; done`;
     process.kill(datapath!.pid, "SIGSTOP");
-    await sender.namespace.run(execPath, program, "send", receiver.address, "9", "2000", "10");
-    process.kill(datapath!.pid, "SIGCONT");
+    await sender.namespace.run("bash", "-c", burst).finally(() => process.kill(datapath!.pid, "SIGCONT"));
     await sender.namespace.run(
       "ip",
       "neighbour",
