@@ -3,8 +3,8 @@
  * shows. Pulled: nothing is counted here, a scrape reads one snapshot. Names begin with `weave_`, units are base units
  * (seconds, bytes), and counters end in `_total`. A counter begins anew with the process that counts it.
  *
- * Each member and each container of this host has a few series. Those of paths exist for the `peersMax` peers with most traffic (`weave_peers_omitted`
- * counts the rest), likewise for rules of policies; reasons and events come from catalogues.
+ * Each member and each container of this host has a few series. Those of paths exist for the `peersMax` peers with most
+ * traffic (`weave_peers_omitted` counts the rest), likewise for rules of policies; reasons and events come from catalogues.
  */
 
 import {

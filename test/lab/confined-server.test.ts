@@ -93,6 +93,8 @@ test("the admin moves home and confines the server, which keeps `weave` and lose
   expect(await site.seenAs(vps, machine)).toBeUndefined();
   expect(await weave(vps, "status")).toContain("the containers of shop_back reach no other host");
   expect(await namesOn(vps)).not.toMatch(/db|cache|site/);
+  expect(await weave(vps, "ps", "--all")).toMatch(/c1 +h3 +weave +ok +- +- /);
+  expect(await weave(office, "ps", "--all")).toMatch(/c1 +h1 +weave +ok +\d/);
   expect(await weave(vps, "network", "ls")).not.toContain("shop_back");
   expect(await weave(vps, "route", "ls")).toMatch(/^192\S+ +h3 +closed/m);
 });

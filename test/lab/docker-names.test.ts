@@ -208,6 +208,9 @@ test("answers have the replicas of all hosts, and lose an unhealthy one within 2
   await until(() => allFind(near, far), { what: "both, while neither is healthy" });
   await docker("h2", "exec web-h2 touch /well");
   await until(() => allFind(far), { what: "the one whose check has passed" });
+  expect(await lab.ok("h2", "weave", "ps", "--all")).toMatch(
+    /^web-h1 +h1 +weave +unhealthy +\d.*^web-h2 +h2 +weave +ok +\d/ms,
+  );
   await docker("h1", "exec web-h1 touch /well");
   await until(() => allFind(near, far), { what: "both" });
 
