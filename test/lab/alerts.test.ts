@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../api/paths.ts";
 import { blocksOf } from "../markdown.ts";
+import { lockTables } from "./locked-tables.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { slownessNow } from "./slowness.ts";
 import { unpacked } from "./unpacked.ts";
@@ -57,7 +58,7 @@ async function fired(): Promise<readonly string[]> {
 
 /** Waits for the alerts of a fault that has begun, repairs it, and checks that no other alert fired. */
 async function expectAlerts(expected: readonly string[], repair: () => Promise<unknown>): Promise<void> {
-  await expect.poll(fired, { timeout: patienceMs, interval: 500 }).toEqual(expect.arrayContaining([...expected]));
+  await expect.poll(fired, { timeout: patienceMs / 2, interval: 500 }).toEqual(expect.arrayContaining([...expected]));
   await repair();
   await untilSeries('absent(ALERTS{alertname!="WeaveWarning"})');
   expect(await fired()).toEqual(expected);
@@ -112,9 +113,9 @@ test("a host that has lost all others is the only one blamed", { timeout: patien
   await expectAlerts(["WeaveHostAlone h2", "WeaveHostDown h2"], () => lab.ok("h2", "nft", "delete table inet site"));
 });
 
-test.runIf(isFull)("a host whose bridge is down is not ready", { timeout: patienceMs }, async () => {
-  await lab.ok("h2", "ip", "link", "set", "weave", "down");
-  await expectAlerts(["WeaveNotReady h2"], () => lab.ok("h2", "ip", "link", "set", "weave", "up"));
+test.runIf(isFull)("a host whose kernel refuses a protection is not ready", { timeout: patienceMs }, async () => {
+  const owner = await lockTables(lab, "h2", ["inet weave_host_ports"]);
+  await expectAlerts(["WeaveNotReady h2"], () => owner.stop());
 });
 
 test.runIf(isFull)("both ends report a path that loses packets", { timeout: patienceMs }, async () => {
