@@ -139,7 +139,7 @@ export interface MeshContext extends SharingDeps {
    * Each call may send packets. Only the first 16 hosts that are not neighbours are checked.
    */
   readonly check: (hosts: readonly PeerKey[]) => void;
-  /** Undefined: the topology does not have the host. */
+  /** Undefined: the host is neither a member nor in the topology. */
   readonly host: (key: PeerKey) => { readonly id: string; readonly name: string; readonly isAway: boolean } | undefined;
   /** Finds the host that a user names. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
   readonly peerKeyOf: (text: string) => PeerKey;

@@ -34,7 +34,7 @@ import {
   messagesOf,
   replyAtOnce,
 } from "./core-messages.ts";
-import { type OverlayInput, overlayOf, type PeersInput, peersOf, samePeers } from "./core-overlay.ts";
+import { type OverlayInput, overlayOf, type PeersInput, peersOf, samePeers, standingOf } from "./core-overlay.ts";
 import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core-ownership.ts";
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
 import type { RouterStatus } from "./status/router-status.ts";
@@ -158,6 +158,13 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   /** Other hosts' descriptions of themselves. */
   survey(): SurveyStatus {
     return this.#machines.survey.status();
+  }
+
+  /** As `MeshContext.host`. The topology forgets a host that is away, and the members do not. */
+  host(key: PeerKey): { readonly id: string; readonly name: string; readonly isAway: boolean } | undefined {
+    const { members, idOf } = this.#machines;
+    const known = standingOf(this.topology(), key);
+    return known ?? (members.isMember(key) ? { id: idOf(key), name: members.nameOf(key), isAway: true } : undefined);
   }
 
   isMember(host: PeerKey): boolean {

@@ -2,7 +2,7 @@
 import type { MeshContext } from "../features/feature.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
-import { controlEndpoints, presentIn, standingOf, tunnelledPeers } from "./core-overlay.ts";
+import { controlEndpoints, presentIn, tunnelledPeers } from "./core-overlay.ts";
 import type { RouterInput } from "./core-types.ts";
 import type { Drive } from "./drive.ts";
 import { peerKeyOf } from "./status/peer-lookup.ts";
@@ -37,7 +37,7 @@ export function meshContextOf(
       return last.present;
     },
     check: (hosts) => feed({ kind: "check", hosts }),
-    host: (key) => standingOf(core.topology(), key),
+    host: (key) => core.host(key),
     peerKeyOf: (text) => peerKeyOf(core.status(), text),
     underlayPeers() {
       const { topology, datapath, mesh } = core.status();

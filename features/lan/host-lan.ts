@@ -310,7 +310,7 @@ export class HostLan {
       ...this.#parts,
       isKnown: (host, network) =>
         this.#parts.mayUseNetwork(host, network) &&
-        (this.#parts.host(host) !== undefined || this.#shared.get({ host }) !== undefined),
+        (this.#parts.peers()?.has(host) === true || this.#shared.get({ host }) !== undefined),
       isOwnSession: (session) => [...this.#working.values()].some((port) => port.session === session),
     };
   }
