@@ -107,7 +107,7 @@ test("a dead host raises its alerts, and an ephemeral one none", { timeout: pati
   await expectAlerts(["WeaveHostDown h3", "WeaveScrapeFails h3"], () => lab.lab("start", "h3"));
 });
 
-test("a host that has lost all others is the only one blamed", { timeout: patienceMs }, async () => {
+test.runIf(isFull)("a host that has lost all others is the only one blamed", { timeout: patienceMs }, async () => {
   await blockMesh("h2");
   await Promise.all(["h1", "h2"].map(ask));
   await expectAlerts(["WeaveHostAlone h2", "WeaveHostDown h2"], () => lab.ok("h2", "nft", "delete table inet site"));
