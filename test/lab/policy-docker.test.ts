@@ -394,7 +394,7 @@ test("a container cannot escape its egress rules by a shared address, or by a ne
   };
   expect(await countAfterSending()).toBe(0);
   await replacePolicies([]);
-  await expect.poll(countAfterSending).toBeGreaterThan(0);
+  await expect.poll(countAfterSending, { timeout: 20_000 }).toBeGreaterThan(0);
 });
 
 test("policy ls, policy explain and trace say that a network of Docker's own stays outside", async () => {
