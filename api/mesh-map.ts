@@ -1,6 +1,6 @@
 /**
  * The whole mesh as one router sees it, with its flows. Other hosts describe themselves while a client asks for the map.
- * Hosts are identified by their `name`.
+ * Hosts are identified by their `id`.
  */
 import * as v from "valibot";
 import { about, integer, type Json } from "./schema.ts";
@@ -49,8 +49,6 @@ export const MapPathView = v.object({
   why: about(v.string(), "The reason for the path."),
   rttMicros: v.nullable(v.number()),
   loss: about(v.nullable(v.number()), "0 to 1, of the last probes; null: there were none."),
-  bytesInPerSecond: about(v.nullable(v.number()), "Null: not measured yet."),
-  bytesOutPerSecond: v.nullable(v.number()),
   encrypted: v.boolean(),
 });
 
@@ -126,5 +124,8 @@ export const MapView = v.object({
   self: about(v.string(), "The host that answers."),
   time: about(integer, "Milliseconds since 1970."),
   hosts: v.array(MapHostView),
-  flows: about(v.array(MapFlowView), "The busiest 64 of each host. Other hosts report them only to an admin."),
+  flows: about(
+    v.array(MapFlowView),
+    "Up to 64 of each host: refused ones, and the busiest. Other hosts report them only to an admin.",
+  ),
 });

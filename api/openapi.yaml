@@ -2841,10 +2841,8 @@ components:
         loss:
           anyOf: [{type: number}, {type: "null"}]
           description: "0 to 1, of the last probes; null: there were none."
-        bytesInPerSecond: {anyOf: [{type: number}, {type: "null"}], description: "Null: not measured yet."}
-        bytesOutPerSecond: {anyOf: [{type: number}, {type: "null"}]}
         encrypted: {type: boolean}
-      required: [to, path, via, why, rttMicros, loss, bytesInPerSecond, bytesOutPerSecond, encrypted]
+      required: [to, path, via, why, rttMicros, loss, encrypted]
     MapView:
       type: object
       properties:
@@ -2891,7 +2889,7 @@ components:
                 items: {type: string}
                 description: The policies that allowed or denied it, as in `weave policy ls`.
             required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict, policies]
-          description: The busiest 64 of each host. Other hosts report them only to an admin.
+          description: "Up to 64 of each host: refused ones, and the busiest. Other hosts report them only to an admin."
       required: [self, time, hosts, flows]
     NameApprovalRequest:
       type: object

@@ -5,7 +5,7 @@
  * It also receives no unicast for other addresses.
  *
  * Storm protection starts here: broadcast and multicast frames of one port beyond 10,000 a second (bursts of 20,000)
- * are dropped before they can fill the TAP device's queue, which all containers share, and counted in `stormed`. The
+ * are dropped before they can fill the TAP device's queue, which all containers share. The
  * packet thread limits the sum of all containers of a host.
  *
  * A port with hairpin gets back the frames that it sends to itself, and also its own broadcasts and its frames for

@@ -161,7 +161,6 @@ export function featuresOf(
     names,
     docker,
     flows,
-
     refusals,
     ownReport,
     overview,

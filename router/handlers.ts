@@ -206,9 +206,7 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
     survey: () => parts.survey(),
     feed: (input) => drive.feed(input),
     now: () => context.clock.now(),
-    known: () => ({
-      overview: features.overview,
-    }),
+    overview: features.overview,
     facts: async () => ({
       mtu: context.mtu,
       fastPath: (await parts.fastPath()) ?? null,
@@ -217,7 +215,6 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
       ...ownAddressOf(parts),
       ready: (await features.ready()).ready,
       flows: (await flows())?.flows ?? [],
-      routed: context.ipam().mode === "routed" ? await features.flows.exchanged(context.ipam().parts()) : undefined,
     }),
   });
 }

@@ -63,7 +63,7 @@ export const modules: Readonly<Record<string, Module>> = {
     packages: [protobuf],
   },
   "gossip/survey": {
-    job: "descriptions of all hosts for the map: requests and signed answers",
+    job: "asks other hosts for their paths, traffic and flows",
     imports: ["base", "crypto", "api"],
     shells: {},
     packages: [protobuf],

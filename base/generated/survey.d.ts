@@ -228,8 +228,6 @@ export namespace weave_survey {
         why: string;
         rttMicros?: (number|null);
         loss?: (number|null);
-        bytesInPerSecond?: (number|null);
-        bytesOutPerSecond?: (number|null);
         encrypted: boolean;
         static encode(message: weave_survey.Path.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Path & weave_survey.Path.$Shape;
@@ -244,8 +242,6 @@ export namespace weave_survey {
             why?: (string|null);
             rttMicros?: (number|null);
             loss?: (number|null);
-            bytesInPerSecond?: (number|null);
-            bytesOutPerSecond?: (number|null);
             encrypted?: (boolean|null);
             $unknowns?: Uint8Array[];
         }

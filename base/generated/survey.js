@@ -1058,8 +1058,6 @@ export const weave_survey = $root.weave_survey = (() => {
         Path.prototype.why = "";
         Path.prototype.rttMicros = null;
         Path.prototype.loss = null;
-        Path.prototype.bytesInPerSecond = null;
-        Path.prototype.bytesOutPerSecond = null;
         Path.prototype.encrypted = false;
 
         let $oneOfFields;
@@ -1073,18 +1071,6 @@ export const weave_survey = $root.weave_survey = (() => {
         // Virtual OneOf for proto3 optional field
         $Object.defineProperty(Path.prototype, "_loss", {
             get: $util.oneOfGetter($oneOfFields = ["loss"]),
-            set: $util.oneOfSetter($oneOfFields)
-        });
-
-        // Virtual OneOf for proto3 optional field
-        $Object.defineProperty(Path.prototype, "_bytesInPerSecond", {
-            get: $util.oneOfGetter($oneOfFields = ["bytesInPerSecond"]),
-            set: $util.oneOfSetter($oneOfFields)
-        });
-
-        // Virtual OneOf for proto3 optional field
-        $Object.defineProperty(Path.prototype, "_bytesOutPerSecond", {
-            get: $util.oneOfGetter($oneOfFields = ["bytesOutPerSecond"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -1107,10 +1093,6 @@ export const weave_survey = $root.weave_survey = (() => {
                 writer.uint32(40).uint32(message.rttMicros);
             if (message.loss != null && $Object.hasOwnProperty.call(message, "loss"))
                 writer.uint32(49).double(message.loss);
-            if (message.bytesInPerSecond != null && $Object.hasOwnProperty.call(message, "bytesInPerSecond"))
-                writer.uint32(57).double(message.bytesInPerSecond);
-            if (message.bytesOutPerSecond != null && $Object.hasOwnProperty.call(message, "bytesOutPerSecond"))
-                writer.uint32(65).double(message.bytesOutPerSecond);
             if (message.encrypted != null && $Object.hasOwnProperty.call(message, "encrypted") && message.encrypted !== false)
                 writer.uint32(72).bool(message.encrypted);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -1194,20 +1176,6 @@ export const weave_survey = $root.weave_survey = (() => {
                             break;
                         message.loss = reader.double();
                         message._loss = "loss";
-                        continue;
-                    }
-                case 7: {
-                        if (wireType !== 1)
-                            break;
-                        message.bytesInPerSecond = reader.double();
-                        message._bytesInPerSecond = "bytesInPerSecond";
-                        continue;
-                    }
-                case 8: {
-                        if (wireType !== 1)
-                            break;
-                        message.bytesOutPerSecond = reader.double();
-                        message._bytesOutPerSecond = "bytesOutPerSecond";
                         continue;
                     }
                 case 9: {

@@ -13,11 +13,9 @@ import { countAttachedPackets } from "../../host/attachment.ts";
 import { areBridgedFramesFiltered } from "../../host/bridged-frames.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime, sharedTurns } from "../../host/turns.ts";
-import type { RingPart } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
 import { unjudged } from "../policy/verdict.ts";
-import { type Exchanged, exchangedIn } from "./exchanged.ts";
 import { countFlows, endCountingFlows, type FlowKey, hookFlows } from "./flow-counters.ts";
 import { type Version, versions } from "./flow-rules.ts";
 import { FlowTable, type Past } from "./flow-table.ts";
@@ -132,12 +130,6 @@ export class HostFlows {
     const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow));
     const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
     return { flows: shown, missed: this.#table.missed };
-  }
-
-  /** Within the last hour; undefined where nothing is counted. */
-  async exchanged(parts: readonly RingPart[]): Promise<Exchanged | undefined> {
-    await this.#readIfCounting();
-    return this.#trouble === "" ? exchangedIn(this.#table.list(performance.now()), parts) : undefined;
   }
 
   async #begin(): Promise<void> {

@@ -5,7 +5,7 @@
  * sealed, because a host that relays one may have fewer rights. It cannot replace the key of the question, since unicasts are signed.
  *
  * Limits: this host is described once in `freshMs`, and only while a question is open. Each host has one open
- * question; all together ask `questionsPerSecond`.
+ * question and gets each description once, so its flood of questions delays no other host.
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
@@ -17,17 +17,19 @@ import { type Answer, boxKeyBytes, encodeDescription, encodeMessage, type Questi
 const freshMs: Millis = 250;
 /** How long to wait for a description. After that the asker has repeated its question. */
 const patienceMs: Millis = 5_000;
-const questionsPerSecond = 50;
+
+interface Own {
+  readonly at: Millis;
+  readonly description: Description;
+  readonly sentTo: Set<PeerKey>;
+}
 
 export class Answers {
-  unanswered = 0;
   readonly #deps: SurveyDeps;
-  #own: { readonly at: Millis; readonly description: Description } | undefined;
+  #own: Own | undefined;
   readonly #waiting = new Map<PeerKey, { readonly question: Question; readonly at: Millis }>();
-  /** We are not to be described before. */
+  /** The earliest time to request another description. */
   #describeAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Rate limit: each question advances this time. */
-  #paidUntil: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(deps: SurveyDeps) {
     this.#deps = deps;
@@ -38,24 +40,19 @@ export class Answers {
   }
 
   asked(now: Millis, asker: PeerKey, question: Question): readonly SurveyOutput[] {
-    if (this.#paidUntil > now + 1_000) {
-      this.unanswered++;
-      return [];
-    }
-    this.#paidUntil = Math.max(now, this.#paidUntil) + 1_000 / questionsPerSecond;
     this.#waiting.set(asker, { question, at: now });
     return this.advance(now);
   }
 
   describe(now: Millis, description: Description): readonly SurveyOutput[] {
-    this.#own = { at: now, description: bounded(description) };
+    this.#own = { at: now, description: bounded(description), sentTo: new Set() };
     this.#describeAt = now + freshMs;
     return this.advance(now);
   }
 
   advance(now: Millis): readonly SurveyOutput[] {
     const own = this.#own;
-    if (own !== undefined && now < own.at + freshMs) return this.#answer(own.description);
+    if (own !== undefined && now < own.at + freshMs) return this.#answer(own);
     if (now < this.wakeAt()) return [];
     for (const [asker, { at }] of this.#waiting) if (at < now - patienceMs) this.#waiting.delete(asker);
     this.#describeAt = now + patienceMs;
@@ -66,10 +63,12 @@ export class Answers {
     return this.#waiting.size > 0 ? this.#describeAt : never;
   }
 
-  #answer(own: Description): readonly SurveyOutput[] {
-    return [...this.#waiting].map(([to, { question }]) => {
+  #answer({ description, sentTo }: Own): readonly SurveyOutput[] {
+    const due = [...this.#waiting].filter(([asker]) => !sentTo.has(asker));
+    return due.map(([to, { question }]) => {
       this.#waiting.delete(to);
-      return { kind: "unicast", to, payload: encodeMessage(this.#answerTo(to, question, own)) };
+      sentTo.add(to);
+      return { kind: "unicast", to, payload: encodeMessage(this.#answerTo(to, question, description)) };
     });
   }
 

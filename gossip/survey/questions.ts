@@ -17,11 +17,13 @@ import { type Answer, boxKeyBytes, decodeDescription, encodeMessage, nonceBytes 
 const lookMs: Millis = 30_000;
 const beatMs: Millis = 100;
 const asksPerBeat = 4;
+/** The time that each host adds to a round of questions. */
+export const askingMsPerHost: Millis = beatMs / asksPerBeat;
 const spacingMs: Millis = 250;
 const patienceMs: Millis = 5_000;
 const ageMsLeast: Millis = 1_000;
 /** Refreshing uses half of the allowed questions. The other half is left for commands. */
-const ageMsPerHost: Millis = (2 * beatMs) / asksPerBeat;
+const ageMsPerHost: Millis = 2 * askingMsPerHost;
 /** Forgets all descriptions when no user has looked for this long. */
 const keptMs: Millis = 600_000;
 const keptBytesMax = 16 * 1024 * 1024;

@@ -38,6 +38,4 @@ export interface SurveyStatus {
   readonly asked: number;
   /** Payloads that were malformed or not asked for. */
   readonly refused: number;
-  /** Questions that were dropped because of a limit. */
-  readonly unanswered: number;
 }

@@ -1,4 +1,4 @@
-/** Hosts are asked while a user looks at the map, and sign their own answers. */
+/** Hosts are asked while a user looks at the map, and answer for themselves. */
 import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
@@ -205,18 +205,23 @@ describe("a survey", () => {
     expect(looker.survey.status().refused).toBe(refused + 1);
   });
 
-  it("answers a flood of questions at a bounded rate", () => {
-    const mesh = new Mesh(2);
-    const [victim, flooder] = mesh.hosts as [Mesh["hosts"][number], Mesh["hosts"][number]];
+  it("answers a flood of questions at a bounded rate, and other hosts meanwhile", () => {
+    const mesh = new Mesh(3);
+    const [looker, victim, flooder] = mesh.hosts as [
+      Mesh["hosts"][number],
+      Mesh["hosts"][number],
+      Mesh["hosts"][number],
+    ];
     mesh.silent.add(flooder.key);
     const nonce = new Uint8Array(24);
     for (let sent = 0; sent < 10_000; sent++) {
       mesh.now = sent;
       const payload = encodeMessage({ kind: "question", nonce, key: new Uint8Array(32) });
       mesh.feed(victim.key, { kind: "unicast", source: flooder.key, payload });
+      if (sent === 5_010) mesh.feed(looker.key, { kind: "look", once: true });
     }
+    expect(told(looker).has(victim.key)).toBe(true);
     const answers = mesh.sent.filter(({ payload }) => decodeMessage(payload)?.kind === "answer");
-    expect(answers.length).toBeLessThanOrEqual(560);
-    expect(victim.survey.status().unanswered).toBeGreaterThan(9_000);
+    expect(answers.length).toBeLessThanOrEqual(4 * 10 + 1);
   });
 });

@@ -52,8 +52,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
 
   status(): SurveyStatus {
     const { kept: descriptions, asked } = this.#questions;
-    const { unanswered } = this.#answers;
-    return { descriptions, asked, refused: this.#refused, unanswered };
+    return { descriptions, asked, refused: this.#refused };
   }
 
   #receive(now: Millis, source: PeerKey, payload: Uint8Array): readonly SurveyOutput[] {

@@ -41,6 +41,9 @@ export const boxKeyBytes = 32;
 /** More than a description with full lists. */
 export const descriptionBytesMax = 131_072;
 
+/** The map shows the id as part of a command, which users copy into a shell. */
+const policyId = /^\w[\w./-]*$/;
+
 export function encodeMessage(message: Question | Answer): Uint8Array {
   const { nonce, key } = message;
   if (message.kind === "question") {
@@ -103,7 +106,7 @@ export function decodeDescription(bytes: Uint8Array): Description | undefined {
         areTexts(one.policies ?? [], policiesMax) &&
         areQuantities(one.bytesOut, one.bytesIn),
     ) &&
-    paths.every((path) => areQuantities(path.loss, path.bytesInPerSecond, path.bytesOutPerSecond));
+    paths.every((path) => areQuantities(path.loss));
   if (!isBounded) return undefined;
   return {
     version,
@@ -127,8 +130,6 @@ function pathOf(path: wire.Path.$Properties): MapPathView {
     why: path.why ?? "",
     rttMicros: path.rttMicros ?? null,
     loss: path.loss ?? null,
-    bytesInPerSecond: path.bytesInPerSecond ?? null,
-    bytesOutPerSecond: path.bytesOutPerSecond ?? null,
     encrypted: path.encrypted ?? false,
   };
 }
@@ -143,7 +144,7 @@ function flowOf(flow: wire.Flow.$Properties): MapFlowView {
     bytesIn: Math.round(flow.bytesIn ?? 0),
     lastMs: flow.lastMs ?? 0,
     verdict: (["allowed", "denied"] as const).find((known) => known === flow.verdict) ?? "unjudged",
-    policies: [...(flow.policies ?? [])],
+    policies: (flow.policies ?? []).filter((id) => policyId.test(id)),
   };
 }
 

@@ -4,6 +4,7 @@ import type { Handlers } from "../../api/routes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
+import { askingMsPerHost } from "../../gossip/survey/questions.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { Overview } from "../status/overview.ts";
 import { isConnected } from "../status/peer-lookup.ts";
@@ -23,6 +24,8 @@ interface Parts {
 
 const pollMs: Millis = 100;
 const answersMsMax: Millis = 2_000;
+/** Enough to ask 1,600 hosts, and less than a client waits. */
+const roundMsMax: Millis = 40_000;
 /** A dead host is dropped within this time after a question (decision 0089). */
 const lossMsMax: Millis = 10_000;
 const probesMsMax: Millis = 4_000;
@@ -51,11 +54,11 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
     "GET /v1/hosts/containers": async () => {
       const since = parts.now();
       const self = drive.status().mesh.key;
-      const awaited = overview.hosts().filter((host) => host.key !== self && overview.containers(host).length > 0);
-      await askHosts(
-        parts,
-        awaited.map(({ key }) => key),
-      );
+      const all = overview.hosts();
+      const awaited = all
+        .filter((host) => host.key !== self && overview.containers(host).length > 0)
+        .map(({ key }) => key);
+      await askHosts(parts, awaited, Math.min(roundMsMax, askingMsPerHost * all.length));
       const descriptionOf = await descriptionsSince(parts, since);
       return overview.hosts().map((host) => {
         const { key, ...named } = host;
@@ -74,8 +77,11 @@ async function descriptionsSince(parts: Parts, since: Millis): Promise<(host: Pe
   };
 }
 
-/** Asks all hosts, and waits for the `awaited` ones. Returns those that are silent, but still count as connected. */
-async function askHosts(parts: Parts, awaited: readonly PeerKey[]): Promise<readonly PeerKey[]> {
+/**
+ * Asks all hosts, and waits for the `awaited` ones. Returns those that are silent, but still count as connected.
+ * `roundMs`: further time for asking.
+ */
+async function askHosts(parts: Parts, awaited: readonly PeerKey[], roundMs: Millis = 0): Promise<readonly PeerKey[]> {
   const since = parts.now();
   const silent = () => {
     const [status, { descriptions }] = [parts.drive.status(), parts.survey()];
@@ -84,7 +90,7 @@ async function askHosts(parts: Parts, awaited: readonly PeerKey[]): Promise<read
     );
   };
   parts.drive.feed({ kind: "look", once: true });
-  await until(parts, answersMsMax, () => silent().length === 0);
+  await until(parts, roundMs + answersMsMax, () => silent().length === 0);
   return silent();
 }
 

@@ -1,4 +1,4 @@
-/** The map's view of hosts with and without a description, and rates between two readings. */
+/** The map's view of hosts with and without a description, and losses between two readings. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
@@ -20,7 +20,14 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
     ...rest,
   });
   const peers = [peer("3", { reachable: false }), peer("1", {}), peer("2", {}), peer("4", { stale: true })];
-  const counts = { framesIn: 0, framesOut: 0, bytesIn: bytes, bytesOut: 2 * bytes, probes: bytes / 100, probesLost: 1 };
+  const counts = {
+    framesIn: 0,
+    framesOut: 0,
+    bytesIn: bytes,
+    bytesOut: 2 * bytes,
+    probes: bytes / 100,
+    probesLost: bytes / 1_000,
+  };
   return {
     mesh: { key: "1", id: idOf("1"), connections: [], peers: new Map(peers.map((one) => [one.key, one])) },
     members: { hosts: [{ peer: "5", id: idOf("5"), name: "h5" }] },
@@ -44,41 +51,23 @@ const facts = {
   address: null,
   exposed: false,
   ready: true,
-  routed: undefined,
   flows: [],
   cutOff: [],
   traffic: [],
 };
 
-test("rates are those of the last two seconds; without two readings, or after a long time, there are none", () => {
+test("losses are those of the last two seconds; without two readings, or after a long time, there are none", () => {
   const self = new SelfDescription();
   const after = (at: number, bytes: number, path?: object) =>
     self.describe(statusWith(bytes, at, path), at, facts).paths[0];
-  const first = after(1_000, 0);
-  expect(first).toMatchObject({ to: idOf("2"), path: "sleeve", encrypted: true, loss: null, bytesInPerSecond: null });
-  expect(after(1_300, 9_000)).toMatchObject({ loss: null, bytesInPerSecond: null });
-  expect(after(2_000, 10_000)).toMatchObject({ loss: 0, bytesInPerSecond: 10_000, bytesOutPerSecond: 20_000 });
-  expect(after(3_000, 10_000)).toMatchObject({ bytesInPerSecond: 5_000 });
-  expect(after(4_000, 12_000, { kind: "relay", via: "4" })).toMatchObject({ path: "relay", bytesInPerSecond: 1_000 });
-  expect(after(4_000, 12_000)).toMatchObject({ path: "sleeve", bytesInPerSecond: 1_000 });
-  expect(after(6_000, 100)).toMatchObject({ loss: null, bytesInPerSecond: 0 });
-  expect(after(900_000, 10_000)?.bytesInPerSecond).toBeNull();
-  // Plain routes carry plaintext, and are counted by flows alone; a relay is named.
-  const routes = new SelfDescription();
-  const routedAt = (at: number, bytes: number) => {
-    const routed = new Map([["2" as PeerKey, { bytesIn: bytes, bytesOut: 3 * bytes }]]);
-    return routes.describe(statusWith(0, at, { kind: "fast" }), at, { ...facts, ...(bytes > 0 && { routed }) })
-      .paths[0];
-  };
-  expect(routedAt(1_000, 0)).toMatchObject({ path: "fast", encrypted: false, bytesInPerSecond: null });
-  expect(routedAt(2_000, 0)?.bytesInPerSecond).toBeNull();
-  expect([routedAt(4_000, 1_000), routedAt(6_000, 5_000)][1]).toMatchObject({
-    bytesInPerSecond: 2_000,
-    bytesOutPerSecond: 6_000,
-  });
-  // Flows older than an hour leave the sum, and another path has other counters.
-  expect(routedAt(8_000, 100)?.bytesInPerSecond).toBeNull();
-  expect(routes.describe(statusWith(900_000, 10_000), 10_000, facts).paths[0]?.bytesInPerSecond).toBeNull();
+  expect(after(1_000, 0)).toMatchObject({ to: idOf("2"), path: "sleeve", encrypted: true, loss: null });
+  expect(after(1_300, 9_000)?.loss).toBeNull();
+  expect(after(2_000, 10_000)?.loss).toBe(0.1);
+  expect(after(4_000, 10_000)?.loss).toBeNull();
+  // A new path has new counters.
+  expect(after(6_000, 100)?.loss).toBeNull();
+  expect(after(900_000, 10_000)?.loss).toBeNull();
+  expect(after(900_001, 0, { kind: "fast" })).toMatchObject({ path: "fast", encrypted: false });
   const [relayed] = new SelfDescription().describe(statusWith(0, 0, { kind: "relay", via: "4" }), 0, facts).paths;
   expect(relayed).toMatchObject({ path: "relay", via: idOf("4") });
 });
@@ -107,6 +96,7 @@ test("the map has all hosts, what they said and how old that is, with containers
     flows: ["10.32.0.9", "10.32.0.9", "10.32.0.7"].map((to) => ({ ...flow, to: endOf(to) })),
     traffic: [],
   };
+  const forged = { ...flow, from: { ...flow.from, host: idOf("5") }, to: endOf("10.32.0.9"), bytesOut: 9 };
   const db = {
     id: "b",
     name: "db",
@@ -128,19 +118,23 @@ test("the map has all hosts, what they said and how old that is, with containers
     time: 10_000,
     now: 5_000,
     own: new SelfDescription().describe(statusWith(0), 0, facts),
-    descriptions: new Map([["2" as PeerKey, { at: 1_000, description: said }]]),
+    descriptions: new Map([
+      ["2" as PeerKey, { at: 1_000, description: said }],
+      ["5" as PeerKey, { at: 1_000, description: { ...said, flows: [forged] } }],
+    ]),
     // The topology has forgotten the last host.
     overview: { hosts: () => hosts, containers: () => [db] },
   });
   expect(map).toMatchObject({ self: idOf("1"), time: 10_000 });
   // The last flow of h2's report is between two addresses of h3.
-  expect(map.flows).toMatchObject([{ from: { host: idOf("3") }, to: { address: "10.32.0.9" } }]);
+  // The one that h5 made up does not hide the first.
+  expect(map.flows).toMatchObject([forged, { from: { host: idOf("3") }, to: { address: "10.32.0.9" } }]);
   expect(map.hosts.map(({ name, state, describedMs, version }) => [name, state, describedMs, version])).toEqual([
     ["h1", "self", 0, expect.any(String)],
     ["h2", "reachable", 4_000, "9"],
     ["h3", "away", null, null],
     ["h4", "stale", null, null],
-    ["h5", "away", null, null],
+    ["h5", "away", 4_000, "9"],
   ]);
   expect(map.hosts[1]).toMatchObject({
     containers: [db],

@@ -69,14 +69,14 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
   };
 }
 
-/** The hosts of both ends report a flow, and it is listed once. A report about two other hosts is ignored. */
+/** The hosts of both ends report a flow, and it is listed once. A report about two other hosts is ignored, and hides nothing. */
 function flowsIn(reports: readonly Report[], status: RouterStatus): readonly MapFlowView[] {
   const reported = reports.flatMap(({ host, description }) => description.flows.map((flow) => ({ host, flow })));
   const bytesOf = ({ flow }: (typeof reported)[number]) => flow.bytesOut + flow.bytesIn;
   const flows = new Map<string, MapFlowView>();
   for (const { host, flow } of reported.toSorted((a, b) => bytesOf(b) - bytesOf(a))) {
     const { from, to, protocol, port, verdict } = flow;
-    const key = [from.address, from.name, to.address, to.name, protocol, port, verdict].join();
+    const key = [from.host, from.address, from.name, to.host, to.address, to.name, protocol, port, verdict].join();
     if (!flows.has(key) && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
   }
   return listed([...flows.values()], listedMax);

@@ -14,13 +14,14 @@ export interface MapParts {
   feed(input: Extract<SurveyInput, { readonly kind: "look" | "description" }>): void;
   now(): Millis;
   facts(): Promise<SelfFacts>;
-  known(): Pick<MapFacts, "overview">;
+  readonly overview: MapFacts["overview"];
 }
 
 /** Several pages and commands may ask at the same time. */
 const freshMs: Millis = 200;
 
 export function meshMap(parts: MapParts) {
+  const { overview } = parts;
   const self = new SelfDescription();
   const describeSelf = async (): Promise<Description> => {
     const facts = await parts.facts();
@@ -34,7 +35,7 @@ export function meshMap(parts: MapParts) {
       parts.feed({ kind: "look" });
       const own = await describeRecently();
       const { descriptions } = parts.survey();
-      return mapView(parts.status(), { time: Date.now(), now: parts.now(), own, descriptions, ...parts.known() });
+      return mapView(parts.status(), { time: Date.now(), now: parts.now(), own, descriptions, overview });
     },
     /** Does not use the cache, which may lack the last change. */
     async describe(): Promise<void> {

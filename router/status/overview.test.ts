@@ -8,7 +8,7 @@ const office: OverviewHost = { key: b, id: "bb", name: "office", downSince: null
 afterEach(() => vi.useRealTimers());
 
 /** `peers`: the topology, which forgets a host that is away. */
-function overviewOf({ context, directory }: MemoryHost, peers = new Map()): Overview {
+function overviewOf({ context, directory }: MemoryHost, peers = new Map(), present = () => new Set([a])): Overview {
   const status = () =>
     ({
       mesh: { key: a, peers },
@@ -16,7 +16,7 @@ function overviewOf({ context, directory }: MemoryHost, peers = new Map()): Over
       ipam: { owners: [], disputed: [] },
       datapath: { peers: [] },
     }) as unknown as RouterStatus;
-  return new Overview({ store: context.store, status, directory, networks: { find: () => undefined } });
+  return new Overview({ store: context.store, present, status, directory, networks: { find: () => undefined } });
 }
 
 test("a host keeps the time of its failure over a restart and for weeks, until it returns", async () => {
@@ -28,6 +28,23 @@ test("a host keeps the time of its failure over a restart and for weeks, until i
   expect(times(overviewOf(here))).toEqual(["home null", "office 1000"]);
   await overviewOf(here, new Map([[b, { reachable: true }]])).tasks[0]?.run();
   expect(times(overviewOf(here))).toEqual(["home null", "office 3000000000"]);
+});
+
+test("the task lists the hosts only after the topology has changed", async () => {
+  const peers = new Map([[b, { reachable: true }]]);
+  let present = new Set([a, b]);
+  const overview = overviewOf(new MemoryMesh().launch(a), peers, () => present);
+  const runAt = async (time: number) => {
+    vi.setSystemTime(time);
+    await overview.tasks[0]?.run();
+  };
+  await runAt(1_000);
+  peers.clear();
+  await runAt(2_000);
+  present = new Set([a]);
+  await runAt(3_000);
+  vi.setSystemTime(4_000);
+  expect(overview.hosts()[1]?.downSince).toBe(3_000);
 });
 
 test("a container is listed once, and only its own host lists one whose labels are not known yet", async () => {

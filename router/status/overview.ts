@@ -23,7 +23,7 @@ export interface OverviewHost extends Named {
   readonly ephemeral: boolean;
 }
 
-interface Deps extends Pick<FeatureContext, "store"> {
+interface Deps extends Pick<FeatureContext, "store" | "present"> {
   status(): RouterStatus;
   readonly directory: Pick<Directory, "of" | "displaced">;
   readonly networks: Pick<Networks, "find">;
@@ -39,6 +39,8 @@ export class Overview {
   /** By the keys of the hosts that are down. */
   #downSince: Readonly<Record<string, number>>;
   #stored: string;
+  /** As it was when the task last listed the hosts. */
+  #present: ReadonlySet<PeerKey> | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -100,7 +102,10 @@ export class Overview {
 
   /** Also dates the hosts that fail while no user looks. @throws STORE_FULL */
   #store(): void {
-    this.hosts();
+    // The list needs the whole status, so an idle router does not make it.
+    const present = this.#deps.present();
+    if (present !== this.#present) this.hosts();
+    this.#present = present;
     const text = JSON.stringify(this.#downSince);
     if (text === this.#stored) return;
     this.#deps.store.write([{ key: storeKey, value: utf8Encode(text) }]);

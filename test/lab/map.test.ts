@@ -7,7 +7,7 @@ const lab = meshLab({ hosts: 3 });
 
 const hostIn = ({ hosts }: MapView, name: string) => hosts.find((host) => host.name === name) as MapHostView;
 
-test("who looks at one host sees containers, paths and rates of all", async () => {
+test("who looks at one host sees containers, paths and flows of all", async () => {
   const stream = lab.start("h2c1", "ping", "-i0.01", "-s1000", lab.address("h3c1"));
   const client = lab.client("h1");
   const first = await client.call("GET /v1/map");
@@ -16,7 +16,8 @@ test("who looks at one host sees containers, paths and rates of all", async () =
     async () => {
       const view = await client.call("GET /v1/map");
       const path = hostIn(view, "h2").paths.find(({ to }) => to === hostIn(view, "h3").id);
-      return (path?.bytesOutPerSecond ?? 0) > 50_000 && view;
+      const isCounted = view.flows.some(({ to, bytesOut }) => to.address === lab.address("h3c1") && bytesOut > 50_000);
+      return isCounted && path?.loss === 0 && view;
     },
     { what: "h1 to know of the stream from h2 to h3", everyMs: 1_000 },
   );

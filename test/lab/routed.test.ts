@@ -72,24 +72,6 @@ describe("a mesh that routes, without encryption", () => {
     await plugin(["teardown", pod.path], internal);
   });
 
-  test("shows on any host's map what passes between two others, as flows tell", async () => {
-    await pathBecomes(lab, "fast", ["h1", "h3"], ["h3", "h1"]);
-    const client = lab.client("h2");
-    const stream = lab.start("h1c1", "ping", "-i0.01", "-s1000", lab.address("h3c1"));
-    await until(
-      async () => {
-        const { hosts } = await client.call("GET /v1/map");
-        const [from, to] = ["h1", "h3"].map((name) => hosts.find((host) => host.name === name));
-        const way = from?.paths.find((path) => path.to === to?.id);
-        return (
-          way?.path === "fast" && [way.bytesInPerSecond, way.bytesOutPerSecond].every((rate) => (rate ?? 0) > 20_000)
-        );
-      },
-      { what: "the rates between h1 and h3", everyMs: 1_000 },
-    );
-    await stream.stop();
-  });
-
   test("carries containers' packets as they are, and by a tunnel or the sleeve where the segment drops them", async () => {
     for (const host of ["h2", "h3"]) await carrierBecomes(lab, ["h1", host], "route");
     await carrierBecomes(lab, ["h2", "h3"], "route");

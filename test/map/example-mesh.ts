@@ -81,8 +81,7 @@ function pathOf(from: number, to: number): MapPathView {
     from * to === 2
       ? { path: "relay", via: idOf(0), why: "the direct path does not work, and the relay answers" }
       : { path: "sleeve", via: null, why: "the peer answers probes sent directly to it" };
-  const rates = { bytesInPerSecond: 0, bytesOutPerSecond: 0 };
-  return { ...way, ...rates, to: idOf(to), rttMicros: 7_000 * (from + to), loss: 0, encrypted: true };
+  return { ...way, to: idOf(to), rttMicros: 7_000 * (from + to), loss: 0, encrypted: true };
 }
 
 function idOf(number: number): string {
