@@ -21,6 +21,7 @@ export interface InterfaceIn<Found> {
   /** Its name in the container. Docker chooses it after the attach. */
   readonly name: string;
   readonly mtu: number;
+  readonly isUp: boolean;
 }
 
 /** Those of `attached` that are in a network namespace. They are found by their pairs, because a container can change its MAC. */
@@ -35,7 +36,7 @@ export async function interfacesIn<Found extends Pick<Attachment, "hostInterface
     const port = attachment && (await getLink(attachment.hostInterface));
     // Indexes repeat in other namespaces, such as those of Docker in Docker.
     if (port && arePair(port, inside) && port.parent?.netns === (await namespaceId(netns)))
-      found.push({ attachment, name: inside.name, mtu: inside.mtu });
+      found.push({ attachment, name: inside.name, mtu: inside.mtu, isUp: inside.isUp });
   }
   return found;
 }

@@ -21,8 +21,13 @@ export function userOfUdpPort(port: number): number | undefined {
   return socketsOf("udp").find((one) => one.port === port && one.user > 0)?.user;
 }
 
+export type ListeningPorts = Readonly<Record<"tcp" | "udp", readonly number[]>>;
+
 /** The ports at which programs wait for other machines. Docker and podman hold a socket for each port that they publish. */
-export function listeningPorts(protocol: "tcp" | "udp"): readonly number[] {
-  const open = socketsOf(protocol).filter((one) => one.state === listening[protocol] && !loopback.test(one.address));
-  return open.map(({ port }) => port);
+export function listeningPorts(): ListeningPorts {
+  const portsOf = (protocol: "tcp" | "udp") =>
+    socketsOf(protocol)
+      .filter((one) => one.state === listening[protocol] && !loopback.test(one.address))
+      .map(({ port }) => port);
+  return { tcp: portsOf("tcp"), udp: portsOf("udp") };
 }

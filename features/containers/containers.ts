@@ -182,7 +182,7 @@ export class Containers implements Feature {
     await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, lessee);
     // A repeated attach may delete the container's routes.
     const row = await this.#attacher.join(
-      { ...joining, lessee, row: { ...joining.row, offered: undefined, waysBack: undefined } },
+      { ...joining, lessee, row: { ...joining.row, offered: undefined, waysBackTag: undefined } },
       signal,
     );
     await this.offered.reconcile(joining.netns);

@@ -44,8 +44,9 @@ export interface EndpointRow extends Attachment, ContainerFacts {
   readonly hasMulticast?: boolean | undefined;
   /** The Service ranges that its container sends to the host (offered-routes.ts). */
   readonly offered?: readonly string[] | undefined;
-  /** A tag of the ways back to publishing hosts that its container has. The feature `publish` writes it. */
-  readonly waysBack?: string | undefined;
+  /** The ways back to publishing hosts that its container has, and a tag of their rules. The feature `publish` writes both. */
+  readonly waysBack?: readonly string[] | undefined;
+  readonly waysBackTag?: string | undefined;
   /** A sentence about settings that are not in force. */
   readonly trouble?: string | undefined;
   /** This and the next two are as the container's runtime last reported them. */
@@ -98,7 +99,8 @@ export const RowSchema: v.GenericSchema<unknown, EndpointRow> = v.object({
   nameInside: v.optional(v.string()),
   hasMulticast: v.optional(v.boolean()),
   offered: v.optional(texts),
-  waysBack: v.optional(v.string()),
+  waysBack: v.optional(texts),
+  waysBackTag: v.optional(v.string()),
   trouble: v.optional(v.string()),
   ownNetworks: v.optional(v.array(v.object({ name: v.string(), isWayOut: v.boolean() }))),
   resolvers: v.optional(texts),

@@ -48,6 +48,8 @@ export interface RecordEntry {
   /** In place of `labelled`, from the node of a cluster. */
   readonly asPod?: PodFacts | undefined;
   readonly isUnhealthy?: boolean | undefined;
+  /** The ports that it answers through a publishing host, as `wayBackId` of features/publish names them. */
+  readonly waysBack?: readonly string[] | undefined;
   /** This and the next two let other hosts explain a container's policies. No rule of theirs depends on them. */
   readonly floating?: readonly string[] | undefined;
   readonly ownNetworks?: readonly OwnNetwork[] | undefined;
@@ -62,6 +64,7 @@ export const nameBytesMax = 253;
 export const addressesMax = 256;
 export const servicesMax = 64;
 const macsMax = 256;
+const waysBackMax = 256;
 /** A page has about as many entries or bytes, and an entry never has more bytes. A shared value may have 128 KiB. */
 const pageTarget = { entries: 16, bytes: 16_384 };
 export const entryBytesMax = pageTarget.bytes;
@@ -100,6 +103,7 @@ const Entry = v.object({
     v.object({ ...LabelledSchema.entries, namespaceLabels: LabelsSchema, ports: validItems(Port, itemsMax) }),
   ),
   isUnhealthy: v.optional(v.boolean()),
+  waysBack: v.optional(validItems(PrintableName, waysBackMax)),
   floating: v.optional(validItems(Address, addressesMax)),
   ownNetworks: v.optional(validItems(v.object({ name: PrintableName, isWayOut: v.boolean() }), addressesMax)),
   resolvers: v.optional(validItems(Address, addressesMax)),
@@ -142,6 +146,7 @@ export function entriesOf(row: EndpointRow, isDerived = (_mac: string) => false)
       asPod,
       isUnhealthy,
       isWithheld,
+      waysBack: row.waysBack?.slice(0, waysBackMax),
       ...(labelled && policyFactsOf(row)),
     },
     ...names.flatMap((one) => entryOfGiven(id, one) ?? []).map((entry) => ({ ...entry, isUnhealthy })),

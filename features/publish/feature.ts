@@ -4,7 +4,7 @@ import { sharedTurns } from "../../host/turns.ts";
 import type { Feature } from "../feature.ts";
 import { tableName } from "./forwarding-rules.ts";
 import { publishHandlers } from "./handlers.ts";
-import { approvalsAmong, type Publication, portsText } from "./ports.ts";
+import { approvalsAmong, portsText } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
 import { keepWaysBack } from "./ways-back.ts";
 
@@ -23,8 +23,10 @@ export function publishFeature(deps: PublishDeps): Feature {
       if (!warnings.includes(warning)) deps.event(event("warn", "ports-not-published", { reason: message }));
       warnings = [warning];
     });
-  const warningOf = (one: Publication) =>
-    publisher.troubleOf(one)?.replace(/^/, `the published port ${portsText(one.hostPorts)} `) ?? [];
+  const portWarnings = () =>
+    [...publisher.troubles()].flatMap(([{ hostPorts }, trouble]) =>
+      trouble ? `the published port ${portsText(hostPorts)} ${trouble}` : [],
+    );
   return {
     name: "Published",
     handlers: publishHandlers(deps, publisher, apply),
@@ -32,6 +34,7 @@ export function publishFeature(deps: PublishDeps): Feature {
     begin() {
       isRunning = true;
       deps.directory.watch(() => void reconcile());
+      deps.table.watch(() => void reconcile());
       deps.kernel.watch((changed) => (changed.table(tableName) ? publisher.forgetFlows([]) : undefined));
       void reconcile();
     },
@@ -41,6 +44,6 @@ export function publishFeature(deps: PublishDeps): Feature {
     update: (names) => void (publisher.approved.update(names).length > 0 && reconcile()),
     presentChanged: () => void reconcile(),
     statusLine: () => publisher.all.map((one) => `${portsText(one.hostPorts)} to ${one.name}`).join(", ") || undefined,
-    warnings: () => [...warnings, ...publisher.all.flatMap(warningOf)],
+    warnings: () => [...warnings, ...portWarnings()],
   };
 }

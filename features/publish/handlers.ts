@@ -1,28 +1,36 @@
 /** The API's handlers for `weave publish`. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { checkedName } from "../containers/dns-name.ts";
+import { listeningPorts } from "../../host/port-holder.ts";
+import { invalid, nameFor } from "../containers/dns-name.ts";
 import { numberOf } from "../networks/network.ts";
 import { approvalsAmong, idOf, overlap, type Publication, parsePorts, portsText, type Service } from "./ports.ts";
 import type { PublishDeps, Publisher } from "./publisher.ts";
 
+/** As Docker and podman allow it. */
+const containerName = /^\w[\w.-]*$/;
+/** How long `weave publish add` waits for the container's host, so that the port usually works when it returns. */
+const wayBackMsMax = 2_000;
+const pollMs = 50;
+
 export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: () => Promise<void>) {
   const mayUse = ({ network }: Service) => deps.mayUseNetwork(deps.self, numberOf(network));
   const publishedAt = (ports: Publication["ports"]) => publisher.all.find(({ hostPorts }) => overlap(hostPorts, ports));
-  const viewOf = (one: Publication) => ({
+  const viewOf = (one: Publication, trouble: string | undefined) => ({
     ...one,
     hostPorts: portsText(one.hostPorts),
     ports: portsText(one.ports),
     host: deps.directory.at(one.target ?? "")?.hostName,
-    trouble: publisher.troubleOf(one),
+    trouble,
   });
 
   /** @throws NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_INVALID */
   function serviceOf(request: Record<"name" | "network" | "ports", string>) {
-    const name = checkedName(request.name, deps.domain).slice(0, -deps.domain.length - 1);
-    if (name.startsWith("*")) throw apiError("NAME_INVALID", `${name} is a wildcard. Name a container`, { name });
+    if (!containerName.test(request.name)) throw invalid(request.name, "name one container, as weave ps --all does");
+    const name = nameFor(request.name, deps.domain).slice(0, -deps.domain.length - 1);
     return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
   }
 
@@ -39,11 +47,12 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
     if (old && portsText(old.hostPorts) !== portsText(ports))
       throw apiError("PUBLISH_REFUSED", `this host publishes ${portsText(old.hostPorts)}. Remove these ports first`);
     const others = publisher.all.filter((one) => one !== old);
-    const changed = publisher.replace(added ? [...others, { ...added, target: old?.target }] : others);
+    let changed = publisher.replace(added ? [...others, { ...added, target: old?.target }] : others);
     for (const one of [old ?? [], added ?? []].flat()) {
       const isNeeded = publisher.all.some((other) => !other.masquerade && idOf(other) === idOf(one));
-      if (deps.isAdmin(deps.self) && !one.masquerade)
-        await approve(deps.self, one, isNeeded ? {} : undefined).catch(ignoring("PUBLISH_UNKNOWN"));
+      if (!deps.isAdmin(deps.self) || one.masquerade) continue;
+      const approval = await approve(deps.self, one, isNeeded ? {} : undefined).catch(ignoring("PUBLISH_UNKNOWN"));
+      if (approval?.changed) changed = true;
     }
     await apply();
     return { changed };
@@ -53,7 +62,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
     if (deps.isNode) return "a Kubernetes node publishes ports by a Service. Use a host outside the cluster";
     if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
     if (!mayUse(one)) return `this host is confined to other networks than ${one.network}. weave host ls lists them`;
-    const used = publisher.usedAmong(one.hostPorts);
+    const used = publisher.usedAmong(one.hostPorts, listeningPorts());
     return used && `${used}. Choose another port of this host, as in 2222:22`;
   }
 
@@ -62,14 +71,19 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const nameOf = (host: PeerKey) => deps.members().hosts.find(({ peer }) => peer === host)?.name ?? host;
       const shown = approvalsAmong(publisher.approved).filter(mayUse);
       const approvals = shown.map((one) => ({ ...one, ports: portsText(one.ports), host: nameOf(one.host) }));
-      return { published: publisher.all.map(viewOf), approvals };
+      return { published: Array.from(publisher.troubles(), ([one, trouble]) => viewOf(one, trouble)), approvals };
     },
     "PUT /v1/published": async (request, signal) => {
       await deps.awaitRing(signal);
       const added = { ...serviceOf(request), masquerade: request.masquerade };
       const reason = refusalOf(added);
       if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${portsText(added.hostPorts)}: ${reason}`);
-      return { ...(await change(added.hostPorts, added)), ...viewOf(publishedAt(added.hostPorts) ?? added) };
+      const { changed } = await change(added.hostPorts, added);
+      const stored = () => publishedAt(added.hostPorts) ?? added;
+      for (let waited = 0; waited < wayBackMsMax && publisher.awaitsWayBack(stored()); waited += pollMs)
+        await sleep(pollMs);
+      await apply();
+      return { changed, ...viewOf(stored(), publisher.troubles().get(stored())) };
     },
     "DELETE /v1/published": ({ ports }) => change(parsePorts(ports).hostPorts),
     "PUT /v1/published/approvals": (request) => approve(deps.peerKeyOf(request.host), serviceOf(request), {}),

@@ -1,10 +1,14 @@
 /** Published ports as users write them, and the approvals that let a host publish them. Pure. */
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
+import { wholeNumber } from "../../api/schema.ts";
+import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { SharedValue } from "../shared-value.ts";
 
 export const protocolNumbers = { tcp: 6, udp: 17 } as const;
+/** A routing rule cannot name port 65535. */
+const portMax = 65_534;
 
 /** Both ends belong to the range. */
 export interface Ports {
@@ -31,11 +35,29 @@ export interface Publication extends Service {
   readonly target?: string | undefined;
 }
 
+export const isIpv4 = (text: string) => parseIpv4(text) !== undefined;
+
+const PortsSchema = v.object({
+  protocol: v.picklist(["tcp", "udp"]),
+  first: wholeNumber(1, portMax),
+  last: wholeNumber(1, portMax),
+});
+export const PublicationSchema: v.GenericSchema<unknown, Publication> = v.object({
+  network: v.string(),
+  name: v.string(),
+  hostPorts: PortsSchema,
+  ports: PortsSchema,
+  masquerade: v.boolean(),
+  target: v.optional(v.pipe(v.string(), v.check(isIpv4))),
+});
+
 /** Only its existence counts, and only admins write it. NAME is as `idOf` returns it. */
 export const publishApprovals = new SharedValue({ name: "publish/KEY/NAME", schema: v.object({}) });
 
 export const portsText = ({ protocol, first, last }: Ports) => `${first}${last > first ? `-${last}` : ""}/${protocol}`;
 export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/${portsText(ports)}`;
+/** `gateway`: the publishing host's address. */
+export const wayBackId = (gateway: string, ports: Ports) => `${gateway} ${portsText(ports)}`;
 export const overlap = (a: Ports, b: Ports) => a.protocol === b.protocol && a.first <= b.last && b.first <= a.last;
 
 export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): readonly Approval[] {
@@ -49,8 +71,7 @@ export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): 
 function readPorts(text: string): Pick<Publication, "hostPorts" | "ports"> | undefined {
   const [, from, to = from, inside, suffix] = /^(\d+)(?:-(\d+)|:(\d+))?(?:\/(tcp|udp))?$/.exec(text) ?? [];
   const [first, last, port] = [Number(from), Number(to), Number(inside ?? from)];
-  // A routing rule cannot name port 65535.
-  if (![first, last, port].every((one) => one >= 1 && one <= 65_534) || first > last) return undefined;
+  if (![first, last, port].every((one) => one >= 1 && one <= portMax) || first > last) return undefined;
   const protocol = suffix === "udp" ? "udp" : "tcp";
   return { hostPorts: { protocol, first, last }, ports: { protocol, first: port, last: port + last - first } };
 }
@@ -59,6 +80,6 @@ function readPorts(text: string): Pick<Publication, "hostPorts" | "ports"> | und
 export function parsePorts(text: string): Pick<Publication, "hostPorts" | "ports"> {
   const parsed = readPorts(text);
   if (parsed !== undefined) return parsed;
-  const reason = `${text} is not a valid port. Use 1 to 65534, as in 25, 2222:22, 53/udp or 27015-27020/udp`;
+  const reason = `${text} is not a valid port. Use 1 to ${portMax}, as in 25, 2222:22, 53/udp or 27015-27020/udp`;
   throw apiError("PUBLISH_INVALID", reason, { ports: text });
 }

@@ -1,5 +1,6 @@
 /** The ports that this host publishes: stores them, chooses a container for each, and keeps the kernel in step. */
 import { isDeepStrictEqual } from "node:util";
+import * as v from "valibot";
 import { formatCidr } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { jsonIn } from "../../base/fields.ts";
@@ -7,7 +8,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, ipOf } from "../../base/ip.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
-import { listeningPorts } from "../../host/port-holder.ts";
+import { type ListeningPorts, listeningPorts } from "../../host/port-holder.ts";
 import { type Destination, forgetByDestination } from "../../host/tracked-connections.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { nameFor } from "../containers/dns-name.ts";
@@ -18,10 +19,21 @@ import type { NameIndex } from "../dns/name-index.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
+import { validItems } from "../shared-value.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
 import { isDefault, notPublic } from "../subnet-routes/destinations.ts";
 import { forwardingTable } from "./forwarding-rules.ts";
-import { idOf, type Ports, type Publication, portsText, protocolNumbers, publishApprovals } from "./ports.ts";
+import {
+  idOf,
+  isIpv4,
+  type Ports,
+  type Publication,
+  PublicationSchema,
+  portsText,
+  protocolNumbers,
+  publishApprovals,
+  wayBackId,
+} from "./ports.ts";
 
 export interface PublishDeps extends FeatureContext {
   readonly table: EndpointTable;
@@ -34,6 +46,8 @@ export interface PublishDeps extends FeatureContext {
 }
 
 const storeKey = "publish/ports";
+const StoredSchema = v.fallback(validItems(PublicationSchema, Infinity), []);
+const bridgesOf = (all: readonly Publication[]) => all.map(({ network }) => bridgeOf(numberOf(network)));
 const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + Number(hostPorts.protocol === "udp");
 
 /** This host's IPv4 addresses, each as a network. */
@@ -62,8 +76,10 @@ export class Publisher {
   constructor(deps: PublishDeps) {
     this.#deps = deps;
     this.approved = publishApprovals.on(deps);
-    this.all = (jsonIn(deps.store.get(storeKey)) ?? []) as readonly Publication[];
+    this.all = v.parse(StoredSchema, jsonIn(deps.store.get(storeKey)));
     this.#applied = [...this.all];
+    // Before the entrances begin, or a restart would turn forwarding off for a moment.
+    deps.entrances.published = bridgesOf(this.all);
   }
 
   /** Stores the publications with their containers, so that a restart chooses the same replicas. False: nothing has changed. */
@@ -86,7 +102,7 @@ export class Publisher {
     const excluded = all.length > 0 ? notClients(this.#deps) : [];
     await kernel.set("published ports", { tables: [forwardingTable(all, excluded)] });
     if (all === before || all.length + before.length === 0) return;
-    entrances.published = all.map(({ network }) => bridgeOf(numberOf(network)));
+    entrances.published = bridgesOf(all);
     await entrances.apply();
     await this.#deps.assureForwarding();
     // A TCP connection may finish on a replica that is no longer chosen.
@@ -110,16 +126,35 @@ export class Publisher {
     });
   }
 
-  /** Completes the sentence "the port ...". Undefined: all is well, as far as this host knows. */
-  troubleOf(publication: Publication): string | undefined {
+  /** Each trouble completes the sentence "the port ...". Undefined: this host knows of none. Reads the list of all sockets. */
+  troubles(): ReadonlyMap<Publication, string | undefined> {
+    if (this.all.length === 0) return new Map();
+    const listening = listeningPorts();
+    return new Map(this.all.map((one) => [one, this.#troubleOf(one, listening)]));
+  }
+
+  /** A container has the name, but its host has not reported the way back yet. */
+  awaitsWayBack(publication: Publication): boolean {
+    return publication.target === undefined && this.#replicasOf(publication).length > 0;
+  }
+
+  #troubleOf(publication: Publication, listening: ListeningPorts): string | undefined {
     const { self, directory, table, present } = this.#deps;
     const { name, network, ports, hostPorts, target = "" } = publication;
     const option = network === defaultNetworkName ? "" : ` --network ${network}`;
     const [own, entry] = [hostEntryIn(directory, self, numberOf(network)), directory.at(target)];
     const waitsFor = (command: string) => `waits for an approval. Run this on an admin: ${command}`;
+    // First, because the rules take the port also while it has no container.
+    const used = this.usedAmong(hostPorts, listening);
+    if (used)
+      return `hides another server: ${used}. To reach that server, run weave publish rm ${portsText(hostPorts)}`;
     if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
     if (!this.#isApproved(publication))
       return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${option}`);
+    if (this.awaitsWayBack(publication)) {
+      const host = directory.at(this.#replicasOf(publication)[0] ?? "")?.hostName;
+      return `waits until ${name} can answer through this host. If this stays, run weave status on ${host}`;
+    }
     if (!entry) return `waits for a container with the name ${name} on the network ${network}`;
     if (entry.host !== self && !present().has(entry.host)) return `leads to ${entry.hostName}, which is unreachable`;
     const closed = entry.host !== self && !publication.masquerade && [own, entry].find((one) => this.#isClosed(one));
@@ -127,15 +162,14 @@ export class Publisher {
     const isRouted = table.all().some((row) => row.usesRoutes && addressesOn(row).includes(target));
     if (isRouted && !this.#hostsOfDefault(routeApprovals).includes(self))
       return "leads to a container of this host that answers by its weave.route. Remove that label";
-    const used = this.usedAmong(hostPorts);
-    return used && `hides another server: ${used}`;
+    return undefined;
   }
 
   /** Why the ports are not free; undefined: they are. */
-  usedAmong({ protocol, first, last }: Ports): string | undefined {
+  usedAmong({ protocol, first, last }: Ports, listening: ListeningPorts): string | undefined {
     // The control port, and those of the fast path and the tunnels.
     const own = [0, 1, 2].map((offset) => this.#deps.port + offset);
-    const used = [...own, ...listeningPorts(protocol)].find((port) => first <= port && port <= last);
+    const used = [...own, ...listening[protocol]].find((port) => first <= port && port <= last);
     if (used === undefined) return undefined;
     return own.includes(used) ? `weave uses port ${used}` : `this host uses port ${used}/${protocol} (see ss -tulpn)`;
   }
@@ -156,15 +190,25 @@ export class Publisher {
     return one.masquerade || this.approved.get({ host: this.#deps.self, id: idOf(one) }) !== undefined;
   }
 
-  /** One of the replicas that DNS would answer with. The present one stays while it is among them. */
+  /** A replica without its way back would answer from the address of its own host. The present target stays while it can. */
   #choose(publication: Publication): string | undefined {
+    const { directory, self } = this.#deps;
+    const gateway = hostEntryIn(directory, self, numberOf(publication.network))?.addresses[0] ?? "";
+    const wayBack = wayBackId(gateway, publication.ports);
+    const ready = this.#replicasOf(publication).filter(
+      (address) => publication.masquerade || directory.at(address)?.waysBack?.includes(wayBack),
+    );
+    return ready.find((one) => one === publication.target) ?? ready[0];
+  }
+
+  /** The sorted IPv4 addresses of the containers that DNS would answer with. None while this host may not forward to them. */
+  #replicasOf(publication: Publication): readonly string[] {
     const { names, domain, directory, self } = this.#deps;
     const [network, name] = [numberOf(publication.network), nameFor(publication.name, domain)];
-    if (!this.#isApproved(publication) || !hostEntryIn(directory, self, network)) return undefined;
+    if (!this.#isApproved(publication) || !hostEntryIn(directory, self, network)) return [];
     const holdings = names.seenFrom([network]).named(name) ?? [];
-    const addresses = holdings.flatMap((one) => one.addresses.slice(0, 1));
-    const replicas = addresses.filter((target) => this.#hasName({ ...publication, target }));
-    return replicas.find((one) => one === publication.target) ?? replicas.toSorted()[0];
+    const addresses = holdings.flatMap((one) => one.addresses.find(isIpv4) ?? []);
+    return addresses.filter((target) => this.#hasName({ ...publication, target })).toSorted();
   }
 
   /** Whether the target is a container with the name, and not a host or an address that a user has named. */

@@ -1,5 +1,5 @@
 /** Keeps the ways back (way-back-rules.ts) in this host's containers. They follow from approvals, so a publishing host cannot add one. */
-import { formatCidr, parseIpv4 } from "../../base/address.ts";
+import { formatCidr, formatIpv4, parseIpv4 } from "../../base/address.ts";
 import { interfacesIn, visitNamespaces } from "../../host/attached-interface.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { Reconciler } from "../../host/kernel/reconciler.ts";
@@ -7,7 +7,7 @@ import { ownNetworks } from "../../host/route.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { numberOf } from "../networks/network.ts";
-import type { Approval } from "./ports.ts";
+import { type Approval, wayBackId } from "./ports.ts";
 import { hostEntryIn, notClients, ownAddresses, type PublishDeps } from "./publisher.ts";
 import { type WayBack, waysBackState } from "./way-back-rules.ts";
 
@@ -29,20 +29,32 @@ export async function keepWaysBack(deps: PublishDeps, approvals: readonly Approv
       const excluded = host === self ? foreign : [...foreign, ...local];
       return entry && gateway && address ? { address, gateway, gatewayMac: entry.hostId, ports, excluded } : [];
     });
-  const tagOf = (row: EndpointRow) => (waysOf(row).length > 0 ? recordTag(JSON.stringify(waysOf(row))) : undefined);
-  const outdated = () => table.all().filter((row) => !row.waits && !row.isNew && row.waysBack !== tagOf(row));
-  let reason = "its network namespace is not found. Use weave publish add --masquerade";
+  const notesOf = (row: EndpointRow) => {
+    const ways = waysOf(row);
+    if (ways.length === 0) return { waysBack: undefined, waysBackTag: undefined };
+    const waysBack = ways.map(({ gateway, ports }) => wayBackId(formatIpv4(gateway), ports));
+    return { waysBack, waysBackTag: recordTag(JSON.stringify(ways)) };
+  };
+  const isCurrent = (row: EndpointRow) => {
+    const { waysBack, waysBackTag } = notesOf(row);
+    return row.waysBackTag === waysBackTag && row.waysBack?.join() === waysBack?.join();
+  };
+  const outdated = () => table.all().filter((row) => !row.waits && !row.isNew && !isCurrent(row));
+  const failures = new Map<string, string>();
   await visitNamespaces(outdated, async (netns) => {
-    if (outdated().length === 0 || (await interfacesIn(netns, outdated())).length === 0) return;
-    const found = await interfacesIn(netns, table.all());
-    const tags = found.map(({ attachment: row }) => [row.hostInterface, tagOf(row)] as const);
+    if (outdated().length === 0 || !(await interfacesIn(netns, outdated())).some(({ isUp }) => isUp)) return;
+    // An interface that is down takes no route. Docker moves it into the container before it brings it up.
+    const found = (await interfacesIn(netns, table.all())).filter(({ isUp }) => isUp);
     const ways = found.flatMap(({ attachment, ...link }) => waysOf(attachment).map((way) => ({ ...way, ...link })));
     try {
       await new Reconciler(netns).set("ways back", waysBackState(ways));
-      for (const [port, waysBack] of tags) table.change(port, { waysBack });
+      for (const { attachment: row } of found) table.change(row.hostInterface, notesOf(row));
     } catch (error) {
-      reason = (error as Error).message;
+      for (const { attachment: row } of found) failures.set(row.hostInterface, (error as Error).message);
     }
   });
-  return outdated().map(({ name }) => `${name} cannot answer through the host that publishes its ports: ${reason}`);
+  return outdated().map(({ name, hostInterface }) => {
+    const reason = failures.get(hostInterface) ?? "its interface is down or missing. Restart the container";
+    return `${name} cannot answer through the host that publishes its ports: ${reason}`;
+  });
 }

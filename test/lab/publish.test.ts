@@ -178,6 +178,24 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the other features"
     await becomes(() => poseAs("198.18.0.3", lobby, 7001), "packets 0 ");
   });
 
+  test("a container gets no packet until it can answer through the publishing host", async () => {
+    const pod = await attach(office, "--name=late.app.weave.internal", "-e", addressServer, "80");
+    await pod.run("ip", "link", "set", "ethwe", "down");
+    await publish("late.app 84:80");
+    await becomes(listed, /84.*waits until late.app can answer through this host.*weave status on h3/);
+    await becomes(() => sh(office, "weave status"), "cannot answer through the host that publishes its ports");
+    expect(await sh(vps, "nft list table ip weave_publish")).not.toMatch(/dport 84 .*dnat/);
+    await pod.run("ip", "link", "set", "ethwe", "up");
+    await becomes(() => get(84), client);
+  });
+
+  test("a server that starts later at a published port is reported, also while the port has no container", async () => {
+    await sh(vps, "weave publish add absent 2300");
+    await lab.start(vps, process.execPath, "-e", addressServer, "2300").printed("listening");
+    expect(await sh(vps, "weave status")).toContain("weave publish rm 2300/tcp");
+    await sh(vps, "weave publish rm 2300/tcp");
+  });
+
   test("large answers pass a path with a smaller MTU", async () => {
     await sh(vps, `ip route add ${client} via ${machine} mtu lock 900`);
     expect(await get(8080, client, "big")).toHaveLength(300_000);

@@ -1,0 +1,38 @@
+/** The choice of a target, from the store and from the entries of other hosts. */
+import { expect, test } from "vitest";
+import { utf8Encode } from "../../base/bytes.ts";
+import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
+import { a, b, domain, MemoryMesh } from "../containers/testing/memory-mesh.ts";
+import { NameIndex } from "../dns/name-index.ts";
+import { parsePorts } from "./ports.ts";
+import { type PublishDeps, Publisher } from "./publisher.ts";
+
+const web = { network: "weave", name: "web", ...parsePorts("80"), masquerade: true };
+
+/** `a` publishes, and `b` has a container `web` that owns these addresses. */
+async function publisherWith(stored: unknown, addresses: readonly string[] = []) {
+  const mesh = new MemoryMesh();
+  const host = mesh.launch(a, undefined, new Map([["publish/ports", utf8Encode(JSON.stringify(stored))]]));
+  const owner = { container: "weave:expose", interface: "weave" };
+  host.allocations.push({ owner, addresses: [{ address: 0x0a20_0001, prefixLength: 12 }] } as never);
+  await host.record.begin();
+  const name = `web.${domain}`;
+  const entry: RecordEntry = { kind: "container", id: "web", network: 0, addresses, names: [{ name }] };
+  const { addressOwners } = host.context.ipam();
+  Object.assign(addressOwners ?? {}, { isOwner: () => true });
+  mesh.set(recordPages.nameOf({ host: b, id: "0" }), recordPages.write([entry]));
+  const names = new NameIndex({ isOwn: () => true, networkName: () => "weave" });
+  names.add({ name, network: 0, addresses, host: b, owner: "web", level: "container", isAway: false });
+  return new Publisher({ ...host.context, ...host, names, domain, entrances: {} } as unknown as PublishDeps);
+}
+
+test("an invalid publication in the store costs no other", async () => {
+  expect((await publisherWith([{ ...web, hostPorts: "81" }, null, web])).all).toEqual([web]);
+  expect((await publisherWith({})).all).toEqual([]);
+});
+
+test("a member that lists an IPv6 address first does not get it into the IPv4 rules", async () => {
+  const publisher = await publisherWith([web], ["fd00::a28:1", "10.40.0.1"]);
+  publisher.replace(publisher.all);
+  expect(publisher.all).toMatchObject([{ target: "10.40.0.1" }]);
+});
