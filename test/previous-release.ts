@@ -1,4 +1,4 @@
-/** The release with which this tree must stay compatible (docs/compatibility.md), from the repository's history. */
+/** The release with which this tree must stay compatible (docs/design/compatibility.md), from the repository's history. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 

@@ -15,7 +15,9 @@ export async function list({ json = false }: { readonly json?: boolean }): Promi
 
 export async function rename(host: string, name: string, { json = false }: { readonly json?: boolean }): Promise<void> {
   const { changed } = await new WeaveClient().call("POST /v1/members/rename", { peer: host, name });
-  print({ json }, { changed, host, name }, () => `${host} is now called ${name}`);
+  print({ json }, { changed, host, name }, () =>
+    changed ? `${host} is now called ${name}` : `renamed nothing: a host is called ${name} already`,
+  );
 }
 
 export async function confine(

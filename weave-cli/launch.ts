@@ -15,6 +15,7 @@ import { recoveryPhraseFile, runPaths } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
 import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
+import { newIdentityRemedy } from "../base/remedies.ts";
 import { linkPodmanPlugin } from "../host/cni-files.ts";
 import { missingOptions } from "../host/kernel/missing-options.ts";
 import { lackText } from "../host/kernel/options.ts";
@@ -90,7 +91,7 @@ async function isLaunched(running: StatusView, flags: Flags, peers: readonly str
   const isOutside = router.admission === "invitation" ? await isOutsider(running) : ipam.range === null;
   if (isOutside && flags.has("join")) return false;
   const mayChooseAgain = isOutside && waysIn.some((name) => flags.has(name));
-  if (router.excluded !== null && !mayChooseAgain) throw new WeaveError("NOT_A_MEMBER", router.excluded);
+  if (!mayChooseAgain) assertMember(router, isOutside);
   const orders = {
     configuration: withChanges(readSettings(), changesOf(flags, [])),
     arguments: argumentsOf(flags, []),
@@ -103,6 +104,21 @@ async function isLaunched(running: StatusView, flags: Flags, peers: readonly str
     "the router is already running, with other options or peers. Change them with weave set and weave connect, or run weave stop first",
     { socket: runPaths(process.env).socket },
   );
+}
+
+/** A repeated launch must not report a host as ready that has no place in its mesh. @throws NOT_A_MEMBER */
+function assertMember({ excluded, fenced, admission }: StatusView["router"], isOutside: boolean): void {
+  if (excluded !== null) throw new WeaveError("NOT_A_MEMBER", excluded);
+  if (fenced !== null)
+    throw new WeaveError(
+      "NOT_A_MEMBER",
+      `another host has this host's identity: ${fenced}. On the copy, run ${newIdentityRemedy}`,
+    );
+  if (isOutside && admission === "invitation")
+    throw new WeaveError(
+      "NOT_A_MEMBER",
+      "the router is running, but this host has not joined its mesh yet. weave status shows why; weave join TOKEN tries another token",
+    );
 }
 
 /** Does those steps of a launch that need no restart. */

@@ -145,9 +145,9 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
         phrase ??= await readPhrase(options);
       }
       await client.call("POST /v1/members/recover", { ...(phrase !== undefined && { phrase }), dismiss: [peer] });
-      const ejection = await send();
+      await send();
       if (hasPhrase) note(reviewAdvice);
-      return ejection;
+      return { changed: true };
     });
     changed ||= answer.changed;
   }
@@ -156,13 +156,13 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   if (before.admission !== "invitation")
     note(`weave: this does not lock ${hosts} out: ${lockOutAdvice[before.admission]}`);
   if (keepToken && notes.length === 0) note("weave: there is no token to keep: it was for one host, or has ended");
-  print({ json }, { changed, peers }, () =>
-    !changed
-      ? `ejected ${hosts} already`
-      : now
-        ? `ejected ${hosts}. The addresses return to the mesh now`
-        : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. If this was a mistake: weave host rm --undo ${hosts}`,
-  );
+  print({ json }, { changed, peers }, () => (changed ? ejectionText(hosts, now) : `ejected ${hosts} already`));
+}
+
+function ejectionText(hosts: string, now: boolean): string {
+  return now
+    ? `ejected ${hosts}. The addresses return to the mesh now`
+    : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. If this was a mistake: weave host rm --undo ${hosts}`;
 }
 
 const lockOutAdvice = {

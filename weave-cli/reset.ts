@@ -22,9 +22,9 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   assertRoot("reset");
   const { json = false, force = false } = options;
   const running = await runningRouter();
-  const changed = running !== undefined || hasIdentity();
-  if (!changed && !force)
-    return print({ json }, { changed }, () => "this host is in no mesh; --force removes leftovers");
+  const wasInMesh = running !== undefined || hasIdentity();
+  if (!wasInMesh && !force)
+    return print({ json }, { changed: false }, () => "this host is in no mesh; --force removes leftovers");
   const losses = running && (await lossesOf(running));
   if (!force) assertHarmless(losses);
   const networks = await dockerNetworkNames();
@@ -34,7 +34,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   const wasEnabled = await startAtBoot(false);
   if (!wasRunning) await offline("reset");
   const removed = [
-    "this host's identity, interfaces and rules",
+    ...(wasInMesh ? ["this host's identity, interfaces and rules"] : []),
     ...networks.map((name) => `Docker's network ${name}`),
     ...(isSystemd() ? await removeUnits() : []),
     ...(ownsMachine() ? unlinkPodmanPlugin() : []),
@@ -42,6 +42,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   ];
   removeUnusedProxy();
   await assertDockerIsClean();
+  const changed = removed.length > 0 || wasEnabled;
   print({ json }, { changed, wasRunning, disconnected: losses?.containers ?? [], removed }, (done) =>
     [
       ...(done.disconnected.length > 0 ? [`disconnected ${done.disconnected.join(", ")}`] : []),

@@ -4,7 +4,7 @@ import type { RoutesView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
 import { invalidField } from "../api/error.ts";
 import { hostArgument } from "../api/host-label.ts";
-import { isIp, type Prefix, prefixContains } from "../base/ip.ts";
+import { isIp, parsePrefix, prefixContains } from "../base/ip.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { explainingWait } from "./address-wait.ts";
 import { note, type OutputOptions, print } from "./output.ts";
@@ -52,7 +52,9 @@ export async function approve(
 /** Reads `printer=192.168.5.50`. @throws API_REQUEST_INVALID */
 function machineIn(network: string, text: string): { readonly name: string; readonly address: string } {
   const [name = "", address = ""] = text.split("=");
-  if (isIp(address) && prefixContains(network as Prefix, address)) return { name, address };
+  const prefix = parsePrefix(network);
+  if (prefix === undefined) throw invalidField("name", `--name needs a network such as 192.168.5.0/24, not ${network}`);
+  if (name !== "" && isIp(address) && prefixContains(prefix, address)) return { name, address };
   throw invalidField("name", `--name ${text} is not valid. Use NAME=ADDRESS, with an address of ${network}`);
 }
 

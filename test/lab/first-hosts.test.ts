@@ -13,6 +13,9 @@ test("a host joins with the token alone, is not ready before, and later needs no
   // A token in the place of a peer is recognized.
   const waited = await lab.exec("h2", "weave", "launch", token);
   expect(waited).toMatchObject({ status: 6, stderr: expect.stringContaining("weave connect ADDRESS") });
+  // Its router runs, but it must not be reported as ready.
+  const again = await lab.exec("h2", "weave", "launch");
+  expect(again).toMatchObject({ status: 5, stderr: expect.stringContaining("has not joined") });
   expect(
     await lab.ok("h2", "sh", "-c", "grep -rs weave-Ci /etc/weave /run/weave; weave stop; weave launch"),
   ).not.toContain(token);

@@ -32,7 +32,11 @@ const rows: readonly Row[] = [
   ["h2", "network rm back"],
   ["h2", "route add 192.168.5.0/24", ["route rm 192.168.6.0/24", 4]],
   ["h1", "route approve 192.168.5.0/24 h2", ["route approve 192.168.5.0/24 h9", 4]],
-  ["h1", "route approve 192.168.5.0/24 h2 --name printer=192.168.5.50"],
+  [
+    "h1",
+    "route approve 192.168.5.0/24 h2 --name printer=192.168.5.50",
+    ["route approve default h2 --name a=10.0.0.1", 2],
+  ],
   [
     "h1",
     "route approve 192.168.5.0/24 h2 --name printer=192.168.5.51",
@@ -120,6 +124,8 @@ describe("two hosts", () => {
       await shell("h1", "mv /var/lib/weave/recovery-phrase phrase");
     }
     expect(await changed("h2", "reset")).toBe(false);
+    // A host without an identity can have settings.
+    expect([await changed("h2", "set relay=off"), await changed("h2", "reset --force")]).toEqual([true, true]);
     expect(await changed("h1", "found")).toBe(false);
     expect(await lab.ok("h1", "weave", "dns", "lookup", "printer")).toBe("192.168.5.51\n");
   });

@@ -11,7 +11,7 @@ export function addCommands(program: Command): void {
     usage: "launch [peers...]",
     summary: "Start this host's router and connect it to other hosts",
     details:
-      "PEERS are names or addresses, with or without :PORT, or tls://NAME:443. The router finds all other hosts of the mesh through them. Where Docker runs, it creates the Docker network weave. Flags and peers are stored in /etc/weave/weave.conf for later launches. With systemd the router starts again at boot.",
+      "PEERS are names or addresses, with or without :PORT, or tls://NAME:443. The router finds all other hosts of the mesh through them. Where Docker runs, it creates the Docker network weave. Flags and peers are stored in /etc/weave/weave.conf for later launches. With systemd the router starts again at boot. If it runs with these options already, nothing changes.",
     examples: [
       ["launch", "the first host: starts an encrypted mesh, and shows its recovery phrase on a terminal"],
       ["launch --password-file /etc/weave/password host1", "join a mesh where a password admits hosts"],
@@ -26,7 +26,7 @@ export function addCommands(program: Command): void {
     usage: "join <token> [peers...]",
     summary: "Join a mesh with a token from weave invite",
     details:
-      "This starts the router as weave launch does, and waits until an admin has admitted this host. TOKEN may be the absolute path of a file that holds the token. PEERS are further addresses of members. HTTPS_PROXY and NO_PROXY are stored for the router.",
+      "This starts the router as weave launch does, and waits until an admin has admitted this host. TOKEN may be the absolute path of a file that holds the token. PEERS are further addresses of members. HTTPS_PROXY and NO_PROXY are stored for the router. On a member of the token's mesh, nothing changes.",
     examples: [
       ["join TOKEN", ""],
       ["join --name office /etc/weave/token", "other users of this host cannot see the token"],
