@@ -252,10 +252,13 @@ async function report(admitted: StatusView, flags: Flags, json: boolean, changed
   showRecoveryPhrase(status);
   const { admission, admin, members } = await new WeaveClient().call("GET /v1/members");
   noteTakenName(storedValue("name") ?? hostname(), status.router.name, members);
-  const granted = members.find(({ id }) => id === status.router.id)?.networks?.map(({ name }) => name);
+  const own = members.find(({ id }) => id === status.router.id);
+  const granted = own?.networks?.map(({ name }) => name);
+  const isWaiting = admission === "invitation" && own === undefined;
+  if (isWaiting) note("weave: warning: this host has not joined its mesh yet. weave status shows why");
   print({ json }, { changed, ...status }, ({ router, ipam }) =>
     [
-      `${router.name} is ${ipam.missing.length > 0 ? "running" : "ready"}, ${router.encryption ? "encrypted" : "not encrypted"}`,
+      `${router.name} is ${isWaiting || ipam.missing.length > 0 ? "running" : "ready"}, ${router.encryption ? "encrypted" : "not encrypted"}`,
       ...(ipam.missing.length > 0 ? [ipam.detail] : []),
       isSystemd()
         ? "the router starts again at boot"

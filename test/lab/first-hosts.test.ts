@@ -16,9 +16,9 @@ test("a host joins with the token alone, is not ready before, and later needs no
   // Its router runs, but it must not be reported as ready.
   const again = await lab.exec("h2", "weave", "launch");
   expect(again).toMatchObject({ status: 5, stderr: expect.stringContaining("has not joined") });
-  expect(
-    await lab.ok("h2", "sh", "-c", "grep -rs weave-Ci /etc/weave /run/weave; weave stop; weave launch"),
-  ).not.toContain(token);
+  const launched = await lab.ok("h2", "sh", "-c", "grep -rs weave-Ci /etc/weave /run/weave; weave stop; weave launch");
+  expect(launched).not.toContain(token);
+  expect(launched).toContain("h2 is running");
   const early = await lab.exec("h2", "weave", "status", "--ready");
   expect(early.stdout + early.stderr).toContain("has not joined its mesh yet");
   await lab.lab("heal", "h1", "h2");
