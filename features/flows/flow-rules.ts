@@ -124,8 +124,9 @@ function countingChains(family: FlowFamily, version: Version): readonly ChainSpe
   const all = [
     ...["tcp", "udp", "sctp"].map((protocol) => [match("meta l4proto", "==", protocol), goto(name("ports"))]),
     [match(icmpType, "==", "echo-reply"), goto(name("answered"))],
-    // Errors and neighbour discovery are not connections, and policies do not judge them.
-    [match(icmpType, "!=", "echo-request"), accept],
+    [match(icmpType, "==", "echo-request"), goto(name("portless"))],
+    // Errors and neighbour discovery are not connections, and policies do not judge them. Later fragments have no type.
+    [match("meta l4proto", "==", version === 4 ? "icmp" : "icmpv6"), accept],
     [goto(name("portless"))],
   ];
   return [

@@ -97,6 +97,19 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
     expect(others).toMatchObject([{ from: { name: expect.stringContaining("h1c1") }, to: { address: server }, port }]);
     expect(others[0]?.packetsOut).toBeGreaterThan(1);
   });
+
+  test("the fragments of an answer are not a flow of their own", async () => {
+    await lab.ok("h1", "sysctl", "-w", "net.bridge.bridge-nf-call-iptables=0");
+    const isSwitched = async () =>
+      (await lab.ok("h1", "nft", "list chain bridge weave_flows counted")).includes("counted4");
+    await until(isSwitched, { what: "the router to notice the setting" });
+    const server = lab.address("h1c2");
+    const pings = async () =>
+      (await lab.json<FlowsView>("h1", "flows", server)).flows.filter(({ protocol }) => protocol === "icmp");
+    await lab.ok("h1c1", "ping", "-c3", "-i0.1", "-s60000", server);
+    await until(async () => (await pings()).some(({ bytesIn }) => bytesIn > 3_000), { what: "the large answers" });
+    expect((await pings()).map(({ to }) => to.address)).toEqual([server]);
+  });
 });
 
 describe("more packets than are all counted", () => {

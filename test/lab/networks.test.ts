@@ -106,7 +106,7 @@ test("a member that is not an admin creates networks, and all hosts learn them",
     expect.stringMatching(/^5 .*it exists with the subnet/),
     expect.stringMatching(/^5 .*overlaps 10.33.7.0\/24 of network web/),
     expect.stringMatching(/^2 .*Use a part of the mesh's range/),
-    expect.stringMatching(/^4 .*there is no network other/),
+    expect.stringMatching(/^0 there is no network other/),
     expect.stringMatching(/^5 .*the same number as db/),
   ]);
 
