@@ -7,7 +7,16 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { listeningPorts } from "../../host/port-holder.ts";
 import { invalid, nameFor } from "../containers/dns-name.ts";
 import { numberOf } from "../networks/network.ts";
-import { approvalsAmong, idOf, overlap, type Publication, parsePorts, portsText, type Service } from "./ports.ts";
+import {
+  approvalsAmong,
+  idOf,
+  isIpv4,
+  overlap,
+  type Publication,
+  parsePorts,
+  portsText,
+  type Service,
+} from "./ports.ts";
 import type { PublishDeps, Publisher } from "./publisher.ts";
 
 /** As Docker and podman allow it. */
@@ -29,7 +38,8 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
 
   /** @throws NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_INVALID */
   function serviceOf(request: Record<"name" | "network" | "ports", string>) {
-    if (!containerName.test(request.name)) throw invalid(request.name, "name one container, as weave ps --all does");
+    if (!containerName.test(request.name) || isIpv4(request.name))
+      throw invalid(request.name, "name one container, as weave ps --all does");
     const name = nameFor(request.name, deps.domain).slice(0, -deps.domain.length - 1);
     return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
   }
@@ -44,8 +54,8 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
   /** Replaces or removes the publication at these ports. An admin's approvals for itself follow. */
   async function change(ports: Publication["ports"], added?: Publication) {
     const old = publishedAt(ports);
-    if (old && portsText(old.hostPorts) !== portsText(ports))
-      throw apiError("PUBLISH_REFUSED", `this host publishes ${portsText(old.hostPorts)}. Remove these ports first`);
+    if (old && portsText(old.hostPorts) !== portsText(ports)) throw takenBy(old);
+    if (old && added && (old.name !== added.name || old.network !== added.network)) throw takenBy(old);
     const others = publisher.all.filter((one) => one !== old);
     let changed = publisher.replace(added ? [...others, { ...added, target: old?.target }] : others);
     for (const one of [old ?? [], added ?? []].flat()) {
@@ -63,7 +73,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
     if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
     if (!mayUse(one)) return `this host is confined to other networks than ${one.network}. weave host ls lists them`;
     const used = publisher.usedAmong(one.hostPorts, listeningPorts());
-    return used && `${used}. Choose another port of this host, as in 2222:22`;
+    return used && `${used}. Choose another port of this host, as in HOST_PORT:${one.ports.first}`;
   }
 
   return {
@@ -85,8 +95,19 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       await apply();
       return { changed, ...viewOf(stored(), publisher.troubles().get(stored())) };
     },
-    "DELETE /v1/published": ({ ports }) => change(parsePorts(ports).hostPorts),
+    "DELETE /v1/published": ({ ports }) => {
+      const { hostPorts } = parsePorts(ports);
+      // Without this, a forgotten /udp would succeed and leave the port open.
+      const udp = !ports.includes("/") && !publishedAt(hostPorts) && publishedAt({ ...hostPorts, protocol: "udp" });
+      if (udp) throw takenBy(udp);
+      return change(hostPorts);
+    },
     "PUT /v1/published/approvals": (request) => approve(deps.peerKeyOf(request.host), serviceOf(request), {}),
     "DELETE /v1/published/approvals": (request) => approve(deps.peerKeyOf(request.host), serviceOf(request), undefined),
   } satisfies Partial<Handlers>;
+}
+
+function takenBy({ hostPorts, name }: Publication): Error {
+  const ports = portsText(hostPorts);
+  return apiError("PUBLISH_REFUSED", `this host publishes ${ports} for ${name}. weave publish rm ${ports} ends that`);
 }

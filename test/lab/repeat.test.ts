@@ -45,6 +45,8 @@ const rows: readonly Row[] = [
   ["h1", "route revoke 192.168.5.0/24 h2", ["route revoke 192.168.6.0/24 h2", 4]],
   ["h2", "route rm 192.168.5.0/24"],
   ["h2", "publish add game 7000-7002/udp", ["publish add game 6783", 5]],
+  ["h2", "publish add game 7100/udp", ["publish add other 7100/udp", 5]],
+  ["h2", "publish rm 7100/udp", ["publish rm 7000-7002", 5]],
   ["h1", "publish approve h2 game 7000-7002/udp", ["publish approve h2 game 7002-7000", 2]],
   ["h1", "publish approve --undo h2 game 7000-7002/udp", ["publish approve --undo h2 game 7000/udp", 4]],
   ["h2", "publish rm 7000-7002/udp"],
