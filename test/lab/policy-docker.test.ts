@@ -438,7 +438,7 @@ test("flows keep the names and verdicts of containers that ended at once, and wh
     const { flows } = await lab.client(host).call("GET /v1/flows");
     const rows = flows
       .filter(({ port }) => port === 6379)
-      .map(({ from, to, verdict, policies }) => `${from.name} ${to.name} ${verdict} ${policies}`);
+      .map(({ from, to, verdict, policies }) => `${from.name} ${to.name} ${verdict} ${policies.join()}`);
     // The server's host really drops a worker's first packet if that arrives before its labels.
     expect(rows.filter((row) => host === "h1" || !/^worker.* denied/.test(row)).toSorted(), host).toEqual([
       "intruder once2 denied brief/workers",
