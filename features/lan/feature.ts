@@ -35,7 +35,7 @@ export function lanFeature(
   const handlers: Feature["handlers"] = {
     "GET /v1/lan-ports": () => lan.list(),
     "PUT /v1/lan-ports/{port}": (request) => changing(settings, () => lan.bridge(request)),
-    "DELETE /v1/lan-ports/{port}": ({ port }) => changing(settings, async () => void (await lan.unbridge(port))),
+    "DELETE /v1/lan-ports/{port}": ({ port }) => changing(settings, () => lan.unbridge(port).then(() => ({}))),
   };
   return Object.assign(lan, { handlers });
 }

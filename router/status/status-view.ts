@@ -101,7 +101,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
   warnings.push(...quarantineTexts(status));
   if (status.members.otherKeySeen)
     warnings.push(
-      "a connected host has another recovery key, so ejections do not reach all hosts. weave host ls --json shows each host's fingerprint; weave recover --accept FINGERPRINT changes it",
+      "a host had another recovery key within the last minute, so ejections may not reach it. If this warning stays, run weave host ls --json on each host to compare the fingerprints; weave recover --accept FINGERPRINT changes one",
     );
   if (ipam.refused > 0)
     warnings.push(`${ipam.refused} address records were refused because a limit was reached; see weave status gossip`);
