@@ -107,7 +107,8 @@ function hears(listener: Member, speaker: Member): boolean {
   const { key } = speaker.host.identity;
   const context = listener.router?.context;
   if (listener === speaker || context === undefined) return true;
-  const isKnown = context.host(key) !== undefined || context.values.get(lanPorts.nameOf({ host: key })) !== undefined;
+  const isKnown =
+    context.peers()?.has(key) === true || context.values.get(lanPorts.nameOf({ host: key })) !== undefined;
   return key !== context.self && isKnown && context.mayUseNetwork(key, 0);
 }
 
@@ -142,6 +143,7 @@ function passes(member: Member, port: Port, chain: string, frame: Uint8Array): b
   };
   const verdictOf = (rule: Rule): boolean | undefined => {
     for (const statement of rule) {
+      if ("refuse" in statement) return false;
       if ("verdict" in statement)
         return statement.chain ? passes(member, port, statement.chain, frame) : statement.verdict === "accept";
       if ("change" in statement) {
