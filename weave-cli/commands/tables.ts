@@ -14,7 +14,7 @@ const tables: readonly Table[] = [
     load: () => import("./mesh.ts"),
   },
   { everyday: ["host"], load: () => import("./hosts.ts") },
-  { everyday: ["ps", "attach", "detach", "expose", "hide"], load: () => import("./containers.ts") },
+  { everyday: ["ps", "attach", "expose", "hide"], load: () => import("./containers.ts") },
   { everyday: ["network"], load: () => import("./networks.ts") },
   { everyday: ["route"], load: () => import("./routes.ts") },
   { everyday: ["publish"], load: () => import("./publish.ts") },
