@@ -439,4 +439,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 02bed9c669775614b05c3e3b9d54c4fb8e90592bb7218c171096cb39dd9759b1
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum e15e04963b9e1ea72a7c1d4d874acc0c189e618c1ece89266677d26a87b5b005

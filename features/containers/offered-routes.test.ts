@@ -5,7 +5,8 @@ import { a, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
 
 const kernel = vi.hoisted(() => ({ replaceRoutes: vi.fn() }));
 vi.mock("../../host/netns.ts", () => ({ listNamespaces: async () => ["/proc/7/ns/net"] }));
-vi.mock("../../host/attached-interface.ts", () => ({
+vi.mock("../../host/attached-interface.ts", async (original) => ({
+  ...(await original<object>()),
   interfacesIn: async (_: string, rows: readonly object[]) => rows.map((attachment) => ({ attachment, name: "eth0" })),
 }));
 vi.mock("../../host/inside.ts", () => ({ routesThrough: async () => [] }));
