@@ -16,7 +16,7 @@ test.each([
       "host/probe/probe.ts",
     ],
   ],
-  ['(refuse|policy): "(drop|tcp reset)"', ["host/nftables/rules.ts"]],
+  ['(refuse|policy): "(drop|tcp reset|port unreachable)"', ["host/nftables/rules.ts"]],
   ["\\bTC_ACT_SHOT\\b", ["host/native/drop_counts.h"]],
   // It has a counter of its own.
   ["\\bXDP_DROP\\b", ["host/native/flood-filter.bpf.c"]],

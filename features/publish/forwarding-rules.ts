@@ -2,36 +2,83 @@
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
 import { anyBridge } from "../../host/network-devices.ts";
-import { drop, keepSource, masquerade, match, type Rule, translateTo } from "../../host/nftables/rules.ts";
+import {
+  drop,
+  hairpin,
+  keepSource,
+  masquerade,
+  match,
+  type Rule,
+  refusePort,
+  translateTo,
+} from "../../host/nftables/rules.ts";
 import type { Ports, Publication } from "./ports.ts";
 
 export const tableName = "weave_publish";
 /** Before Docker's chains, and before `weave expose` masquerades what enters the mesh. */
 const hooks = {
   arriving: { type: "nat", hook: "prerouting", priority: -102 },
+  sent: { type: "nat", hook: "output", priority: -102 },
   leaving: { type: "nat", hook: "postrouting", priority: 98 },
+  /** Before the entrances and the host's firewall, which would drop the packet without an answer. */
+  refused: { type: "filter", hook: "input", priority: -35 },
 } as const;
+/** The bridges of Docker and podman, with `docker_gwbridge`, by which the mesh's containers leave. */
+const containerBridges = ["docker*", "br-*", "podman*"];
 
 export function hasPorts(field: "th sport" | "th dport" | "ct original proto-dst", ports: Ports): Rule {
   return [match("meta l4proto", "==", ports.protocol), match(field, "==", { from: ports.first, to: ports.last })];
 }
 
+function rulesOf({ hostPorts, ports, target, ...one }: Publication, excluded: readonly string[]) {
+  const isPublic = (field: "ip saddr" | "ip daddr" | "ct original ip daddr") =>
+    excluded.map((network) => match(field, "!=", network));
+  const toPorts = [
+    ...hasPorts("th dport", hostPorts),
+    match("ip daddr", "!=", linkLocalAddress),
+    match("ip daddr", "!=", "127.0.0.0/8"),
+    match("fib daddr type", "==", "local"),
+  ];
+  const ofClient = [...toPorts, ...(one.masquerade ? [] : isPublic("ip saddr"))];
+  const fromOutside = [...ofClient, match("iifname", "!=", anyBridge)];
+  // The kernel answers the host's own programs, and a server may listen at a loopback address.
+  const isLeftOver = [...toPorts, match("ct state", "==", "new"), match("iifname", "!=", "lo")];
+  const refused = [
+    [...isLeftOver, match("ct status", "!=", "dnat"), refusePort(target ? "private_client" : "no_gateway")],
+  ];
+  // Without the drop the kernel would track a flow to the host itself, which a later container never gets.
+  if (target === undefined) return { arriving: [[...fromOutside, drop("no_gateway")]], sent: [], leaving: [], refused };
+
+  const translate = translateTo(target, ports.last > ports.first ? undefined : ports.first);
+  // They get the public address that they called, as from a NAT. A bridge that has this address is the host's uplink.
+  const ofContainers = containerBridges.map((bridge) => [
+    ...toPorts,
+    match("iifname", "==", bridge),
+    match("fib daddr . iif type", "!=", "local"),
+    ...isPublic("ip daddr"),
+  ]);
+  const isTranslated = [
+    match("ip daddr", "==", target),
+    match("ct status", "==", "dnat"),
+    ...hasPorts("ct original proto-dst", hostPorts),
+  ];
+  const sources = one.masquerade
+    ? [[masquerade()]]
+    : [
+        [...isPublic("ip saddr"), keepSource],
+        [...isPublic("ct original ip daddr"), hairpin],
+      ];
+  return {
+    arriving: [fromOutside, ...ofContainers].map((client) => [...client, translate]),
+    sent: [[...ofClient, translate]],
+    leaving: sources.map((source) => [...isTranslated, ...source]),
+    refused,
+  };
+}
+
 /** `excluded`: the networks that containers do not answer through this host. */
 export function forwardingTable(all: readonly Publication[], excluded: readonly string[]): TableSpec {
-  const arriving = all.map(({ hostPorts, ports, target, ...one }) => [
-    ...hasPorts("th dport", hostPorts),
-    match("iifname", "!=", anyBridge),
-    match("ip daddr", "!=", linkLocalAddress),
-    match("fib daddr type", "==", "local"),
-    ...(one.masquerade ? [] : excluded.map((network) => match("ip saddr", "!=", network))),
-    // Otherwise the kernel would track a flow to the host itself, which a later container never gets.
-    target === undefined ? drop("no_gateway") : translateTo(target, ports.last > ports.first ? undefined : ports.first),
-  ]);
-  const leaving = all.flatMap(({ hostPorts, target, ...one }) => {
-    const isTranslated = [match("ct status", "==", "dnat"), ...hasPorts("ct original proto-dst", hostPorts)];
-    return target
-      ? [[match("ip daddr", "==", target), ...isTranslated, one.masquerade ? masquerade() : keepSource]]
-      : [];
-  });
-  return { family: "ip", name: tableName, chains: all.length > 0 ? chainsFrom({ arriving, leaving }, hooks) : [] };
+  const parts = all.map((one) => rulesOf(one, excluded));
+  const rules = Object.keys(hooks).map((name) => [name, parts.flatMap((one) => one[name as keyof typeof hooks])]);
+  return { family: "ip", name: tableName, chains: all.length > 0 ? chainsFrom(Object.fromEntries(rules), hooks) : [] };
 }

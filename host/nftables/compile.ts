@@ -141,8 +141,8 @@ class RuleCompiler {
       if (port !== undefined) this.#put({ name: "immediate", dreg: first + 1, data: bytesOf("inet_service", port) });
       const ports = port === undefined ? {} : { protoMin: first + 1 };
       this.#put({ name: "nat", type: destinationNat, family: ipv4, addrMin: first, ...ports });
-    } else if ("keepSource" in statement) {
-      this.#select("ip saddr");
+    } else if ("takeSource" in statement) {
+      this.#select(statement.takeSource);
       this.#put({ name: "nat", type: sourceNat, family: ipv4, addrMin: first });
     } else if ("forwardTo" in statement) {
       this.#load("integer", statement.forwardTo);
@@ -152,6 +152,8 @@ class RuleCompiler {
       if (statement.reason !== undefined) this.#put(plain({ counter: dropCounter(statement.reason) }, String));
       if (statement.refuse === "drop")
         this.#put({ name: "immediate", dreg: verdictRegister, data: { code: verdicts.drop } });
+      // NFT_REJECT_ICMP_UNREACH, ICMP_PORT_UNREACH
+      else if (statement.refuse === "port unreachable") this.#put({ name: "reject", type: 0, code: 3 });
       // NFT_REJECT_TCP_RST
       else this.#put({ name: "reject", type: 1, code: 0 });
     } else this.#put(plain(statement, fullName));

@@ -84,10 +84,10 @@ export type Statement =
     }
   | { readonly masquerade: { readonly isRandom?: boolean; readonly port?: Source } }
   | { readonly translateTo: string; readonly port?: number | undefined }
-  | { readonly keepSource: true }
+  | { readonly takeSource: "ip saddr" | "ct original ip daddr" }
   | { readonly forwardTo: number }
   | { readonly notrack: true }
-  | { readonly refuse: "drop" | "tcp reset"; readonly reason?: DropReason };
+  | { readonly refuse: "drop" | "tcp reset" | "port unreachable"; readonly reason?: DropReason };
 
 /** A set or a map that has a name. */
 export interface NamedSet {
@@ -122,6 +122,8 @@ export const dropCounter = (reason: DropReason): string => `dropped_${reason}`;
 export const notrack: Statement = { notrack: true };
 /** As `drop`, for a TCP segment, which it answers with a reset. */
 export const resetTcp = (reason: DropReason): Statement => ({ refuse: "tcp reset", reason });
+/** As `drop`, and answers with ICMP. Family `ip` only. */
+export const refusePort = (reason: DropReason): Statement => ({ refuse: "port unreachable", reason });
 /** These two count nothing. They end weave's own messages to rules; test/drops.test.ts lists the files that may use them. */
 export const discard: Statement = { refuse: "drop" };
 export const answerWithReset: Statement = { refuse: "tcp reset" };
@@ -186,6 +188,8 @@ export const masquerade = (how: { readonly isRandom?: boolean; readonly port?: S
 /** Destination NAT to an IPv4 address. Without `port` the port stays. */
 export const translateTo = (address: string, port?: number): Statement => ({ translateTo: address, port });
 /** Source NAT to the same IPv4 address, so that no later chain masquerades the connection. */
-export const keepSource: Statement = { keepSource: true };
+export const keepSource: Statement = { takeSource: "ip saddr" };
+/** Source NAT to the IPv4 address that the client connected to (hairpinning, RFC 4787, 6). */
+export const hairpin: Statement = { takeSource: "ct original ip daddr" };
 /** Sends it out of the interface with this index. Family `netdev` only. */
 export const forwardTo = (interfaceIndex: number): Statement => ({ forwardTo: interfaceIndex });
