@@ -65,11 +65,11 @@ export type RouterErrorCode =
   | "ROUTE_REFUSED"
   /** The route is not announced, or not approved. Facts: network. */
   | "ROUTE_UNKNOWN"
-  /** The host has no such approval of published ports. */
+  /** The host has no such approval of published ports, or no container has the name. */
   | "PUBLISH_UNKNOWN"
   /** Not a port or a range of ports. Facts: ports. */
   | "PUBLISH_INVALID"
-  /** This host uses the port, or cannot publish ports. */
+  /** This host uses the port, a host cannot publish ports, or another approval covers them. */
   | "PUBLISH_REFUSED"
   /** The datapath process does not start. */
   | "DATAPATH_NOT_STARTED"

@@ -1297,7 +1297,7 @@ paths:
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [name, network, ports, hostPorts, masquerade, changed]
         default:
-          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_REFUSED
+          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
       summary: Stop forwarding ports of this host, and end their connections
@@ -1352,8 +1352,8 @@ paths:
                 properties: {changed: {type: boolean, description: "False: it was already so."}}
                 required: [changed]
         default:
-          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN,
-            PEER_AMBIGUOUS
+          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED, NOT_AN_ADMIN,
+            PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
       summary: Withdraw the approval of published ports
@@ -1387,8 +1387,8 @@ paths:
                 properties: {changed: {type: boolean, description: "False: it was already so."}}
                 required: [changed]
         default:
-          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN,
-            PEER_AMBIGUOUS
+          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED, NOT_AN_ADMIN,
+            PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/lan-ports:
     get:

@@ -18,8 +18,8 @@ export const PublicationView = v.object({
   trouble: about(v.optional(v.string()), 'Completes the sentence "the port ...". Absent: it works.'),
 });
 
-const invalid = ["PUBLISH_INVALID", "NAME_INVALID", "NETWORK_UNKNOWN"] as const;
-const errors = [...invalid, "PUBLISH_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"] as const;
+const refusals = ["PUBLISH_INVALID", "NAME_INVALID", "NETWORK_UNKNOWN", "PUBLISH_UNKNOWN", "PUBLISH_REFUSED"] as const;
+const errors = [...refusals, "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"] as const;
 const approval = { request: ApprovalRequest, answer: ChangeView, errors };
 
 /** Part of the table in `routes.ts`. */
@@ -35,7 +35,7 @@ export const publishRoutes = {
     summary: "Forward ports of this host to a container",
     request: v.object({ ...service, masquerade: v.optional(masquerade, false) }),
     answer: v.object({ ...PublicationView.entries, changed }),
-    errors: [...invalid, "PUBLISH_REFUSED"],
+    errors: refusals,
   },
   "DELETE /v1/published": {
     summary: "Stop forwarding ports of this host, and end their connections",

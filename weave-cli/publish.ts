@@ -1,7 +1,7 @@
 /** `weave publish ...`. */
 import { WeaveClient } from "../api/client.ts";
 import type { PublicationView } from "../api/publish.ts";
-import { type OutputOptions, print } from "./output.ts";
+import { note, type OutputOptions, print } from "./output.ts";
 import { table } from "./render.ts";
 
 type Options = OutputOptions & { readonly network?: string; readonly masquerade?: boolean; readonly undo?: boolean };
@@ -9,6 +9,7 @@ type Options = OutputOptions & { readonly network?: string; readonly masquerade?
 export async function add(name: string, ports: string, { json = false, network, masquerade }: Options) {
   const answer = await new WeaveClient().call("PUT /v1/published", { name, ports, network, masquerade });
   print({ json }, answer, (one) => publishedText([one]));
+  if (answer.trouble) note(`weave: the port ${answer.hostPorts} does not work yet: it ${answer.trouble}`);
 }
 
 export async function remove(ports: string, options: Options): Promise<void> {

@@ -4,7 +4,7 @@ import { sharedTurns } from "../../host/turns.ts";
 import type { Feature } from "../feature.ts";
 import { tableName } from "./forwarding-rules.ts";
 import { publishHandlers } from "./handlers.ts";
-import { approvalsAmong, portsText } from "./ports.ts";
+import { portsText } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
 import { keepWaysBack } from "./ways-back.ts";
 
@@ -15,7 +15,7 @@ export function publishFeature(deps: PublishDeps): Feature {
   const apply = sharedTurns(async () => {
     if (!isRunning) return;
     await publisher.reconcile();
-    warnings = await keepWaysBack(deps, approvalsAmong(publisher.approved));
+    warnings = await keepWaysBack(deps, publisher.granted());
   });
   const reconcile = () =>
     apply().catch(({ message }: Error) => {

@@ -21,9 +21,21 @@ import type { PublishDeps, Publisher } from "./publisher.ts";
 
 /** As Docker and podman allow it. */
 const containerName = /^\w[\w.-]*$/;
-/** How long `weave publish add` waits for the container's host, so that the port usually works when it returns. */
-const wayBackMsMax = 2_000;
+/** How long `weave publish add` waits for news from the container's host, so that the port usually works when it returns. */
+const newsMsMax = 2_000;
 const pollMs = 50;
+
+async function waitWhile(isPending: () => boolean): Promise<void> {
+  for (let waited = 0; waited < newsMsMax && isPending(); waited += pollMs) await sleep(pollMs);
+}
+
+/** @throws NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_INVALID */
+function serviceOf(deps: PublishDeps, request: Record<"name" | "network" | "ports", string>) {
+  if (!containerName.test(request.name) || isIpv4(request.name))
+    throw invalid(request.name, "name one container, as weave ps --all does");
+  const name = nameFor(request.name, deps.domain).slice(0, -deps.domain.length - 1);
+  return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
+}
 
 export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: () => Promise<void>) {
   const mayUse = ({ network }: Service) => deps.mayUseNetwork(deps.self, numberOf(network));
@@ -35,14 +47,6 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
     host: deps.directory.at(one.target ?? "")?.hostName,
     trouble,
   });
-
-  /** @throws NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_INVALID */
-  function serviceOf(request: Record<"name" | "network" | "ports", string>) {
-    if (!containerName.test(request.name) || isIpv4(request.name))
-      throw invalid(request.name, "name one container, as weave ps --all does");
-    const name = nameFor(request.name, deps.domain).slice(0, -deps.domain.length - 1);
-    return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
-  }
 
   /** Undefined withdraws the approval. @throws NOT_AN_ADMIN, PUBLISH_UNKNOWN */
   async function approve(host: PeerKey, service: Service, value: object | undefined) {
@@ -78,20 +82,28 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
 
   return {
     "GET /v1/published": () => {
-      const nameOf = (host: PeerKey) => deps.members().hosts.find(({ peer }) => peer === host)?.name ?? host;
-      const shown = approvalsAmong(publisher.approved).filter(mayUse);
-      const approvals = shown.map((one) => ({ ...one, ports: portsText(one.ports), host: nameOf(one.host) }));
+      const approvals = approvalsAmong(publisher.approved).flatMap((one) => {
+        const { name = one.host, state } = deps.members().hosts.find(({ peer }) => peer === one.host) ?? {};
+        // A new host may have an ejected host's name, but never its approvals.
+        return mayUse(one) && state !== "ejected" ? { ...one, ports: portsText(one.ports), host: name } : [];
+      });
       return { published: Array.from(publisher.troubles(), ([one, trouble]) => viewOf(one, trouble)), approvals };
     },
     "PUT /v1/published": async (request, signal) => {
       await deps.awaitRing(signal);
-      const added = { ...serviceOf(request), masquerade: request.masquerade };
+      const added = { ...serviceOf(deps, request), masquerade: request.masquerade };
       const reason = refusalOf(added);
       if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${portsText(added.hostPorts)}: ${reason}`);
+      // A mistyped name would keep the port, for whichever member takes that name.
+      const isUnknown = () => !publishedAt(added.hostPorts) && !publisher.knows(added);
+      await waitWhile(isUnknown);
+      if (isUnknown()) {
+        const text = `no container has the name ${added.name} on the network ${added.network}. Start it first; weave ps --all lists the names`;
+        throw apiError("PUBLISH_UNKNOWN", text);
+      }
       const { changed } = await change(added.hostPorts, added);
       const stored = () => publishedAt(added.hostPorts) ?? added;
-      for (let waited = 0; waited < wayBackMsMax && publisher.awaitsWayBack(stored()); waited += pollMs)
-        await sleep(pollMs);
+      await waitWhile(() => publisher.awaitsWayBack(stored()));
       await apply();
       return { changed, ...viewOf(stored(), publisher.troubles().get(stored())) };
     },
@@ -102,8 +114,22 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       if (udp) throw takenBy(udp);
       return change(hostPorts);
     },
-    "PUT /v1/published/approvals": (request) => approve(deps.peerKeyOf(request.host), serviceOf(request), {}),
-    "DELETE /v1/published/approvals": (request) => approve(deps.peerKeyOf(request.host), serviceOf(request), undefined),
+    "PUT /v1/published/approvals": (request) => {
+      const [host, service] = [deps.peerKeyOf(request.host), serviceOf(deps, request)];
+      if (deps.mayUseNetwork(host, numberOf(service.network))) return approve(host, service, {});
+      const text = `${request.host} is confined to other networks than ${service.network}. weave host confine changes that`;
+      throw apiError("PUBLISH_REFUSED", text);
+    },
+    "DELETE /v1/published/approvals": async (request) => {
+      const [host, service] = [deps.peerKeyOf(request.host), serviceOf(deps, request)];
+      const answer = await approve(host, service, undefined);
+      const [range] = publisher.approvalsOf(host, service);
+      if (!range) return answer;
+      throw apiError(
+        "PUBLISH_REFUSED",
+        `the approval of ${portsText(range.ports)} covers these ports. Withdraw it too`,
+      );
+    },
   } satisfies Partial<Handlers>;
 }
 

@@ -59,6 +59,12 @@ export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/$
 /** `gateway`: the publishing host's address. */
 export const wayBackId = (gateway: string, ports: Ports) => `${gateway} ${portsText(ports)}`;
 export const overlap = (a: Ports, b: Ports) => a.protocol === b.protocol && a.first <= b.last && b.first <= a.last;
+/** Whether `part` has the same containers as `whole`, and no other ports. */
+export const covers = (whole: Service, part: Service) =>
+  idOf({ ...whole, ports: part.ports }) === idOf(part) &&
+  whole.ports.protocol === part.ports.protocol &&
+  whole.ports.first <= part.ports.first &&
+  part.ports.last <= whole.ports.last;
 
 export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): readonly Approval[] {
   return values.all().flatMap(([{ host, id }]) => {

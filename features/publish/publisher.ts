@@ -24,7 +24,9 @@ import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/appr
 import { isDefault, notPublic } from "../subnet-routes/destinations.ts";
 import { forwardingTable } from "./forwarding-rules.ts";
 import {
-  idOf,
+  type Approval,
+  approvalsAmong,
+  covers,
   isIpv4,
   type Ports,
   type Publication,
@@ -32,6 +34,7 @@ import {
   portsText,
   protocolNumbers,
   publishApprovals,
+  type Service,
   wayBackId,
 } from "./ports.ts";
 
@@ -49,6 +52,8 @@ const storeKey = "publish/ports";
 const StoredSchema = v.fallback(validItems(PublicationSchema, Infinity), []);
 const bridgesOf = (all: readonly Publication[]) => all.map(({ network }) => bridgeOf(numberOf(network)));
 const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + Number(hostPorts.protocol === "udp");
+const isNamed = (entry: DirectoryEntry | undefined, name: string) =>
+  entry?.kind === "container" && entry.names.some((one) => one.name === name);
 
 /** This host's IPv4 addresses, each as a network. */
 export async function ownAddresses(): Promise<readonly string[]> {
@@ -108,7 +113,7 @@ export class Publisher {
     // A TCP connection may finish on a replica that is no longer chosen.
     const mayStay = (old: Publication, now: Publication) =>
       isDeepStrictEqual({ ...old, target: "" }, { ...now, target: "" }) &&
-      (old.target === now.target || (old.ports.protocol === "tcp" && now.target !== undefined && this.#hasName(old)));
+      (old.target === now.target || (old.ports.protocol === "tcp" && now.target !== undefined && this.#mayGet(old)));
     await this.forgetFlows(before.filter((old) => !all.some((now) => mayStay(old, now))));
     this.#applied = all;
   }
@@ -133,6 +138,23 @@ export class Publisher {
     return new Map(this.all.map((one) => [one, this.#troubleOf(one, listening)]));
   }
 
+  /** The ways back that this host's containers get. It needs no approval for its own: it is their root anyway. */
+  granted(): readonly Approval[] {
+    const own = this.all.filter((one) => !this.#isApproved(one)).map((one) => ({ ...one, host: this.#deps.self }));
+    return [...approvalsAmong(this.approved), ...own];
+  }
+
+  /** The approvals that let `host` publish the service. */
+  approvalsOf(host: PeerKey, service: Service): readonly Approval[] {
+    return approvalsAmong(this.approved).filter((one) => one.host === host && covers(one, service));
+  }
+
+  /** Whether any host lists a container with the name. O(directory). */
+  knows({ name, network }: Service): boolean {
+    const { directory, domain } = this.#deps;
+    return directory.all().some((one) => one.network === numberOf(network) && isNamed(one, nameFor(name, domain)));
+  }
+
   /** A container has the name, but its host has not reported the way back yet. */
   awaitsWayBack(publication: Publication): boolean {
     return publication.target === undefined && this.#replicasOf(publication).length > 0;
@@ -148,13 +170,17 @@ export class Publisher {
     const used = this.usedAmong(hostPorts, listening);
     if (used)
       return `hides another server: ${used}. To reach that server, run weave publish rm ${portsText(hostPorts)}`;
+    // On the default network the address comes by itself, and weave expose would open the host to the mesh.
+    if (!own && network === defaultNetworkName) return "waits until this host has its address";
     if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
-    if (!this.#isApproved(publication))
+    if (!this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
       return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${option}`);
     if (this.awaitsWayBack(publication)) {
       const host = directory.at(this.#replicasOf(publication)[0] ?? "")?.hostName;
       return `waits until ${name} can answer through this host. If this stays, run weave status on ${host}`;
     }
+    if (!entry && this.knows(publication))
+      return `waits for a container: those called ${name} are stopped, or the name is taken. See weave dns ls`;
     if (!entry) return `waits for a container with the name ${name} on the network ${network}`;
     if (entry.host !== self && !present().has(entry.host)) return `leads to ${entry.hostName}, which is unreachable`;
     const closed = entry.host !== self && !publication.masquerade && [own, entry].find((one) => this.#isClosed(one));
@@ -187,33 +213,36 @@ export class Publisher {
   }
 
   #isApproved(one: Publication): boolean {
-    return one.masquerade || this.approved.get({ host: this.#deps.self, id: idOf(one) }) !== undefined;
+    return one.masquerade || this.approvalsOf(this.#deps.self, one).length > 0;
   }
 
   /** A replica without its way back would answer from the address of its own host. The present target stays while it can. */
   #choose(publication: Publication): string | undefined {
     const { directory, self } = this.#deps;
     const gateway = hostEntryIn(directory, self, numberOf(publication.network))?.addresses[0] ?? "";
-    const wayBack = wayBackId(gateway, publication.ports);
+    const waysBack = [publication, ...this.approvalsOf(self, publication)].map(({ ports }) =>
+      wayBackId(gateway, ports),
+    );
     const ready = this.#replicasOf(publication).filter(
-      (address) => publication.masquerade || directory.at(address)?.waysBack?.includes(wayBack),
+      (address) => publication.masquerade || directory.at(address)?.waysBack?.some((one) => waysBack.includes(one)),
     );
     return ready.find((one) => one === publication.target) ?? ready[0];
   }
 
-  /** The sorted IPv4 addresses of the containers that DNS would answer with. None while this host may not forward to them. */
+  /** The sorted IPv4 addresses of the containers that DNS would answer with, and to which this host may forward. */
   #replicasOf(publication: Publication): readonly string[] {
     const { names, domain, directory, self } = this.#deps;
     const [network, name] = [numberOf(publication.network), nameFor(publication.name, domain)];
-    if (!this.#isApproved(publication) || !hostEntryIn(directory, self, network)) return [];
+    if (!hostEntryIn(directory, self, network)) return [];
     const holdings = names.seenFrom([network]).named(name) ?? [];
     const addresses = holdings.flatMap((one) => one.addresses.find(isIpv4) ?? []);
-    return addresses.filter((target) => this.#hasName({ ...publication, target })).toSorted();
+    return addresses.filter((target) => this.#mayGet({ ...publication, target })).toSorted();
   }
 
-  /** Whether the target is a container with the name, and not a host or an address that a user has named. */
-  #hasName({ name, target = "" }: Publication): boolean {
-    const entry = this.#deps.directory.at(target);
-    return entry?.kind === "container" && entry.names.some((one) => one.name === nameFor(name, this.#deps.domain));
+  /** Whether the target is a container with the name, and not a host or a named address. Another host's needs the approval. */
+  #mayGet(one: Publication): boolean {
+    const { directory, domain, self } = this.#deps;
+    const entry = directory.at(one.target ?? "");
+    return isNamed(entry, nameFor(one.name, domain)) && (entry?.host === self || this.#isApproved(one));
   }
 }

@@ -178,6 +178,33 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the other features"
     await becomes(() => poseAs("198.18.0.3", lobby, 7001), "packets 0 ");
   });
 
+  test("an approved range covers its parts, and no other port", async () => {
+    await sh(vps, "weave publish add game 7099:7001/udp; weave publish add game 7098:7003/udp");
+    expect(await listed()).toMatch(/^7098.*waits for an approval.*\n7099.*active$/m);
+    await flow(7099, 10).printed(`office ${client}`);
+    await sh(home, `weave publish approve ${vps} game 7001/udp`);
+    expect(await sh(home, `weave publish approve --undo ${vps} game 7001/udp 2>&1 || true`)).toContain("7000-7002/udp");
+    await sh(vps, "weave publish rm 7099/udp; weave publish rm 7098/udp");
+  });
+
+  test("weave publish add refuses an unknown name, and warns of a port that does not work yet", async () => {
+    expect.soft(await lab.exec(vps, "weave", "publish", "add", "gmae", "87")).toMatchObject({ status: 4 });
+    expect.soft(await listed()).not.toContain("gmae");
+    const { stderr } = await lab.exec(vps, "weave", "publish", "add", "game", "88", "--json");
+    expect(stderr).toMatch(/88\/tcp does not work yet.*weave publish approve/);
+    await sh(vps, "weave publish rm 88");
+  });
+
+  test("a host needs no approval for its own container, but for a replica elsewhere", async () => {
+    const pod = await attach(vps, "--name=own", "-e", addressServer, "80");
+    expect(await sh(vps, "weave publish add own 85:80")).toContain("active");
+    await becomes(() => get(85), client);
+    await attach(office, "--name=own", "-e", addressServer, "80");
+    await sh(vps, `weave detach ${pod.path}`);
+    await becomes(listed, /^85.*waits for an approval/m);
+    expect(await get(85)).toBe("");
+  });
+
   test("a container gets no packet until it can answer through the publishing host", async () => {
     const pod = await attach(office, "--name=late.app.weave.internal", "-e", addressServer, "80");
     await pod.run("ip", "link", "set", "ethwe", "down");
@@ -190,7 +217,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the other features"
   });
 
   test("a server that starts later at a published port is reported, also while the port has no container", async () => {
-    await sh(vps, "weave publish add absent 2300");
+    await sh(vps, "weave publish add web 2300");
     await lab.start(vps, process.execPath, "-e", addressServer, "2300").printed("listening");
     expect(await sh(vps, "weave status")).toContain("weave publish rm 2300/tcp");
     await sh(vps, "weave publish rm 2300/tcp");
@@ -242,7 +269,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the other features"
     await attach(office, "--name=web", "-e", addressServer, "80");
     await sh(home, `weave dns approve web ${home}`);
     await docker("stop -t 0 web");
-    await becomes(listed, /8080.*waits for a container/);
+    await becomes(listed, /8080.*waits for a container.*the name is taken/);
     expect(await get(8080)).toBe("");
     await docker("start web");
     await becomes(() => get(8080), "hello");
@@ -266,9 +293,10 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the other features"
   test("a separate network needs the confinement's grant and an address of the host", async () => {
     await sh(home, "weave network create back");
     await attach(office, "--name=db --network=back", "-e", addressServer, "80");
-    await sh(home, `weave publish approve --network back ${vps} db 80`);
+    const approve = `weave publish approve --network back ${vps} db 80`;
+    expect.soft(await sh(home, `${approve} 2>&1 || echo $?`)).toMatch(/confined to other networks.*\n5/);
     expect((await lab.exec(vps, "weave", "publish", "add", "--network=back", "db", "83:80")).status).not.toBe(0);
-    await sh(home, `weave host confine ${vps} weave back`);
+    await sh(home, `weave host confine ${vps} weave back; ${approve}`);
     await becomes(() => sh(vps, "weave publish add --network back db 83:80 || true"), "weave expose --network back");
     await sh(vps, "weave expose --network back");
     await becomes(() => get(83), client);
@@ -300,5 +328,58 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the other features"
     await becomes(() => get(8080), "hello");
     const before = running.stdout().length;
     await until(async () => running.stdout().length > before, { what: "the flow to continue" });
+  });
+
+  test("the host and its Docker containers connect from its public address, and other private clients are refused at once", async () => {
+    await startDocker(lab, vps, folder);
+    await sh(
+      vps,
+      `ufw --force enable; ${dockerClient} load -qi ${folder}/busybox.tar; ${dockerClient} network create app`,
+    );
+    await becomes(() => sh(vps, `${dockerClient} network ls`), "weave");
+    const pod = await attach(vps, "--name=inner", "-e", addressServer, "80");
+    await pod.run("ip", "route", "add", "default", "via", await lab.hostAddress(vps));
+    await attach(office, "--name=seen", "-e", addressServer, "80");
+    await publish("seen 86:80");
+    await sh(vps, "weave publish add inner 89:80 || true");
+    await becomes(() => get(86), client);
+    const curl = (address: string, port = 86) => `curl -s --noproxy '*' -m 3 ${address}:${port} || echo $?`;
+    const refused = "7\n";
+    const inContainer = (flags: string, script: string) =>
+      sh(
+        vps,
+        `${dockerClient} run --rm -v /:/host ${flags} ${busyboxImage} chroot /host sh -c "${script.replaceAll("$", "\\$")}"`,
+      );
+    const both = `${curl(server)}; ${curl(server, 89)}`;
+    // The rules that separate networks admit translated connections only once the router has noticed Docker.
+    await inContainer("--network weave", "true");
+    await becomes(() => sh(vps, "nft list table inet weave_networks"), "ct status dnat accept");
+    expect.soft(await sh(vps, both)).toBe(server + server);
+    for (const network of ["weave", "bridge", "app"])
+      expect.soft(await inContainer(`--network ${network}`, both), network).toBe(server + server);
+    expect.soft(await sh(vps, `dig +short +time=1 @${server} game.test || true`)).toBe("192.0.2.1\n");
+
+    // Each of these would need an address that the server may trust.
+    expect.soft(await sh(vps, `${curl("127.0.0.1")}; ${curl("192.168.5.1")}`)).toBe(refused + refused);
+    expect.soft((await pod.run("sh", "-c", curl(server))).stdout).toBe(refused);
+    expect.soft((await outside(curl(`--interface ${machine} ${server}`))).stdout).toBe(refused);
+    expect.soft((await outside(`dig +tries=1 +time=1 -b ${machine} @${server} game.test`)).stdout).toContain("refused");
+    expect.soft(await sh(vps, "nft list counters")).toMatch(/dropped_private_client {\s+packets [1-9]/);
+
+    const spec = { podSelector: { matchLabels: { app: "shut" } }, policyTypes: ["Egress"] };
+    const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "shut" }, spec };
+    await writeFile(join(folder, "shut.json"), JSON.stringify(policy));
+    await sh(home, `weave policy apply ${folder}/shut.json`);
+    await becomes(() => sh(vps, "weave policy ls"), "shut");
+    expect(await inContainer("--network weave --label app=shut", `curl -s --noproxy '*' -m 2 ${server}:86; true`)).toBe(
+      "",
+    );
+    await sh(vps, "weave publish add seen 86:80 --masquerade");
+    expect(await sh(vps, curl("192.168.5.1"))).toBe(await lab.hostAddress(vps));
+  });
+
+  test("an ejected host's approvals are not listed", async () => {
+    expect(await sh(home, "weave publish ls")).toContain(`${vps} may publish`);
+    expect(await sh(home, `weave host rm ${vps}; weave publish ls`)).not.toContain("may publish");
   });
 });

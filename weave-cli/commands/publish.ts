@@ -15,7 +15,7 @@ export function addCommands(program: Command): void {
     usage: "add <container> <port>",
     summary: "Publish a container's TCP or UDP port, or a range",
     details:
-      "The ports follow the container's name. The container sees the IPv4 addresses of clients on the internet; other clients need --masquerade. If this host is not an admin, an admin must approve the ports.",
+      "The ports follow the container's name. The container sees the IPv4 addresses of clients on the internet; other clients need --masquerade. If this host is not an admin, an admin must approve the ports of other hosts' containers.",
     examples: [
       ["publish add git 2222:22", "this host's port 2222 leads to port 22"],
       ["publish add game 27015-27020/udp", ""],
