@@ -17,8 +17,11 @@ export function hostLabels(hosts: Iterable<Named>): (host: Named) => string {
 /** One host by itself. */
 export const hostLabel = hostLabels([]);
 
-/** The host in a command that root pastes into a shell: its id if its name is unusual, or if another of the `hosts` has it too. */
-export function hostArgument(host: Named, hosts: Iterable<Named>): string | null {
-  const label = hostLabels(hosts)(host);
+/**
+ * The host in a command that root pastes into a shell: its id if its name is unusual, or if another of the `hosts` has it too. An
+ * ejected host's name is free.
+ */
+export function hostArgument(host: Named, hosts: Iterable<Named & { readonly state?: string }>): string | null {
+  const label = hostLabels([...hosts].filter(({ state }) => state !== "ejected"))(host);
   return /^\w[\w.-]*$/.test(label) ? label : host.id;
 }

@@ -308,6 +308,23 @@ test("members write their own names, and admins those without an owner", () => {
   ]);
 });
 
+test("a value about a host counts only while that host is a member, also after a successor signed it", () => {
+  const members = new Set([first!.key, second!.key]);
+  const authors = authorsOf({ isMember: (peer) => members.has(peer), isAdmin: (peer) => peer === first!.key });
+  const values = new SharedValues({ crypto, durable: { get: () => undefined, keys: () => [] }, authors }, first!);
+  const [name, value] = [`route/${second!.key}/0.0.0.0/0`, Uint8Array.of(1)];
+  const changed = [{ kind: "values-changed", names: new Set([name]) }];
+  values.step(0, { kind: "share", name, value });
+  members.delete(second!.key);
+  expect(values.step(0, { kind: "authors-changed" })).toEqual(changed);
+  expect([...values.all()]).toEqual([[name, undefined]]);
+  expect(values.step(0, { kind: "share", name, value })).toMatchObject([{ kind: "refused" }]);
+  values.step(0, { kind: "sign-again" });
+  members.add(second!.key);
+  expect(values.step(0, { kind: "authors-changed" })).toEqual(changed);
+  expect(values.get(name)).toEqual(value);
+});
+
 test("hosts that disagree about an author exchange little more than its records", () => {
   const [a, b] = [new Host(0), new Host(1)];
   for (let at = 0; at < 1_000; at++) {

@@ -6,6 +6,9 @@
  * others, and the answer may change: then values of authors that may not write leave. The newest value of each author
  * stays, so an older value of another author holds again, and hosts with the same answers end with the same values.
  *
+ * A name such as `route/KEY/...` is about the host with that key. While that host is not a member, readers see no value. The record
+ * stays, because an ejection can be undone.
+ *
  * A value is read by the dependency `validate` before it is stored, in the same way as its users read it later. If that throws,
  * the value is refused, so no stored value can end a router or keep it from starting.
  */
@@ -77,6 +80,8 @@ export interface Authors {
   mayWrite(author: PeerKey, name: string): boolean;
   /** No other author can displace an admin's values. */
   isAdmin(author: PeerKey): boolean;
+  /** Whether the name is about a host that is not a member. */
+  isVoid?(name: string): boolean;
   /**
    * The test that each value of a confined host must pass; undefined: the host is not confined. It must be the same function while
    * its answers are the same. It may throw, and gets values whose signature is not checked yet.
@@ -99,6 +104,7 @@ export interface SharedValuesView {
 /** Letters, digits and the few that names of Kubernetes' objects have; at most 512. */
 const namePattern = /^[\w.:/-]{1,512}$/;
 const ownedName = /^([0-9a-f]{64})(?:\/|$)/;
+const nameAboutHost = /^[\w-]+\/([0-9a-f]{64})\//;
 const valueBytesMax = 131_072;
 /** Maximum nesting of lists and objects. A NetworkPolicy has 13 levels. */
 const depthMax = 32;
@@ -128,6 +134,8 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #lostVersions = new Map<string, number>();
   /** The values that this launch shared, and how often each may still be shared again. */
   readonly #repeatsLeft = new WeakMap<Named, number>();
+  /** The names whose values readers do not see (`Authors.isVoid`). */
+  readonly #void = new Set<string>();
   #isFenced = false;
 
   constructor({ crypto, durable, validate, authors }: SharedValuesDeps, identity: Identity) {
@@ -175,9 +183,10 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
         const changes = this.#set.reviewAuthors();
         for (const { author, value, version } of changes.removed)
           if (author === this.#self) this.#lostVersions.set(value.name, version);
-        return this.#changed(changes);
+        return [...this.#changed(changes), ...this.#reviewVoid()];
       }
       case "share":
+        if (input.value !== undefined && this.#authors?.isVoid?.(input.name)) return [aboutStranger];
         return this.#shareAndKeep(input, repeatsMax);
       case "sign-again":
         return this.#signAgain();
@@ -196,7 +205,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   }
 
   get(name: string): Uint8Array | undefined {
-    return this.#newest(name)?.value.value;
+    return this.#void.has(name) ? undefined : this.#newest(name)?.value.value;
   }
 
   *all(): Iterable<NamedValue> {
@@ -232,7 +241,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     const values = [...this.#byName]
       // A withdrawal is needed only while it hides a value.
       .filter(([name, records]) => ownerOf(name) === undefined && records.some(({ value }) => value.value))
-      .map(([name]) => ({ name, value: this.get(name) }))
+      .map(([name]) => ({ name, value: this.#newest(name)?.value.value }))
       .toSorted((a, b) => (a.value?.length ?? 0) - (b.value?.length ?? 0));
     // With the same version: the author may have chosen the highest valid one, and its next change must still win.
     return values.flatMap((named) => keptOrReported(named, this.#share(named, 0)));
@@ -282,6 +291,13 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return isOwn || this.#authors?.mayWrite(author, name) !== false;
   }
 
+  #reviewVoid(): readonly SharedValuesOutput[] {
+    const isOutdated = (name: string) => this.#void.has(name) !== (this.#authors?.isVoid?.(name) === true);
+    const names = new Set([...this.#byName.keys()].filter(isOutdated));
+    for (const name of names) if (!this.#void.delete(name)) this.#void.add(name);
+    return names.size > 0 ? [{ kind: "values-changed", names }] : [];
+  }
+
   #newest(name: string): SignedRecord<Named> | undefined {
     return this.#byName.get(name)?.at(-1);
   }
@@ -289,13 +305,17 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   #add(record: SignedRecord<Named>): void {
     const { name } = record.value;
     this.#byName.set(name, [...(this.#byName.get(name) ?? []), record].toSorted(compareRecords));
+    if (this.#authors?.isVoid?.(name)) this.#void.add(name);
   }
 
   #remove(record: SignedRecord<Named>): void {
     const { name } = record.value;
     const left = (this.#byName.get(name) ?? []).filter((other) => other !== record);
     if (left.length > 0) this.#byName.set(name, left);
-    else this.#byName.delete(name);
+    else {
+      this.#byName.delete(name);
+      this.#void.delete(name);
+    }
   }
 
   #changed({ added, removed, writes }: RecordChanges<Named>): readonly SharedValuesOutput[] {
@@ -327,6 +347,11 @@ const confined: Refusal = {
   message:
     "this host is confined to other networks, so other hosts would refuse the change. `weave host ls` lists them",
 };
+const aboutStranger: Refusal = {
+  kind: "refused",
+  code: "SHARED_VALUE_REFUSED",
+  message: "that host is not a member, so an approval would have no effect. `weave host ls` lists the members",
+};
 const full: Refusal = {
   kind: "refused",
   code: "SHARED_VALUES_FULL",
@@ -341,6 +366,10 @@ const full: Refusal = {
 export function authorsOf(members: { isMember(peer: PeerKey): boolean; isAdmin(peer: PeerKey): boolean }): Authors {
   return {
     isAdmin: (author) => members.isAdmin(author),
+    isVoid(name) {
+      const host = nameAboutHost.exec(name)?.[1] as PeerKey | undefined;
+      return host !== undefined && !members.isMember(host);
+    },
     mayWrite(author, name) {
       const owner = ownerOf(name);
       return owner === undefined ? members.isAdmin(author) : owner === author && members.isMember(author);
