@@ -18,6 +18,8 @@ export interface AddressOwnership {
   /** Confined hosts may use the addresses behind routes only where they are `permitted`. */
   readonly behindRoutes: readonly { readonly start: Ipv4; readonly end: Ipv4 }[];
   readonly permitted: readonly { readonly start: Ipv4; readonly end: Ipv4; readonly host: PeerKey }[];
+  /** The sources of packets that a host may bring into the mesh's range, because it publishes ports (decision 0134). */
+  readonly clients: AddressOwnership["permitted"];
 }
 
 /** O(blocks). */
@@ -33,6 +35,7 @@ export function ownershipMessage(self: PeerKey, ownership: AddressOwnership): Ow
     .filter(({ network }) => network.prefixLength >= range.prefixLength && cidrContains(range, network.address))
     .map(({ host, network }) => [network.address, network.address + cidrSize(network.prefixLength) - 1, indexOf(host)]);
   const permitted = ownership.permitted.map(({ start, end, host }) => [start, end - 1, indexOf(host)]);
+  const clients = ownership.clients.map(({ start, end, host }) => [start, end - 1, indexOf(host)]);
   return {
     kind: "ownership",
     first: range.address,
@@ -45,5 +48,6 @@ export function ownershipMessage(self: PeerKey, ownership: AddressOwnership): Ow
     routed,
     behindRoutes: ownership.behindRoutes.map(({ start, end }) => [start, end - 1]),
     permitted,
+    clients,
   };
 }

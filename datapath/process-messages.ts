@@ -78,6 +78,8 @@ export interface OwnershipMessage {
   /** The first and last addresses behind routes, and the parts of them that confined hosts may use; in no order. */
   readonly behindRoutes: readonly (readonly number[])[];
   readonly permitted: readonly (readonly number[])[];
+  /** The parts that confined hosts may use only as the sources of packets for the mesh's range; in no order. */
+  readonly clients: readonly (readonly number[])[];
 }
 
 /** The multicast groups that have listeners on a host, in one network. */

@@ -2,6 +2,7 @@
 import type { DatapathInput } from "../datapath/datapath-types.ts";
 import { declarations } from "../features/networks/declaration.ts";
 import { declaredNetworks } from "../features/networks/mesh-networks.ts";
+import { publishApprovals, publishersIn } from "../features/publish/ports.ts";
 import { announcements } from "../features/subnet-routes/announcement.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../features/subnet-routes/approval.ts";
 import { grants } from "../features/subnet-routes/offers.ts";
@@ -17,7 +18,9 @@ export function rightsOf({ self, members, values }: Machines, { range }: Address
   return {
     approvals: approvalsIn(values, routeApprovals),
     separate: hasConfined ? declaredNetworks(values, self) : [],
-    ...(hasConfined ? routeAccessOf(values, self, range) : { behindRoutes: [], permitted: [] }),
+    ...(hasConfined
+      ? routeAccessOf(values, self, range, publishersIn(values))
+      : { behindRoutes: [], permitted: [], clients: [] }),
   };
 }
 
@@ -25,7 +28,7 @@ export type Rights = ReturnType<typeof rightsOf>;
 
 /** Whether `rightsOf` reads the shared value with this name. */
 export function affectsRights(name: string): boolean {
-  return [routeApprovals, useApprovals, grants, announcements, declarations].some(
+  return [routeApprovals, useApprovals, publishApprovals, grants, announcements, declarations].some(
     (kind) => kind.keyOf(name) !== undefined,
   );
 }

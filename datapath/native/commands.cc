@@ -148,6 +148,7 @@ Ownership parseOwnership(const Json &from) {
   table.routed = list(from, "routed", ownedBlocksMax, readBlock);
   table.behindRoutes = list(from, "behindRoutes", ownedBlocksMax, readBlock);
   table.permitted = list(from, "permitted", ownedBlocksMax, readBlock);
+  table.clients = list(from, "clients", ownedBlocksMax, readBlock);
   const auto isNotBefore = [](const OwnedBlock &a, const OwnedBlock &b) { return a.last >= b.first; };
   if (std::adjacent_find(table.blocks.begin(), table.blocks.end(), isNotBefore) != table.blocks.end()) {
     refuse("blocks", "not sorted and apart");

@@ -36,7 +36,8 @@ const OwnedBlock *Ownership::routeTo(uint32_t address) const {
 
 bool Ownership::usesClosedRoute(const FrameAddresses &frame, const HostKey &host) const {
   const auto isClosed = [&](uint32_t address) { return routeTo(address) != nullptr && !lists(permitted, host, address); };
-  return isClosed(frame.outsideSource) || isClosed(frame.outsideDestination);
+  const bool isFromClient = frame.destination != 0 && lists(clients, host, frame.outsideSource);
+  return (isClosed(frame.outsideSource) && !isFromClient) || isClosed(frame.outsideDestination);
 }
 
 uint32_t Ownership::forgedIn(const FrameAddresses &frame, const HostKey &host) const {

@@ -38,6 +38,8 @@ struct Ownership {
   // Both are in no order, and empty in a mesh without confined hosts (decision 0120).
   std::vector<OwnedBlock> behindRoutes;
   std::vector<OwnedBlock> permitted;
+  // The sources of packets that a host may bring into the mesh's range, because it publishes ports (decision 0134).
+  std::vector<OwnedBlock> clients;
 
  private:
   bool lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address) const;

@@ -4,6 +4,8 @@ import { apiError } from "../../api/error.ts";
 import { wholeNumber } from "../../api/schema.ts";
 import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import type { SharedValuesView } from "../../gossip/shared-values.ts";
+import { defaultNetworkName } from "../networks/network.ts";
 import { SharedValue } from "../shared-value.ts";
 
 export const protocolNumbers = { tcp: 6, udp: 17 } as const;
@@ -71,6 +73,14 @@ export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): 
     const [network = "", name = "", ...rest] = id.split("/");
     const ports = readPorts(rest.join("/"))?.ports;
     return ports ? { host, network, name, ports } : [];
+  });
+}
+
+/** The host of each approval on the default network. O(values). */
+export function publishersIn(values: SharedValuesView): readonly PeerKey[] {
+  return [...values.all()].flatMap(([name, value]) => {
+    const key = publishApprovals.keyOf(name);
+    return key?.id.startsWith(`${defaultNetworkName}/`) && publishApprovals.read(value) ? key.host : [];
   });
 }
 

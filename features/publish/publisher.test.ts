@@ -10,11 +10,11 @@ import { type PublishDeps, Publisher } from "./publisher.ts";
 const web = { network: "weave", name: "web", ...parsePorts("80"), masquerade: true };
 
 /** `a` publishes, and `b` has a container `web` that owns these addresses. */
-async function publisherWith(stored: unknown, addresses: readonly string[] = []) {
+async function publisherWith(stored: unknown, addresses: readonly string[] = [], hasAddress = true) {
   const mesh = new MemoryMesh();
   const host = mesh.launch(a, undefined, new Map([["publish/ports", utf8Encode(JSON.stringify(stored))]]));
   const owner = { container: "weave:expose", interface: "weave" };
-  host.allocations.push({ owner, addresses: [{ address: 0x0a20_0001, prefixLength: 12 }] } as never);
+  if (hasAddress) host.allocations.push({ owner, addresses: [{ address: 0x0a20_0001, prefixLength: 12 }] } as never);
   await host.record.begin();
   const name = `web.${domain}`;
   const entry: RecordEntry = { kind: "container", id: "web", network: 0, addresses, names: [{ name }] };
@@ -29,6 +29,18 @@ async function publisherWith(stored: unknown, addresses: readonly string[] = [])
 test("an invalid publication in the store costs no other", async () => {
   expect((await publisherWith([{ ...web, hostPorts: "81" }, null, web])).all).toEqual([web]);
   expect((await publisherWith({})).all).toEqual([]);
+});
+
+test("a host that lacks its address is told to expose itself only on a separate network", async () => {
+  const ports = parsePorts("61999");
+  const [onDefault, onSeparate] = await Promise.all(
+    ["weave", "back"].map(async (network) => {
+      const publisher = await publisherWith([{ ...web, ...ports, network }], [], false);
+      return [...publisher.troubles().values()].join();
+    }),
+  );
+  expect(onDefault).toMatch(/^waits until this host has its address(?!.*expose)/);
+  expect(onSeparate).toContain("weave expose --network back");
 });
 
 test("a member that lists an IPv6 address first does not get it into the IPv4 rules", async () => {

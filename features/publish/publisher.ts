@@ -170,8 +170,9 @@ export class Publisher {
     const used = this.usedAmong(hostPorts, listening);
     if (used)
       return `hides another server: ${used}. To reach that server, run weave publish rm ${portsText(hostPorts)}`;
-    // On the default network the address comes by itself, and weave expose would open the host to the mesh.
-    if (!own && network === defaultNetworkName) return "waits until this host has its address";
+    // On the default network a host takes its address by itself, and `weave expose` would open all of its ports.
+    if (!own && network === defaultNetworkName)
+      return "waits until this host has its address on the mesh. If this stays, run weave status";
     if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
     if (!this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
       return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${option}`);
@@ -183,8 +184,8 @@ export class Publisher {
       return `waits for a container: those called ${name} are stopped, or the name is taken. See weave dns ls`;
     if (!entry) return `waits for a container with the name ${name} on the network ${network}`;
     if (entry.host !== self && !present().has(entry.host)) return `leads to ${entry.hostName}, which is unreachable`;
-    const closed = entry.host !== self && !publication.masquerade && [own, entry].find((one) => this.#isClosed(one));
-    if (closed) return waitsFor(`weave route approve --use default ${closed.hostName}`);
+    if (entry.host !== self && !publication.masquerade && this.#isClosed(entry))
+      return waitsFor(`weave route approve --use default ${entry.hostName}`);
     const isRouted = table.all().some((row) => row.usesRoutes && addressesOn(row).includes(target));
     if (isRouted && !this.#hostsOfDefault(routeApprovals).includes(self))
       return "leads to a container of this host that answers by its weave.route. Remove that label";
@@ -200,7 +201,7 @@ export class Publisher {
     return own.includes(used) ? `weave uses port ${used}` : `this host uses port ${used}/${protocol} (see ss -tulpn)`;
   }
 
-  /** If the mesh has the route `default`, a confined host carries packets of public addresses only with an approval (decision 0120). */
+  /** If the mesh has the route `default`, a confined host sends packets to public addresses only with an approval (decision 0120). */
   #isClosed({ host, network }: DirectoryEntry): boolean {
     const isConfined = this.#deps.members().hosts.some(({ peer, terms }) => peer === host && terms.networks);
     const gateways = this.#hostsOfDefault(routeApprovals);

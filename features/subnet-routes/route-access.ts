@@ -7,8 +7,8 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 import { announcements } from "./announcement.ts";
-import { approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
-import { addressesBehind, difference, isDefault } from "./destinations.ts";
+import { type Approval, approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
+import { addressesBehind, difference, everywhere, isDefault } from "./destinations.ts";
 import { grants, isUsual } from "./offers.ts";
 
 export interface RouteAccess {
@@ -16,6 +16,8 @@ export interface RouteAccess {
   readonly behindRoutes: readonly Range[];
   /** The addresses that a host may use although it is confined: as their gateway, or by an approval of their use. */
   readonly permitted: readonly (Range & { readonly host: PeerKey })[];
+  /** The public addresses whose packets a host may bring into the mesh, as the clients of its published ports (decision 0134). */
+  readonly clients: RouteAccess["permitted"];
 }
 
 /** All ranges whose offers may count. */
@@ -27,8 +29,13 @@ function serviceRangesIn(values: SharedValuesView): readonly Cidr[] {
   });
 }
 
-/** O(values). */
-export function routeAccessOf(values: SharedValuesView, self: PeerKey, range: Cidr): RouteAccess {
+/** `publishers`: the hosts that an admin lets publish a port. O(values). */
+export function routeAccessOf(
+  values: SharedValuesView,
+  self: PeerKey,
+  range: Cidr,
+  publishers: readonly PeerKey[],
+): RouteAccess {
   const gateways = approvalsIn(values, routeApprovals);
   const own = announcements.read(values.get(announcements.nameOf({ host: self })))?.routes ?? [];
   const networks = [...[...gateways, ...own].map(({ network }) => network), ...serviceRangesIn(values)];
@@ -36,11 +43,12 @@ export function routeAccessOf(values: SharedValuesView, self: PeerKey, range: Ci
     networks.filter((network) => !isDefault(network)),
     [range],
   );
+  // A site may have public addresses, which `default` must not open.
+  const addressesOf = ({ host, network }: Approval) =>
+    difference(addressesBehind([network], [range]), isDefault(network) ? sites : []).map((one) => ({ ...one, host }));
   return {
     behindRoutes: addressesBehind(networks, [range]),
-    permitted: [...gateways, ...approvalsIn(values, useApprovals)].flatMap(({ host, network }) =>
-      // A site may have public addresses, which `default` must not open.
-      difference(addressesBehind([network], [range]), isDefault(network) ? sites : []).map((one) => ({ ...one, host })),
-    ),
+    permitted: [...gateways, ...approvalsIn(values, useApprovals)].flatMap(addressesOf),
+    clients: [...new Set(publishers)].flatMap((host) => addressesOf({ host, network: everywhere })),
   };
 }

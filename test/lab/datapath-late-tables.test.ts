@@ -35,6 +35,7 @@ function setOwners(host: Host, wrong: Readonly<Record<number, Host>> = {}): void
     routed: [],
     behindRoutes: [],
     permitted: [],
+    clients: [],
   };
   const blocks = [1, 2, 3].map((at) => [first + at, first + at, (wrong[at]?.number ?? at) - 1]);
   host.send({ kind: "ownership", ...mesh, self: keyOf(host.number), hosts: [1, 2, 3].map(keyOf), blocks });

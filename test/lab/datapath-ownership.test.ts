@@ -44,6 +44,7 @@ async function giveSourceTo(owner: number): Promise<void> {
     routed: [],
     behindRoutes: [],
     permitted: [],
+    clients: [],
   });
   await h1.counters();
 }
@@ -137,6 +138,26 @@ test("a confined host neither sends nor forwards frames of other networks", asyn
   await dropped("dropConfined", 2, () => {
     send("02:00:00:00:00:01", h1.overlay);
     send(broadcast, "255.255.255.255", asFloodOf(distant));
+  });
+});
+
+test("a confined host that publishes ports brings its clients' packets into the mesh, and none through a route", async () => {
+  // With this range, `source` is outside the mesh.
+  const [first, inside, outside] = [0x0a300000, "10.48.0.1", "10.32.0.10"];
+  const mesh = { first, size: 256, ipv6Prefix: `fd${"00".repeat(11)}`, macPrefix: "0257", self: keyOf(1) };
+  const table = { ...mesh, hosts: [keyOf(hostile), keyOf(1)], blocks: [[first, first + 255, 1]], routed: [] };
+  const allow = async (clients: number[][]) => {
+    h1.send({ kind: "ownership", ...table, behindRoutes: [[source, source + 1]], permitted: [], clients });
+    await h1.counters();
+  };
+  h1.send({ kind: "peers", set: [{ ...entryOf(hostile), networks: [0] }], remove: [] });
+  await allow([[source, source + 1, 1]]);
+  await dropped("dropConfined", 1, () => send("02:00:00:00:00:01", inside));
+  await allow([[source, source + 1, 0]]);
+  await until("the client's packet", send("02:00:00:00:00:01", inside));
+  await dropped("dropConfined", 2, () => {
+    send("02:00:00:00:00:01", outside);
+    send("02:00:00:00:00:01", "192.168.9.9");
   });
 });
 

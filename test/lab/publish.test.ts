@@ -302,17 +302,16 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the other features"
     await becomes(() => get(83), client);
   });
 
-  test("beside another host's default route it names the approval; with its own, connections leave by it", async () => {
+  test("beside another host's default route the ports work; with its own, connections leave by it", async () => {
     await sh(office, "weave route add default");
     await sh(home, `weave route approve default ${office}`);
-    await becomes(listed, `weave route approve --use default ${vps}`);
-    await sh(home, `weave route approve --use default ${vps}`);
+    await becomes(() => sh(vps, "weave route ls"), /default.*closed/);
     await start("mail", "--label weave.route=default", "httpd -f -h /www");
     await publish("mail 25:80");
     await becomes(() => get(25), "hello");
     await sh(office, "weave route rm default");
     await sh(vps, "weave route add default; ip route del 198.51.100.0/24; ip route replace default via 192.168.5.10");
-    await sh(home, `weave route revoke --use default ${vps}; weave route approve default ${vps}`);
+    await sh(home, `weave route approve default ${vps}`);
     await becomes(() => docker(`exec mail timeout 2 wget -qO- ${stranger} || true`), "192.168.5.1");
     expect(await get(25)).toContain("hello");
   });
