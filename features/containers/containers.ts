@@ -336,6 +336,7 @@ export type RuntimeFacts = Partial<
     | "rank"
     | "priority"
     | "hasMulticast"
+    | "isDnsLate"
     | "offered"
     | "awaitsWayOut"
     | "ownNetworks"

@@ -42,6 +42,8 @@ export interface EndpointRow extends Attachment, ContainerFacts {
   readonly nameInside?: string | undefined;
   /** Docker's container sends its multicast through this interface. */
   readonly hasMulticast?: boolean | undefined;
+  /** Docker started its container before the DNS server could be in it. A later router cannot find that out. */
+  readonly isDnsLate?: boolean | undefined;
   /** The Service ranges that its container sends to the host (offered-routes.ts). */
   readonly offered?: readonly string[] | undefined;
   /** The ways back to publishing hosts that its container has, and a tag of their rules. The feature `publish` writes both. */
@@ -98,6 +100,7 @@ export const RowSchema: v.GenericSchema<unknown, EndpointRow> = v.object({
   names: v.array(RowNameSchema),
   nameInside: v.optional(v.string()),
   hasMulticast: v.optional(v.boolean()),
+  isDnsLate: v.optional(v.boolean()),
   offered: v.optional(texts),
   waysBack: v.optional(texts),
   waysBackTag: v.optional(v.string()),

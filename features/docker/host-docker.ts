@@ -145,9 +145,11 @@ export class HostDocker {
 
   /** After Docker's call `Join`, for the same reason. `netns`: its `SandboxKey`. */
   async joined(netns: string): Promise<void> {
-    await this.#resolvers?.joined(netns);
+    const isDnsLate = await this.#resolvers?.joined(netns);
+    const rows = this.overlay.endpoints.all().filter(({ sandbox }) => sandbox === recordTag(netns));
+    if (isDnsLate) for (const row of rows) this.overlay.containers.note(row.hostInterface, { isDnsLate });
     void this.#letPacketsWait(netns);
-    await this.#redirectFor(this.overlay.endpoints.all().filter(({ sandbox }) => sandbox === recordTag(netns)));
+    await this.#redirectFor(rows);
   }
 
   /** A Docker that starts may take seconds to report labels. After 3 ARP requests the container's connections would fail. */

@@ -9,6 +9,7 @@ import { linkLocalAddress } from "../../host/bridge.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { DnsServer } from "../dns/server.ts";
 import type { EndpointsView } from "../feature.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
@@ -28,14 +29,14 @@ const attemptsMax = 60;
 
 export class DockerResolvers {
   readonly #server: DnsServer;
-  readonly #table: EndpointsView;
+  readonly #table: EndpointsView<EndpointRow>;
   /** By `Attachment.sandbox`. */
   readonly #sandboxes = new Map<string, Sandbox>();
   /** By the container's id, its places on Docker's own networks. Most of these containers have no row. */
   readonly #onOwnNetworks = new Map<string, readonly Membership[]>();
   readonly #inTurn = oneAtATime();
 
-  constructor(server: DnsServer, table: EndpointsView) {
+  constructor(server: DnsServer, table: EndpointsView<EndpointRow>) {
     this.#server = server;
     this.#table = table;
     table.watch(({ removed }) => {
@@ -53,10 +54,11 @@ export class DockerResolvers {
     return [...this.#sandboxes.values()].flatMap(({ warning }) => warning ?? []);
   }
 
-  /** After Docker's call `Join`. `netns`: its `SandboxKey`. */
-  async joined(netns: string): Promise<void> {
+  /** After Docker's call `Join`. `netns`: its `SandboxKey`. True: the server is late for the container's first process. */
+  async joined(netns: string): Promise<boolean> {
     const sandbox = await this.#serve(netns);
     sandbox.isLate ||= sandbox.failure !== undefined;
+    return sandbox.isLate;
   }
 
   /** `memberships`: those on Docker's own networks; empty for a removed container. */
@@ -75,8 +77,8 @@ export class DockerResolvers {
   async update(container: DockerContainer): Promise<boolean> {
     const [sandbox, tag] = [await this.#serve(container.netns), recordTag(container.netns)];
     if (!this.#sandboxes.has(tag)) return true;
-    const isSeparate = this.#table.all().some((row) => row.sandbox === tag && row.network !== defaultNetwork);
-    sandbox.warning = warningOf(sandbox, container, isSeparate);
+    const rows = this.#table.all().filter((row) => row.sandbox === tag);
+    sandbox.warning = warningOf(sandbox, container, rows);
     const [{ id }, links] = [container, container.links.map((link) => link.toLowerCase())];
     this.#server.localNames.set(tag, (name) => (links.includes(name) ? "link" : this.#lookUp(id, name)));
     return sandbox.failure === undefined || ++sandbox.attempts >= attemptsMax;
@@ -121,14 +123,14 @@ export class DockerResolvers {
 }
 
 /** The redirection on the host knows only the default network's names. */
-function warningOf({ isLate, failure }: Sandbox, container: DockerContainer, isSeparate: boolean): string | undefined {
-  if (!isLate && failure === undefined) return undefined;
+function warningOf({ failure }: Sandbox, container: DockerContainer, rows: readonly EndpointRow[]): string | undefined {
+  if (!rows.some(({ isDnsLate }) => isDnsLate) && failure === undefined) return undefined;
   const { name, servers } = container;
   if (servers.includes(linkLocalAddress)) return undefined;
   const remedy = `Add "dns: ${linkLocalAddress}" to its service, or use --dns ${linkLocalAddress}`;
   if (container.hasDefaultRoute && servers.length === 0)
     return `the container ${name} asks the host's DNS servers through its route default, which does not lead to private addresses. ${remedy}`;
-  if (!isSeparate) return undefined;
+  if (rows.every(({ network }) => network === defaultNetwork)) return undefined;
   const problem =
     failure === undefined
       ? "may not find names of other hosts in its first second, because Docker is older than release 28"

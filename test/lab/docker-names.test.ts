@@ -14,6 +14,7 @@ const lab = meshLab({ hosts: 2, containers: 0 });
 const hosts = ["h1", "h2"] as const;
 /** The answer of the hosts' name server for every name. */
 const outside = "192.0.2.80";
+const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 let folder: string;
 
 const docker = async (host: string, words: string, ...more: string[]) =>
@@ -260,6 +261,23 @@ test("without the router a container finds other names, and with it the mesh's a
     .toEqual([outside, outside]);
   await labStart(lab.name, "h1");
   await until(async () => (await finds("h1", "client-h1", "far"))[0]?.startsWith("10."), { what: "the mesh's name" });
+});
+
+test.runIf(isFull)("before Docker 28, the warnings about --dns outlast a restart of the router", async () => {
+  await start("h2", "mail", "weave", "--label=weave.route=default");
+  await start("h2", "advised", "weave", "--label=weave.route=default", "--dns=169.254.67.83");
+  await start("h2", "apart", "back");
+  expect(await finds("h2", "advised", "example.org")).toEqual([outside]);
+  const warned = async () =>
+    Array.from((await warnings("h2")).matchAll(/container (\w+) .*--dns/g), ([, name]) => name);
+  const areBothWarned = () =>
+    expect.poll(warned, { timeout: 20_000 }).toEqual(expect.arrayContaining(["mail", "apart"]));
+  await areBothWarned();
+  await lab.ok("h2", "weave", "stop");
+  await labStart(lab.name, "h2");
+  await areBothWarned();
+  expect(await warned()).not.toContain("advised");
+  await docker("h2", "rm --force mail advised apart");
 });
 
 test("only the router's socket can answer from the server's port in a container", async () => {
