@@ -114,6 +114,10 @@ export type FlowsView = Json<typeof FlowsView>;
 export const FlowsView = v.object({
   flows: v.array(FlowView),
   missed: about(integer, "Packets that were not counted, because there were too many flows."),
+  countedMs: about(
+    integer,
+    "For how long the router has counted. A restart clears the list, and it covers at most an hour.",
+  ),
 });
 
 export type MapFlowView = Json<typeof MapFlowView>;

@@ -2616,7 +2616,10 @@ components:
         missed:
           type: integer
           description: Packets that were not counted, because there were too many flows.
-      required: [flows, missed]
+        countedMs:
+          type: integer
+          description: For how long the router has counted. A restart clears the list, and it covers at most an hour.
+      required: [flows, missed, countedMs]
     GossipView:
       type: object
       properties:

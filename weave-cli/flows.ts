@@ -11,6 +11,7 @@ export interface FlowsOptions {
 }
 
 const everyMs = 2_000;
+const hourMs = 3_600_000;
 
 /** `ends`: only flows with one of these in a name or address. */
 export async function flows(ends: readonly string[], { json = false, follow = false }: FlowsOptions): Promise<void> {
@@ -36,7 +37,7 @@ function withEnds(view: FlowsView, ends: readonly string[]): FlowsView {
  * FROM             TO              SERVICE   SENT  RETURNED  LAST  POLICY
  * web   db  tcp/5432  1.2M  34.5M     3s    allowed by default/db
  */
-export function flowsText({ flows: all, missed }: FlowsView): string {
+export function flowsText({ flows: all, missed, countedMs }: FlowsView): string {
   const isJudged = all.some(({ verdict }) => verdict !== "unjudged");
   const rows = all.map((flow) => [
     endText(flow.from),
@@ -48,9 +49,12 @@ export function flowsText({ flows: all, missed }: FlowsView): string {
     ...(isJudged ? [flow.verdict === "unjudged" ? "-" : verdictText(flow)] : []),
   ]);
   const head = ["FROM", "TO", "SERVICE", "SENT", "RETURNED", "LAST", ...(isJudged ? ["POLICY"] : [])];
-  const text =
-    rows.length === 0 ? "this host's containers had no connections in the last hour" : table([head, ...rows]);
-  return missed === 0 ? text : `${text}\n${missed} packets were not counted, because there were too many connections`;
+  const isWholeHour = countedMs >= hourMs;
+  const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
+  const lines = [rows.length === 0 ? `this host's containers had no connections ${period}` : table([head, ...rows])];
+  if (rows.length > 0 && !isWholeHour) lines.push(`these are the connections ${period}`);
+  if (missed > 0) lines.push(`${missed} packets were not counted, because there were too many connections`);
+  return lines.join("\n");
 }
 
 function verdictText({ verdict, policies }: FlowView): string {

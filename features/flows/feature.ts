@@ -78,6 +78,8 @@ export class HostFlows {
   /** When the last sample ended. */
   #sampledAt: Millis = 0;
   #passed: { readonly at: Millis; readonly packets: number } | undefined;
+  /** When the counting began, or resumed after a failure. */
+  #beganAt: Millis = 0;
   /** Why nothing is counted. */
   #trouble = "the router is launched with --flows off";
 
@@ -129,7 +131,7 @@ export class HostFlows {
     const now = performance.now();
     const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow));
     const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
-    return { flows: shown, missed: this.#table.missed };
+    return { flows: shown, missed: this.#table.missed, countedMs: Math.round(now - this.#beganAt) };
   }
 
   async #begin(): Promise<void> {
@@ -137,6 +139,7 @@ export class HostFlows {
       await endCountingFlows();
       await this.#hasFilteringChanged();
       await this.#countAll();
+      if (this.#trouble !== "") this.#beganAt = performance.now();
       this.#trouble = "";
     } catch (error) {
       const { message } = error as Error;

@@ -79,7 +79,7 @@ export function addCommands(program: Command): void {
     usage: "flows [ends...]",
     summary: "List the last hour's connections of local containers",
     details:
-      "Shows names, service, bytes in both directions, and the policy that allowed or denied the connection when it began. Most traffic first. ENDS are parts of names or addresses. If you give some, only matching connections are shown.",
+      "Shows names, service, bytes in both directions, and the policy that allowed or denied the connection when it began. Most traffic first. A restart of the router clears the list. ENDS are parts of names or addresses. If you give some, only matching connections are shown.",
     examples: [
       ["flows", ""],
       ["flows db --follow", ""],
