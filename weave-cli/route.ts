@@ -36,17 +36,20 @@ export async function approve(
   const client = new WeaveClient();
   const names = texts.map((text) => machineIn(network, text));
   const answers = [await client.call("PUT /v1/routes/approvals", { network, host, use })];
+  const warnings: string[] = [];
   for (const { name, address } of names) {
     const added = await client.call("POST /v1/names", { name, addresses: [address] });
+    warnings.push(...added.warnings);
     const former = added.addresses.filter((one) => one !== address);
     answers.push(former.length > 0 ? await client.call("DELETE /v1/names", { name, addresses: former }) : added);
   }
-  print({ json }, { changed: answers.some(({ changed }) => changed) }, () =>
+  print({ json }, { changed: answers.some(({ changed }) => changed), warnings }, () =>
     [
       `${host} may ${use ? "use the route" : "be the gateway"} to ${network}`,
       ...names.map(({ name, address }) => `${name} is ${address}`),
     ].join("\n"),
   );
+  if (!json) for (const warning of warnings) note(`weave: warning: ${warning}`);
 }
 
 /** Reads `printer=192.168.5.50`. @throws API_REQUEST_INVALID */

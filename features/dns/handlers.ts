@@ -73,7 +73,8 @@ async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Prom
     () => parts.own.of(owner.id),
     () => addName(parts, owner.id, { name, services }, addresses),
   );
-  return { ...added, warnings: parts.names.warningsOf(owner.id, name) };
+  const warnings = [...parts.names.warningsOf(owner.id, name), ...parts.names.takeoversOf(owner.id, name)];
+  return { ...added, warnings };
 }
 
 async function remove(

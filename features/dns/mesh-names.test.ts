@@ -65,6 +65,18 @@ test("a name that loses gives a warning on its host, is marked in the list, and 
   expect([reverse("10.32.0.1", 7, 0), reverse("10.40.7.1", 7, 0)]).toEqual([[], [`db.${domain}`]]);
 });
 
+test("an admin's name that hides a running container is reported as a takeover", async () => {
+  const { home, office, setAdmin } = twoHosts();
+  const takeovers = (name: string) => home.dns.takeoversOf(externOwner, `${name}.${domain}`);
+  await office.put(rowOf("game", "10.40.0.1"));
+  await home.add(`game.${domain}`, "10.32.0.9");
+  expect([office.find("game"), takeovers("game")]).toEqual([["10.40.0.1"], []]);
+  setAdmin(a, true);
+  await home.add(`printer.${domain}`, "192.168.5.50");
+  expect([office.find("game"), takeovers("printer")]).toEqual([["10.32.0.9"], []]);
+  expect(takeovers("game")).toEqual([expect.stringContaining("no longer leads to the container game on office")]);
+});
+
 test("a stopped container keeps its name from later networks and levels, also over a reboot, until it is removed", async () => {
   const { home, office, launch } = twoHosts();
   const id = "d".repeat(64);

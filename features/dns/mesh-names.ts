@@ -193,6 +193,21 @@ export class MeshNames {
     return [...new Set(refusals), ...this.#lossesOf(entries, name)];
   }
 
+  /** A warning for each running container that loses `name` to this owner on this host. O(entries of the mesh). */
+  takeoversOf(owner: string, name: string): readonly string[] {
+    const isTaken = (holding: Holding) => {
+      const winner = holding.name === name ? this.server.index.winnerOver(holding) : undefined;
+      return winner?.host === this.#deps.self && winner.owner === owner;
+    };
+    const containers = this.#deps.directory.all().filter(({ kind }) => kind === "container");
+    return containers
+      .filter((entry) => this.#holdingsOf(entry).some(isTaken))
+      .map(
+        (entry) =>
+          `the name ${name} no longer leads to the container ${entry.name ?? entry.id} on ${entry.hostName}, nor do ports that are published to this name. weave dns rm gives it back`,
+      );
+  }
+
   /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
   refusalOf(name: string, addresses: readonly string[]): Error | undefined {
     const { self } = this.#deps;

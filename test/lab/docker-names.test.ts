@@ -263,6 +263,18 @@ test("without the router a container finds other names, and with it the mesh's a
   await until(async () => (await finds("h1", "client-h1", "far"))[0]?.startsWith("10."), { what: "the mesh's name" });
 });
 
+test.runIf(isFull)("route approve --name warns if it takes the name of a running container", async () => {
+  await start("h2", "game", "weave");
+  await isKnown("h1", "game.weave.internal");
+  const approve = ["route", "approve", "192.168.5.0/24", "h2", "--name", "game=192.168.5.50"];
+  const warning = expect.stringContaining("no longer leads to the container game on h2");
+  expect(await lab.exec("h1", "weave", ...approve)).toMatchObject({ status: 0, stderr: warning });
+  expect(await lab.json("h1", ...approve)).toEqual({ changed: false, warnings: [warning] });
+  await lab.ok("h1", "weave", "dns", "rm", "--name", "game");
+  await lab.ok("h1", "weave", "route", "revoke", "192.168.5.0/24", "h2");
+  await docker("h2", "rm --force game");
+});
+
 test.runIf(isFull)("before Docker 28, the warnings about --dns outlast a restart of the router", async () => {
   await start("h2", "mail", "weave", "--label=weave.route=default");
   await start("h2", "advised", "weave", "--label=weave.route=default", "--dns=169.254.67.83");
