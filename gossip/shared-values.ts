@@ -186,7 +186,8 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
         return [...this.#changed(changes), ...this.#reviewVoid()];
       }
       case "share":
-        if (input.value !== undefined && this.#authors?.isVoid?.(input.name)) return [aboutStranger];
+        if (input.value !== undefined && this.#authors?.isVoid?.(input.name))
+          return [this.#mayWrite(this.#self, input.name) ? aboutStranger : notAdmin];
         return this.#shareAndKeep(input, repeatsMax);
       case "sign-again":
         return this.#signAgain();

@@ -160,3 +160,14 @@ test("with its disk from the time as admin, the server changes nothing and reach
   expect([await shop.pings(db.address), await cache.pings(db.address)]).toEqual([true, false]);
   expect(await weave(home, "policy", "ls")).toContain("shop/db");
 });
+
+test.runIf(process.env["WEAVE_TEST_FULL"] === "1")("approvals end with their host, and return with it", async () => {
+  const listed = async () => (await weave(home, "publish", "ls")) + (await weave(home, "route", "ls"));
+  await weave(home, "route", "approve", "--use", "default", office);
+  expect(await listed()).toMatch(/h3 may publish.*h3 may use/s);
+  await weave(home, "host", "rm", office);
+  expect(await listed()).not.toMatch(/may publish|h3 may use/);
+  expect((await lab.exec(home, "weave", "publish", "approve", office, "web", "80")).stderr).toContain("not a member");
+  await weave(home, "host", "rm", "--undo", office);
+  expect(await listed()).toMatch(/h3 may publish.*h3 may use/s);
+});
