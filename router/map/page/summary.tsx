@@ -44,7 +44,7 @@ export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Me
         </details>
       )}
       <Links links={links} most={listedMax} />
-      {links.length === 0 && <p>No connections in the last hour.</p>}
+      {links.length === 0 && <p>No recent connections.</p>}
       {!members.admin && <p>These are the connections of this host. The map of an admin shows those of all hosts.</p>}
     </>
   );
