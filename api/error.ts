@@ -225,7 +225,7 @@ const statusOfCode: Readonly<Record<string, number>> = {
 
 /** The error for a socket that refuses connections. */
 export function unreachableError(socket: string, cause: Error): WeaveError {
-  const code = (cause as NodeJS.ErrnoException).code;
+  const { code } = cause as { readonly code?: string };
   if (code === "EACCES" || code === "EPERM") {
     return apiError(
       "API_FORBIDDEN",
