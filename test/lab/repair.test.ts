@@ -16,7 +16,7 @@ interface Table {
   readonly id: string;
   /** The text of each chain, sorted. */
   readonly rules: string;
-  /** Its first base chain, with the handle of that chain's first rule. */
+  /** Its first base chain, or else its first chain, with the handle of that chain's first rule. */
   readonly chain: string;
   readonly handle: string;
 }
@@ -24,7 +24,10 @@ interface Table {
 async function tablesOf(lab: MeshLab): Promise<readonly Table[]> {
   const listing = await lab.ok("h1", "nft", "--handle", "--stateless", "--terse", "list", "ruleset");
   const tables = Array.from(listing.matchAll(/^table (\w+ weave\S*) \{.*?^\}/gms), ([text, id = ""]) => {
-    const [, chain = "", handle = ""] = /chain (\S+) \{.*\n.* hook .*\n.* # handle (\d+)/.exec(text) ?? [];
+    const [, chain = "", handle = ""] =
+      /chain (\S+) \{.*\n.* hook .*\n.* # handle (\d+)/.exec(text) ??
+      /chain (\S+) \{.*\n.* # handle (\d+)/.exec(text) ??
+      [];
     // Policies alternate between two copies of their rules.
     const plain = text.replaceAll(/ # handle \d+|\b[ab]_/g, "");
     const chains = new Set(plain.match(/^\tchain .*?^\t\}/gms));
@@ -116,6 +119,9 @@ describe("a bridged mesh with all features", () => {
     await lab.ok("h1", "ip", "link", "add", "lan0", "type", "veth", "peer", "name", "lan0x");
     await lab.ok("h1", "ip", "link", "set", "lan0x", "up");
     await weave("lan", "add", "lan0");
+    await until(async () => !(await lab.ok("h1", "nft", "list table bridge weave_flows")).includes(" hook "), {
+      what: "the counting of flows to notice that policies filter bridged frames",
+    });
     const names = ["policy", "networks", "entrances", "nat", "routes", "flood", "fast_path", "host_ports"];
     await damageTables(lab, [...names.map((name) => `inet weave_${name}`), "netdev weave_lan_lan0"]);
     await until(pings(lab, "h2c1", "h1c1"), { what: "containers to reach each other" });
