@@ -65,7 +65,12 @@ async function expectAlerts(expected: readonly string[], repair: () => Promise<u
   checkedAt = Date.now();
 }
 
+const phraseFile = async () =>
+  recoveryPhraseFile((await lab.client("h1").call("GET /v1/status")).router.stateDirectory);
+
 beforeAll(async () => {
+  // The founder warns while the file exists.
+  await lab.ok("h1", "rm", await phraseFile());
   await lab.ok("h4", "weave", "reset", "--force");
   await lab.ok("h1", "weave", "host", "rm", "h4");
   const { token } = await lab.json<{ token: string }>("h1", "invite", "--ephemeral=1h");
@@ -91,11 +96,18 @@ test("the page and this test know all alerts", () => {
   for (const text of [page, read("test/lab/alerts.test.ts")]) expect(namesIn(text)).toEqual(namesIn(rules));
 });
 
+/** Resets the connections too. A host is not ready until its dead ones time out, which outlasts the shortened two minutes. */
 const blockMesh = (host: string) =>
   lab.ok(
     host,
     "nft",
-    "table inet site { chain in { type filter hook input priority 0; th dport 6783 drop; th sport 6783 drop; }; }",
+    `table inet site {
+      chain in { type filter hook input priority 0; iif lo accept; th dport 6783 drop; th sport 6783 drop; }
+      chain out {
+        type filter hook output priority 0; tcp flags & rst != 0 accept
+        tcp dport 6783 reject with tcp reset; tcp sport 6783 reject with tcp reset
+      }
+    }`,
   );
 /** An idle mesh needs 90 s to notice a failure. A question makes it check at once. */
 const ask = (host: string) => lab.client(host).call("GET /v1/hosts/containers");
@@ -128,7 +140,6 @@ test.runIf(isFull)("both ends report a path that loses packets", { timeout: pati
 test.runIf(isFull)("a healthy mesh raises nothing, until a router has a warning", { timeout: patienceMs }, async () => {
   await sleep(16 * minuteMs);
   expect(await fired()).toEqual([]);
-  const { stateDirectory } = (await lab.client("h1").call("GET /v1/status")).router;
-  await lab.ok("h1", "touch", recoveryPhraseFile(stateDirectory));
+  await lab.ok("h1", "touch", await phraseFile());
   await untilSeries('ALERTS{alertname="WeaveWarning",alertstate="firing",instance="127.0.0.1:6782"}');
 });
