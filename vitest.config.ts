@@ -8,27 +8,14 @@ const cluster = "test/cluster/**/*.test.ts";
 const conformance = "test/conformance/**/*.test.ts";
 const packages = "test/package/**/*.test.ts";
 const allLabs = "test/lab/**/*.test.ts";
-const labFiles = (names: string) =>
-  names
-    .trim()
-    .split(/\s+/)
-    .map((name) => `test/lab/${name}.test.ts`);
-/** The lab tests of `./test/run`: every module with real packets, and every real client. */
-const labs = labFiles(`
-  clients cni cni-plugins commands datapath dns docker fast-path-bulk ipam kubernetes-sites lan map-page members
-  multicast-stream netavark networks policy-mesh reference-core routes runtime-table-core runtimes services tls
-`);
-/** These count every packet or byte of memory, or keep all processors busy. */
-const labsAlone = labFiles("faults join names-restart reach restart strangers");
-/** Only `./test/run --full`: soaks, rarer setups, and labs of what the simulator or another lab also tests. */
-const labsNightly = labFiles(`
-  addresses bgp compose-files datapath-nat dialled docker-options failover fast-path-meshes faults finding-again
-  flood-filter https idle-paths interrupt kill-under-load lan-failover last-address line members-away members-ejection
-  members-kernel-path members-replacement multicast nat-survival odd-links podman port-mapping probes public-host refused
-  range-overlap reference-dockerd reference-runtimes routed-tunnels
-  runtime-table-rest single-host slow-control small-hosts sparse two-releases vm-pod
-`);
-const skipped = process.env["WEAVE_TEST_FULL"] === "1" ? [] : labsNightly;
+// A lab file's name says when it runs. Without one of these words it is a part of `./test/run`.
+/** `./test/run --slow`. */
+const labsSlow = "test/lab/*.slow.test.ts";
+/** The same, but with nothing beside them: they count every packet or byte of memory, or keep all processors busy. */
+const labsAlone = "test/lab/*.alone.test.ts";
+/** Only `./test/run --full`: soaks and rarer setups. */
+const labsNightly = "test/lab/*.nightly.test.ts";
+const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 /** Only `./test/run --slow`. Each takes 7 to 45 seconds. */
 const unitSlow = [
   "ipam-crdt/crowded-ring.test.ts",
@@ -65,17 +52,9 @@ export default defineConfig({
       },
       { test: { ...unit, name: "unit-slow", include: unitSlow } },
       // Real namespaces and processes, which mostly wait for each other: three files at a time.
-      { test: { ...lab, name: "lab", include: labs, exclude, maxWorkers: 3 } },
-      {
-        test: {
-          ...lab,
-          name: "lab-slow",
-          include: [allLabs],
-          exclude: [...exclude, ...labs, ...labsAlone, ...skipped],
-          maxWorkers: 3,
-        },
-      },
-      { test: { ...lab, name: "lab-alone", include: labsAlone, exclude: skipped, fileParallelism: false } },
+      { test: { ...lab, name: "lab", include: [allLabs], exclude: [labsSlow, labsAlone, labsNightly], maxWorkers: 3 } },
+      { test: { ...lab, name: "lab-slow", include: isFull ? [labsSlow, labsNightly] : [labsSlow], maxWorkers: 3 } },
+      { test: { ...lab, name: "lab-alone", include: [labsAlone], fileParallelism: false } },
       // The installed package: `./test/run --package`.
       { test: { ...lab, name: "package", include: [packages], exclude, fileParallelism: false } },
       // A whole Kubernetes: `./test/run --kubernetes`.

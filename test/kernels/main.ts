@@ -14,7 +14,7 @@ const guests: readonly Guest[] = [
     name: "ipip",
     kernel: "6.1",
     architecture: "amd64",
-    file: "test/lab/routed-tunnels.test.ts",
+    file: "test/lab/routed-tunnels.nightly.test.ts",
     environment: ["WEAVE_TEST_IPIP=1"],
   },
 ];

@@ -1,4 +1,4 @@
-/** The dashboard uses only metrics and labels that exist. `test/lab/alerts.test.ts` tests the alerts. */
+/** The dashboard uses only metrics and labels that exist. `test/lab/alerts.slow.test.ts` tests the alerts. */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -428,9 +428,13 @@ test("flows keep the names and verdicts of containers that ended at once, and wh
     await until(async () => (await lab.ok("h1", "weave", "dns", "ls")).includes(`once${round}`), {
       what: "the server",
     });
-    if (round === 2) await brief("h1", "intruder", "other", `--ip ${client}`, `nc -w2 ${server} 6379`);
-    const { stdout } = await brief("h1", `worker${round}`, "worker", `--ip ${client}`, `nc ${server} 6379`);
-    expect(stdout).toBe("PONG\n");
+    // Docker gives a container its name before it starts its program.
+    const sockets = async () => (await lab.exec("h2", dockerClient, "exec", `once${round}`, "netstat", "-ltn")).stdout;
+    await expect.poll(sockets, { timeout: 30_000 }).toContain(":6379");
+    if (round === 2)
+      expect((await brief("h1", "intruder", "other", `--ip ${client}`, `nc -w2 ${server} 6379`)).stdout).toBe("");
+    const asked = await brief("h1", `worker${round}`, "worker", `--ip ${client}`, `nc ${server} 6379`);
+    expect(asked.stdout, `round ${round}: ${asked.stderr}`).toBe("PONG\n");
     await serving;
   }
   await replacePolicies([]);

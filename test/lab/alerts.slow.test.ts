@@ -56,12 +56,16 @@ async function fired(): Promise<readonly string[]> {
     .toSorted();
 }
 
-/** Waits for the alerts of a fault that has begun, repairs it, and checks that no other alert fired. */
-async function expectAlerts(expected: readonly string[], repair: () => Promise<unknown>): Promise<void> {
+/**
+ * Waits for the alerts of a fault that has begun, repairs it, and checks that no other alert fired.
+ * @param ofRepair an alert that the repair itself may raise, because its real seconds count as minutes here
+ */
+async function expectAlerts(expected: readonly string[], repair: () => Promise<unknown>, ofRepair = ""): Promise<void> {
   await expect.poll(fired, { timeout: patienceMs / 2, interval: 500 }).toEqual(expect.arrayContaining([...expected]));
+  expect(await fired()).toEqual(expected);
   await repair();
   await untilSeries('absent(ALERTS{alertname!="WeaveWarning"})');
-  expect(await fired()).toEqual(expected);
+  expect((await fired()).filter((alert) => alert !== ofRepair)).toEqual(expected);
   checkedAt = Date.now();
 }
 
@@ -93,7 +97,7 @@ beforeAll(async () => {
 
 test("the page and this test know all alerts", () => {
   const namesIn = (text: string) => [...new Set(text.match(/\bWeave[A-Z]\w+/g))].toSorted();
-  for (const text of [page, read("test/lab/alerts.test.ts")]) expect(namesIn(text)).toEqual(namesIn(rules));
+  for (const text of [page, read("test/lab/alerts.slow.test.ts")]) expect(namesIn(text)).toEqual(namesIn(rules));
 });
 
 /** Resets the connections too. A host is not ready until its dead ones time out, which outlasts the shortened two minutes. */
@@ -116,7 +120,7 @@ test("a dead host raises its alerts, and an ephemeral one none", { timeout: pati
   await Promise.all(["h3", "h4"].map((host) => lab.lab("kill", host, "--host")));
   await Promise.all(["h1", "h2"].map(ask));
   await untilSeries(`max_over_time(weave_host_up{name="h4"}[${3 * minuteMs}ms]) == 0`);
-  await expectAlerts(["WeaveHostDown h3", "WeaveScrapeFails h3"], () => lab.lab("start", "h3"));
+  await expectAlerts(["WeaveHostDown h3", "WeaveScrapeFails h3"], () => lab.lab("start", "h3"), "WeaveNotReady h3");
 });
 
 test.runIf(isFull)("a host that has lost all others is the only one blamed", { timeout: patienceMs }, async () => {
