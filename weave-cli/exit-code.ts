@@ -96,7 +96,6 @@ const kindOfCode: Readonly<Record<OtherCode, ExitKind> & Partial<Record<KnownCod
   LAB_HOST_DOWN: "refused",
   LAB_NOT_READY: "failed",
   LAB_LINE_FAILED: "failed",
-  LAB_NAT_DIFFERS: "failed",
   LAB_NOT_ROOT: "forbidden",
   LAUNCH_FAILED: "failed",
   ROUTER_NOT_RUNNING: "unreachable",

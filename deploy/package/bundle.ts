@@ -17,7 +17,6 @@ const programs = [
   "router/offline.ts",
   "router/state-check.ts",
   "weave-cli/lab/map-door-program.ts",
-  "weave-cli/lab/nat-probe-program.ts",
 ];
 
 interface Manifest {

@@ -1,18 +1,18 @@
 /**
- * The lab's NATs, without routers: each kind behaves as it claims, on real sockets, also after moves and power cuts; a kind
- * that does not is refused; nothing is left behind. And hosts that move, with and without a NAT.
+ * The lab's NATs, without routers: each kind behaves as it claims, on real sockets, also after moves and power cuts;
+ * nothing is left behind. And hosts that move, with and without a NAT.
  */
 import { readdir } from "node:fs/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { buildLab } from "../../weave-cli/lab/build.ts";
 import { labDown } from "../../weave-cli/lab/down.ts";
 import { labRun } from "../../weave-cli/lab/exec.ts";
-import { behaviourOf, type NatKind, natKinds } from "../../weave-cli/lab/nat.ts";
-import { checkNats, probeNats } from "../../weave-cli/lab/nat-probe.ts";
+import { type NatKind, natKinds } from "../../weave-cli/lab/nat.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
 import { labRoam } from "../../weave-cli/lab/roam.ts";
 import { hostNamed, hostsOf, type Lab, readLab } from "../../weave-cli/lab/state.ts";
 import { powerOn } from "../../weave-cli/lab/virtual-host.ts";
+import { behaviourOf, probeNats } from "./nat-probe.ts";
 
 const name = `wt${process.pid}-nat`;
 const hostOf = (kind: NatKind) => `h${natKinds.indexOf(kind) + 1}`;
@@ -38,14 +38,6 @@ test("each kind behaves as it claims", async () => {
   const found = await probeNats(lab, hostsOf(lab));
   const byKind = Object.fromEntries([...found].map(([host, behaviour]) => [host.nat, behaviour]));
   expect(byKind).toEqual(behaviourOf);
-});
-
-test("a kind that behaves as another is refused, and told apart", async () => {
-  const claimed = { ...hostNamed(lab, hostOf("restricted")), nat: "full-cone" as const };
-  await expect(checkNats(lab, [claimed])).rejects.toMatchObject({
-    code: "LAB_NAT_DIFFERS",
-    message: expect.stringContaining("filtering address-dependent instead of endpoint-independent"),
-  });
 });
 
 // 9001 is let in by a full cone alone: a flow that began outside must move as well.
@@ -75,7 +67,7 @@ test("a host that was powered off comes back where it was, with its NAT", async 
   const now = await readLab(name);
   const host = hostNamed(now, hostOf("double"));
   await powerOn(now, host);
-  await checkNats(now, [host]);
+  expect((await probeNats(now, [host])).get(host)).toEqual(behaviourOf.double);
   expect((await labRoam(name, host.name)).from).toBe(host.address);
 });
 

@@ -17,7 +17,6 @@ export type LabErrorCode =
   /** Something did not become ready in time. Facts: lab, what, log. */
   | "LAB_NOT_READY"
   /** A NAT does not behave like its kind. Facts: lab, host, kind. */
-  | "LAB_NAT_DIFFERS"
   /** The line between a host and the switch does not run or answer. Facts: lab, host. */
   | "LAB_LINE_FAILED"
   /** A lab needs root. */

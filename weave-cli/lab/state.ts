@@ -184,14 +184,9 @@ export function switchNetns(lab: Pick<Lab, "name">): string {
   return `wl-${lab.name}-sw`;
 }
 
-/** The namespace of the server that probes NATs. */
-export function probeNetns(lab: Pick<Lab, "name">): string {
-  return `wl-${lab.name}-probe`;
-}
-
 /** Whether a namespace of this name is of the lab; `a` and `a-b` do not mix. */
 export function isNetnsOf(lab: string, netns: string): boolean {
-  return netns.startsWith(`wl-${lab}-`) && /^(sw|probe|h\d+([cn]\d+)?)$/.test(netns.slice(`wl-${lab}-`.length));
+  return netns.startsWith(`wl-${lab}-`) && /^(sw|h\d+([cn]\d+)?)$/.test(netns.slice(`wl-${lab}-`.length));
 }
 
 /** Undefined when the host is down. */

@@ -12,7 +12,6 @@ import { labError } from "./error.ts";
 import { awaitRouter, clientOf, founderOf, inviteHosts, startRouter, tokenFile } from "./host-process.ts";
 import { ensureLine } from "./line.ts";
 import { describeLab, type LabView } from "./list.ts";
-import { checkNats } from "./nat-probe.ts";
 import { hostsOf, type Lab, type LabHost } from "./state.ts";
 import { isDialable, isLinked } from "./underlay.ts";
 
@@ -33,10 +32,6 @@ export async function labUp(options: LabUpOptions): Promise<LabView> {
   onProgress(`making ${request.hosts} hosts (${request.topology})`);
   const lab = await buildLab(request);
   try {
-    signal?.throwIfAborted();
-    const behindNat = hostsOf(lab).filter((host) => host.nat !== "none");
-    if (behindNat.length > 0) onProgress("probing NATs");
-    await checkNats(lab, behindNat);
     signal?.throwIfAborted();
     const founder = founderOf(lab);
     const how = founder && `: weave launch and weave invite on ${founder.name}, weave join TOKEN on the others`;

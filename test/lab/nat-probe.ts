@@ -4,40 +4,65 @@
  * all hosts whatever the topology.
  */
 import { netnsOfName } from "../../host/netns.ts";
-import { programPath } from "../../host/program.ts";
 import { run, runInBackground } from "../../host/run.ts";
-import { atOnce } from "./at-once.ts";
-import { labError } from "./error.ts";
-import { ipBatch } from "./ip-batch.ts";
-import { behaviourOf, type Dependence, type NatBehaviour } from "./nat.ts";
+import { atOnce } from "../../weave-cli/lab/at-once.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
+import type { NatKind } from "../../weave-cli/lab/nat.ts";
+import { type Lab, type LabHost, switchNetns } from "../../weave-cli/lab/state.ts";
+import { switchBridge, underlayInterface, underlayPrefixLength } from "../../weave-cli/lab/underlay.ts";
+import { clearNamespaces } from "../../weave-cli/lab/virtual-host.ts";
 import type { Observations } from "./nat-probe-program.ts";
-import { type Lab, type LabHost, probeNetns, switchNetns } from "./state.ts";
-import { switchBridge, underlayInterface, underlayPrefixLength } from "./underlay.ts";
-import { clearNamespaces } from "./virtual-host.ts";
 
-const program = programPath("weave-cli/lab/nat-probe-program");
+/** The inputs of a decision besides the internal address and port: RFC 4787, sections 4.1 and 5. */
+type Dependence = "endpoint-independent" | "address-dependent" | "address-and-port-dependent";
+
+interface UdpBehaviour {
+  readonly mapping: Dependence;
+  readonly filtering: Dependence;
+  /** How external ports follow from internal ones, or from each other. */
+  readonly ports: "preserved" | "sequential" | "random";
+  /** Whether packets come in for a port that the host never sent from. */
+  readonly unsolicited: "pass" | "dropped";
+  /** The number of routers between the host and the underlay. */
+  readonly routers: number;
+}
+
+/** `blocked`: TCP connections go out, UDP does not. */
+type NatBehaviour = UdpBehaviour | "blocked";
+
+const portRestricted: UdpBehaviour = {
+  mapping: "endpoint-independent",
+  filtering: "address-and-port-dependent",
+  ports: "preserved",
+  unsolicited: "dropped",
+  routers: 1,
+};
+const symmetric: UdpBehaviour = { ...portRestricted, mapping: "address-and-port-dependent", ports: "random" };
+
+/** The expected behaviour of each kind. */
+export const behaviourOf: Readonly<Record<NatKind, NatBehaviour>> = {
+  none: { ...portRestricted, filtering: "endpoint-independent", unsolicited: "pass", routers: 0 },
+  "full-cone": { ...portRestricted, filtering: "endpoint-independent" },
+  restricted: { ...portRestricted, filtering: "address-dependent" },
+  "port-restricted": portRestricted,
+  symmetric,
+  "symmetric-sequential": { ...symmetric, ports: "sequential" },
+  "udp-blocked": "blocked",
+  double: { ...portRestricted, routers: 2 },
+  "no-firewall": portRestricted,
+};
+
+const program = new URL("nat-probe-program.ts", import.meta.url).pathname;
+/** Named like a host that no lab has, so that `weave lab down` removes it after a test that was killed. */
+const probeNetns = (lab: Lab) => `wl-${lab.name}-h0`;
 /** No host ever has these. */
 const serverAddresses = ["10.99.255.1", "10.99.255.2"] as const;
 /** The same each time, or hosts would send the next probe to the last one's. */
 const serverMac = "02:99:00:00:ff:ff";
 
-/** Fails unless each host's NAT behaves like its kind. @throws LAB_NAT_DIFFERS, HOST_COMMAND_FAILED */
-export async function checkNats(lab: Lab, hosts: readonly LabHost[]): Promise<void> {
-  for (const [host, found] of await probeNats(lab, hosts)) {
-    const differences = differencesOf(behaviourOf[host.nat], found);
-    if (differences === "") continue;
-    throw labError("LAB_NAT_DIFFERS", `the NAT of ${host.name} is not ${host.nat} on this kernel: ${differences}`, {
-      lab: lab.name,
-      host: host.name,
-      kind: host.nat,
-    });
-  }
-}
-
 /** How the way from each host to the underlay behaves. The hosts are powered on and have IPv4. @throws HOST_COMMAND_FAILED */
 export async function probeNats(lab: Lab, hosts: readonly LabHost[]): Promise<ReadonlyMap<LabHost, NatBehaviour>> {
   const found = new Map<LabHost, NatBehaviour>();
-  if (hosts.length === 0) return found;
   try {
     await startServer(lab);
     await atOnce(hosts, async (host) => {
@@ -93,15 +118,4 @@ function classify(seen: Observations): NatBehaviour {
 function dependence(sameForPort: boolean, sameForAddress: boolean): Dependence {
   if (!sameForPort) return "address-and-port-dependent";
   return sameForAddress ? "endpoint-independent" : "address-dependent";
-}
-
-/** `filtering address-dependent instead of endpoint-independent`; empty when there is none. */
-function differencesOf(promised: NatBehaviour, found: NatBehaviour): string {
-  if (promised === "blocked" || found === "blocked") {
-    return promised === found ? "" : `UDP ${found === "blocked" ? "does not pass" : "passes"}`;
-  }
-  return (Object.keys(promised) as (keyof typeof promised)[])
-    .filter((aspect) => promised[aspect] !== found[aspect])
-    .map((aspect) => `${aspect} ${found[aspect]} instead of ${promised[aspect]}`)
-    .join(", ");
 }
