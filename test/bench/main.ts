@@ -11,7 +11,6 @@ import { figuresText, situations } from "./bad-link/situations.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
 import { installCommit, installPackaged } from "./install-commit.ts";
 import { type Figure, figures } from "./measure.ts";
-import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
 import { missingInstruments } from "./programs.ts";
 import { say } from "./progress.ts";
 import { mediansText, rowReports, tableText } from "./report.ts";
@@ -31,7 +30,6 @@ interface Options {
   readonly json?: string;
   readonly table?: true;
   readonly badLink?: true | readonly string[];
-  readonly policy?: true;
   readonly serverOff?: true | readonly string[];
 }
 
@@ -88,7 +86,6 @@ const program = new Command("test/bench/run")
     "instead: these situations on bad links, separated by commas; all take an hour",
     someOf("situation", namesOf(situations)),
   )
-  .option("--policy", "instead: what NetworkPolicy costs with 1,000 policies")
   .option(
     "--server-off [names]",
     "instead: what two homes behind NATs can do without the public host, with weave, tailscale and nebula",
@@ -119,7 +116,6 @@ async function main(): Promise<number> {
   const options = program.opts<Options>();
   const { figures: wanted, seconds, rounds, condition } = options;
   if (options.badLink !== undefined) return measureBadLinks(options);
-  if (options.policy === true) return measurePolicies(options);
   if (options.serverOff !== undefined) return measureWithoutServer(options);
   const chosen = await chooseRows(options);
   if (lacks(await missingInstruments())) return 69;
@@ -155,28 +151,15 @@ async function programOf(version: string): Promise<string> {
   return existsSync(program) ? program : await installCommit(version);
 }
 
-async function measurePolicies(options: Options): Promise<number> {
-  if (lacks(await missingForPolicy())) return 69;
-  const { rounds } = options;
-  const report = await measurePolicy(rounds, interruption());
-  if (report === undefined) return 130;
-  publish(options, `${rounds} rounds\n\n${policyText(report)}`, { rounds, ...report });
-  return 0;
-}
-
 async function measureWithoutServer(options: Options): Promise<number> {
   const { serverOff: wanted = true } = options;
   const signal = interruption();
   const chosen = networks.filter(({ name }) => wanted === true || wanted.includes(name));
   const outcomes = await measureServerOff(chosen, signal);
   if (signal.aborted) return 130;
-  publish(options, serverOffText(outcomes), { outcomes });
+  process.stdout.write(`${machineText}\n${serverOffText(outcomes)}\n`);
+  save(options, { outcomes });
   return Number(outcomes.some((outcome) => "trouble" in outcome));
-}
-
-function publish(options: Options, text: string, report: object): void {
-  process.stdout.write(`${machineText}\n${text}\n`);
-  save(options, report);
 }
 
 /** Writes the file of `--json`. */

@@ -13,7 +13,7 @@ export interface ProcessUsage {
 }
 
 /** `hertz` is the kernel's USER_HZ, 100. Undefined when the text is none. */
-export function cpuOf(stat: string, hertz = 100): { readonly cpuSeconds: number } | undefined {
+function cpuOf(stat: string, hertz = 100): { readonly cpuSeconds: number } | undefined {
   // The program's name, in parentheses, may hold anything.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   // In user space and in the kernel, its own and its children's.
@@ -22,7 +22,7 @@ export function cpuOf(stat: string, hertz = 100): { readonly cpuSeconds: number 
 }
 
 /** Parses /proc/PID/smaps_rollup. */
-export function memoryOf(rollup: string): Omit<ProcessUsage, "cpuSeconds"> | undefined {
+function memoryOf(rollup: string): Omit<ProcessUsage, "cpuSeconds"> | undefined {
   const kibibytes = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(rollup)?.[1] ?? Number.NaN);
   const resident = kibibytes("Rss");
   if (Number.isNaN(resident)) return undefined;

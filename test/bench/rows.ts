@@ -2,7 +2,6 @@
 import { kernelVxlan, raw } from "./kernel.ts";
 import { nebula, wireguard } from "./routed.ts";
 import type { Row } from "./row.ts";
-import { acrossSegments } from "./segments.ts";
 import { ours } from "./sleeve.ts";
 import { tailscale } from "./tailscale.ts";
 
@@ -30,4 +29,4 @@ function sealed(name: string, called: string, cipher: string): Row {
   });
 }
 
-export const rows: readonly Row[] = [raw, kernelVxlan, ...our, ...acrossSegments, wireguard, tailscale, nebula];
+export const rows: readonly Row[] = [raw, kernelVxlan, ...our, wireguard, tailscale, nebula];

@@ -21,16 +21,12 @@ export interface OurRow {
   readonly path: "sleeve" | "fast";
   /** As `weave status connections` calls it; none: the mesh is not encrypted. */
   readonly cipher?: string;
-  /** In a routed mesh: the required carrier of the path `fast`. */
-  readonly carrier?: "vxlan";
-  /** Changes the underlay before the launch. */
-  readonly prepare?: (ground: Ground) => Promise<void>;
   /** The `weave` that launches the routers and attaches; this tree's by default. */
   readonly program?: string;
 }
 
 export function ours(row: OurRow): Row {
-  const { name, what, words, path, cipher, carrier, prepare, program = weave } = row;
+  const { name, what, words, path, cipher, program = weave } = row;
   return {
     name,
     what,
@@ -41,7 +37,6 @@ export function ours(row: OurRow): Row {
       return unknown === undefined ? undefined : `weave launch has no ${unknown}`;
     },
     async start(ground) {
-      await prepare?.(ground);
       const [one, two] = ground.places;
       const password = `${ground.folder}/password`;
       writeFileSync(password, "the password of the benchmark\n", { mode: 0o600 });
@@ -56,10 +51,6 @@ export function ours(row: OurRow): Row {
       const address = await attach(ground, 1, program);
       // A path is made when traffic comes.
       await run("ping", ["-c", "1", "-W", "1", address], { netns: one.container, acceptStatus: [0, 1] });
-      if (carrier !== undefined) {
-        for (const index of [0, 1])
-          await status(ground, index, ({ connections }) => connections.some((one) => one.carrier === carrier));
-      }
       const { router, datapath } = await established(ground, path, cipher);
       await launch(ground, 2, program, [...common, one.address]);
       return {

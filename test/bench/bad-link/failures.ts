@@ -1,6 +1,5 @@
-/** How soon hosts react to a dead link or host, and whether they keep a link that only loses packets. */
+/** How soon hosts react to a dead host, and whether they keep a link that only loses packets. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { run } from "../../../host/run.ts";
 import { clientOf } from "../../../weave-cli/lab/host-process.ts";
 import { labCut } from "../../../weave-cli/lab/link.ts";
 import { BenchLab } from "./bench-lab.ts";
@@ -21,27 +20,6 @@ export const withHeavyLoss: Situation = async ({ rounds, signal }) => {
   await sleep(rounds * 60_000, undefined, { signal });
   return [figureOf(`changes of path in ${rounds} min`, [(await lab.pathChanges()) - before])];
 };
-
-export const afterCut: Situation = (options) =>
-  inRounds(options, async () => ({
-    "pause of running traffic, s": await pauseByCut(options.signal, "running"),
-    "first contact, s": await pauseByCut(options.signal, "new"),
-  }));
-
-/** Seconds from the cut to the first answer by the relay. */
-async function pauseByCut(signal: AbortSignal, contact: "running" | "new"): Promise<number> {
-  await using lab = await BenchLab.up(signal, { hosts: 3 });
-  const ends = lab.containers();
-  await pings(ends, 3);
-  const running = contact === "running" ? pings(ends, 18) : undefined;
-  await sleep(3_000);
-  await labCut(lab.link());
-  if (running === undefined)
-    for (const netns of [ends.from, ends.to]) await run("ip", ["neighbour", "flush", "all"], { netns });
-  const cutAt = Date.now() / 1_000;
-  const answers = (await (running ?? pings(ends, 15))).matchAll(/^\[([\d.]+)\] \d+ bytes/gm);
-  return ([...answers].map(([, at]) => Number(at)).find((at) => at > cutAt) ?? Number.NaN) - cutAt;
-}
 
 export const withDeadHost: Situation = (options) =>
   inRounds(options, async () => ({

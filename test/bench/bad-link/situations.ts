@@ -1,8 +1,7 @@
 /** `--bad-link`: the situations by name. Each makes labs of its own, whose line (`weave-cli/lab/line.ts`) makes a link bad. */
-import { afterCut, withDeadHost, withHeavyLoss } from "./failures.ts";
+import { withDeadHost, withHeavyLoss } from "./failures.ts";
 import { besideFlood, overSlowLine, overTcpFallback, withLoss } from "./goodput.ts";
 import { idleTraffic } from "./idle-traffic.ts";
-import { withPortMapping } from "./port-mapping.ts";
 import { type Figure, type Situation, shown } from "./situation.ts";
 
 export const situations: readonly { readonly name: string; readonly what: string; readonly measure: Situation }[] = [
@@ -24,7 +23,6 @@ export const situations: readonly { readonly name: string; readonly what: string
     measure: overSlowLine({ rateBps: 2e6, delayUs: 10_000, queueUs: 3_000_000 }, 45),
   },
   { name: "heavy-loss", what: "pings over 15 % loss in each direction", measure: withHeavyLoss },
-  { name: "cut", what: "a fast link is cut, and a third host can relay", measure: afterCut },
   { name: "dead-host", what: "the time to notice a dead host", measure: withDeadHost },
   { name: "idle", what: "the traffic of idle hosts", measure: idleTraffic },
   {
@@ -32,7 +30,6 @@ export const situations: readonly { readonly name: string; readonly what: string
     what: "the TCP fallback over 20 Mbit/s and 100 ms round trip, between hosts that use Cubic",
     measure: overTcpFallback,
   },
-  { name: "homes", what: "two homes with port mapping, and no public host", measure: withPortMapping },
 ];
 
 /** A line for each figure: its median, and the readings if there are several. */
