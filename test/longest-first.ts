@@ -20,12 +20,12 @@ const long = [
   "test/lab/runtime-table-core",
   "test/lab/runtime-table-rest",
   "test/lab/compose-files",
-  "test/lab/members-kernel-path",
+  "test/lab/behind-nats",
+  "test/lab/ejection",
   "test/lab/tutorial",
-  "test/lab/first-hosts",
-  "test/lab/nat-mesh",
-  "test/lab/dialled",
-  "test/lab/failover",
+  "test/lab/joining",
+  "test/lab/bad-links",
+  "test/lab/fast-path",
 ];
 
 export class LongestFirst extends BaseSequencer {

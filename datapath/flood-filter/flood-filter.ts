@@ -182,7 +182,9 @@ export class FloodFilter {
   async #writeNow(): Promise<void> {
     if (this.#mode === "off" || !this.#isComplete || this.#isClosed) return;
     const revision = Math.floor((3 * performance.now()) / leaseMs);
-    if (revision !== this.#revision) await this.#readGuard();
+    // The last reading may have come before the guard was written, or just after another program had removed it.
+    const missesGuard = this.#ports.vxlan === undefined && (this.#fastPath?.peers.length ?? 0) > 0;
+    if (revision !== this.#revision || missesGuard) await this.#readGuard();
     this.#revision = revision;
     if (this.#isClosed) return;
     const known = this.#known();

@@ -1,24 +1,17 @@
 /**
- * Allocations through the API of several hosts at once, as fast as their routers answer, and a ledger of the holder of
+ * Allocations through the API of several hosts at once, and a ledger of the holder of
  * each address according to their answers. A call that gets no answer is repeated until it gets one, as a container
  * runtime does, so that routers may be killed under it. An answer that contradicts the ledger is a violation: two
  * holders of one address, an owner with another address than before, or one given again too soon.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { expect } from "vitest";
 import type { WeaveClient } from "../../api/client.ts";
 import type { WeaveError } from "../../base/error.ts";
+import type { MeshLab } from "./mesh-lab.ts";
+import { eventually } from "./steps.ts";
 
-export interface LoadOptions {
-  readonly clients: ReadonlyMap<string, WeaveClient>;
-  /** How many allocations each host has under way. */
-  readonly workers?: number;
-  /** Every so many allocations a worker gives its oldest address back; never when absent. */
-  readonly releaseEvery?: number;
-  /** How long a worker rests between two calls; not at all when absent. */
-  readonly pauseMs?: number;
-}
-
-export interface Holder {
+interface Holder {
   readonly host: string;
   readonly container: string;
 }
@@ -35,23 +28,14 @@ export class AllocationLoad {
   readonly answers = new Map<string, number>();
   readonly #held = new Map<string, Holder>();
   readonly #freedAt = new Map<string, number>();
-  readonly #options: LoadOptions;
+  readonly #clients: ReadonlyMap<string, WeaveClient>;
   readonly #workers: Promise<void>[] = [];
   #isEnding = false;
 
-  constructor(options: LoadOptions) {
-    this.#options = options;
-    for (const [host, client] of options.clients) {
-      this.answers.set(host, 0);
-      for (let worker = 1; worker <= (options.workers ?? 4); worker++) {
-        this.#workers.push(this.#work(host, client, `w${worker}`));
-      }
-    }
-  }
-
-  /** Holders by address, as of now. */
-  held(): ReadonlyMap<string, Holder> {
-    return new Map(this.#held);
+  /** `pauseMs`: the rest of each host between two allocations. Every third time it gives its oldest address back. */
+  constructor(clients: ReadonlyMap<string, WeaveClient>, pauseMs: number) {
+    this.#clients = clients;
+    for (const [host, client] of clients) this.#workers.push(this.#work(host, client, pauseMs));
   }
 
   /** Waits for the calls under way, and starts no others. */
@@ -62,8 +46,8 @@ export class AllocationLoad {
 
   /** Checks that a router still lists all its earlier allocations. Other calls may run meanwhile. */
   async check(host: string): Promise<void> {
-    const before = this.held();
-    const client = this.#options.clients.get(host) as WeaveClient;
+    const before = new Map(this.#held);
+    const client = this.#clients.get(host) as WeaveClient;
     const listed = new Map(
       (await answered(() => client.call("GET /v1/containers"))).map((one) => [one.id, one.addresses]),
     );
@@ -75,37 +59,10 @@ export class AllocationLoad {
     }
   }
 
-  /** Repeats some of a host's allocations: the answers must be the same. */
-  async repeat(host: string, count: number): Promise<void> {
-    const client = this.#options.clients.get(host) as WeaveClient;
-    const own = [...this.held()].filter(([, holder]) => holder.host === host);
-    for (const [address, holder] of own.slice(-count)) {
-      const again = await answered(() =>
-        client.call("PUT /v1/addresses/{container}/{interface}", {
-          container: holder.container,
-          interface: interfaceName,
-        }),
-      );
-      const seen = await answered(() =>
-        client.call("GET /v1/addresses/{container}/{interface}", {
-          container: holder.container,
-          interface: interfaceName,
-        }),
-      );
-      // Given back by its worker meanwhile, and so given anew.
-      if (this.#held.get(address) !== holder) continue;
-      for (const { addresses } of [again, seen]) {
-        if (addresses.map(withoutPrefix).join() !== address) {
-          this.violations.push(`${host} gave ${address} to ${holder.container}, and says ${addresses.join()} now`);
-        }
-      }
-    }
-  }
-
-  async #work(host: string, client: WeaveClient, worker: string): Promise<void> {
+  async #work(host: string, client: WeaveClient, pauseMs: number): Promise<void> {
     const own: { readonly address: string; readonly container: string }[] = [];
     for (let number = 1; !this.#isEnding; number++) {
-      const container = `${host}-${worker}-${number}`;
+      const container = `${host}-${number}`;
       try {
         const { addresses } = await answered(() =>
           client.call("PUT /v1/addresses/{container}/{interface}", { container, interface: interfaceName }),
@@ -114,8 +71,7 @@ export class AllocationLoad {
         if (addresses.length !== 1) this.violations.push(`${host} gave ${container} ${addresses.length} addresses`);
         this.#record(address, { host, container });
         own.push({ address, container });
-        const { releaseEvery = Number.POSITIVE_INFINITY } = this.#options;
-        const oldest = number % releaseEvery === 0 ? own.shift() : undefined;
+        const oldest = number % 3 === 0 ? own.shift() : undefined;
         if (oldest !== undefined) {
           this.#held.delete(oldest.address);
           await answered(() =>
@@ -130,7 +86,7 @@ export class AllocationLoad {
         this.violations.push(`${host} answered ${container} with ${(error as Error).message}`);
         return;
       }
-      await sleep(this.#options.pauseMs ?? 0);
+      await sleep(pauseMs);
     }
   }
 
@@ -158,6 +114,17 @@ export async function answered<Answer>(call: () => Promise<Answer>, timeoutMs = 
       await sleep(20);
     }
   }
+}
+
+/** Waits until the hosts show the same owners of the whole range, without a dispute. */
+export async function expectOneRing(lab: MeshLab, hosts: readonly string[]): Promise<void> {
+  const ringOf = async (host: string) => {
+    const { owners, disputed, meshId } = (await lab.client(host).call("GET /v1/status")).ipam;
+    expect(disputed).toEqual([]);
+    expect(owners.reduce((sum, { share }) => sum + share, 0)).toBeCloseTo(1, 9);
+    return [meshId, ...owners.map(({ id, addresses }) => `${id} ${addresses}`).toSorted()].join();
+  };
+  await eventually(async () => new Set(await Promise.all(hosts.map(ringOf))).size).toBe(1);
 }
 
 export function withoutPrefix(address: string): string {

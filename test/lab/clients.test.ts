@@ -1,140 +1,79 @@
-/**
- * Unmodified software in containers of 3 hosts, encrypted: iperf3, nginx with curl, and podman. Their data must arrive
- * intact; speed is measured elsewhere.
- */
-import { createCipheriv, createHash } from "node:crypto";
-import { chmod, mkdir, mkdtemp, open, rm, writeFile } from "node:fs/promises";
+/** Unmodified software in containers on different hosts: iperf3, nginx with curl, tcpdump and podman. Speed is measured elsewhere. */
+
+import { createHash, randomBytes } from "node:crypto";
+import { existsSync, mkdtempSync, readFileSync } from "node:fs";
+import { rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 import { busyboxImage, makeBusyboxImage, podmanClear, podmanSetUp } from "./podman-host.ts";
+import { eventually } from "./steps.ts";
 
-const lab = meshLab({ hosts: 3, ipv6: true });
-let folder = "";
+const lab = meshLab({ hosts: 2, ipv6: true });
+const folder = mkdtempSync(join(tmpdir(), "weave-clients-"));
+// A container's storage may still be busy for a moment, and a failure here would leave the lab behind.
+afterAll(() => rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 }));
 
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), "weave-clients-"));
-  await chmod(folder, 0o755);
+async function iperf3(...words: string[]) {
+  const server = lab.start("h2c1", "iperf3", "--server", "--one-off", "--forceflush");
+  await server.printed("listening");
+  const { end } = JSON.parse(await lab.ok("h1c1", "iperf3", `--client=${lab.address("h2c1")}`, "--json", ...words));
+  await server.stop();
+  return end as Record<"sum" | "sum_received", Record<"bytes" | "packets" | "lost_packets", number>>;
+}
+
+test("iperf3 sends TCP in four streams, and UDP at 10 Mbit/s", async () => {
+  // Data in flight when the sender finishes is not counted.
+  expect((await iperf3("--bytes=50000000", "--parallel=4", "--reverse")).sum_received.bytes).toBeGreaterThan(40e6);
+  const { sum } = await iperf3("--udp", "--bitrate=10M", "--length=1200", "--bytes=2500000");
+  expect(sum.packets).toBeGreaterThan(2_000);
+  // The receiver's socket buffers 150 ms of traffic. More is lost if the receiver does not run for longer.
+  expect(sum.lost_packets / sum.packets).toBeLessThan(0.2);
 });
 
-afterAll(async () => {
-  // A container's storage may still be busy for a moment, and a failure here would leave the lab behind.
-  await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
-});
-
-describe("iperf3", () => {
-  interface Report {
-    readonly error?: string;
-    readonly end: {
-      readonly sum_received: { readonly bytes: number };
-      readonly sum: { readonly packets: number; readonly lost_packets: number };
-    };
+test("nginx serves a file of 50 MB to curl, in both families", async () => {
+  const content = randomBytes(50e6);
+  await writeFile(join(folder, "file"), content);
+  const places = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
+    (one) => `${one}_temp_path ${folder}/${one};`,
+  );
+  await writeFile(
+    join(folder, "nginx.conf"),
+    `daemon off; user root; pid ${folder}/nginx.pid; events {}
+    http { access_log off; ${places.join(" ")} sendfile on; server { listen 80; listen [::]:80; root ${folder}; } }`,
+  );
+  const nginx = lab.start("h2c1", "nginx", "-c", join(folder, "nginx.conf"), "-e", "stderr");
+  await eventually(() => lab.ok("h2c1", "ss", "-Hltn")).toContain("[::]:80");
+  for (const address of [lab.address("h2c1"), `[${lab.ipv6("h2c1")}]`]) {
+    const fetched = await lab.ok("h1c1", "sh", "-c", `curl -gsS --noproxy '*' 'http://${address}/file' | sha256sum`);
+    expect(fetched).toContain(createHash("sha256").update(content).digest("hex"));
   }
-
-  test.each([
-    { from: "h1c1", to: "h2c1", words: ["--parallel=1"] },
-    { from: "h3c1", to: "h1c1", words: ["--parallel=4", "--reverse"] },
-  ])("TCP between $from and $to, $words", async ({ from, to, words }) => {
-    const bytes = 50_000_000;
-    const report = await measure(from, to, [`--bytes=${bytes}`, ...words]);
-    // Data in flight when the sender finishes is not counted.
-    expect(report.end.sum_received.bytes).toBeGreaterThan(bytes * 0.8);
-  });
-
-  test("UDP at 10 Mbit/s", async () => {
-    const report = await measure("h1c1", "h2c1", ["--udp", "--bitrate=10M", "--length=1200", "--bytes=2500000"]);
-    expect(report.end.sum.packets).toBeGreaterThan(2_000);
-    // The receiver's socket buffers 150 ms of traffic. More is lost if the receiver does not run for longer.
-    expect(report.end.sum.lost_packets / report.end.sum.packets).toBeLessThan(0.2);
-  });
-
-  async function measure(from: string, to: string, words: readonly string[]): Promise<Report> {
-    const server = lab.start(to, "iperf3", "--server", "--one-off", "--forceflush");
-    await server.printed("listening");
-    const { stdout } = await lab.exec(from, "iperf3", `--client=${lab.address(to)}`, "--json", ...words);
-    const report = JSON.parse(stdout) as Report;
-    expect(report.error).toBeUndefined();
-    await server.stop();
-    return report;
-  }
+  await nginx.stop();
 });
 
-describe("nginx", () => {
-  const fileBytes = 100_000_000;
-
-  test("serves a file of 100 MB to curl, whole", async () => {
-    const root = join(folder, "www");
-    await mkdir(root);
-    const hash = await writeKeyStream(join(root, "file"), fileBytes);
-    const configuration = join(folder, "nginx.conf");
-    await writeFile(configuration, nginxConfiguration(root));
-    const nginx = lab.start("h2c1", "nginx", "-c", configuration, "-e", join(folder, "nginx.log"));
-    // By either family, from within and across.
-    for (const url of [`http://127.0.0.1/file`, `http://[${lab.ipv6("h2c1")}]/file`]) {
-      const member = url.includes("127") ? "h2c1" : "h3c1";
-      await until(async () => (await lab.exec(member, "curl", "-gsSI", url)).stdout.includes("200 OK"), { what: url });
-    }
-    const fetchAndHash = 'curl -gsS "$1" | sha256sum';
-    const fetched = await lab.ok("h1c1", "sh", "-c", fetchAndHash, "sh", `http://${lab.address("h2c1")}/file`);
-    expect(fetched.slice(0, 64)).toBe(hash);
-    await nginx.stop("SIGTERM");
-    await rm(root, { recursive: true });
-  });
-
-  const nginxConfiguration = (root: string) => `
-    daemon off; user root; worker_processes 1; pid ${folder}/nginx.pid;
-    events {}
-    http {
-      access_log off; client_body_temp_path ${folder}/body; proxy_temp_path ${folder}/proxy;
-      fastcgi_temp_path ${folder}/fastcgi; uwsgi_temp_path ${folder}/uwsgi; scgi_temp_path ${folder}/scgi;
-      sendfile on; server { listen 80; listen [::]:80; root ${root}; }
-    }`;
-
-  /** No two blocks of it are alike, and it costs less than random bytes. Returns its SHA-256 in hex. */
-  async function writeKeyStream(path: string, bytes: number): Promise<string> {
-    const zeros = Buffer.alloc(1_000_000);
-    const stream = createCipheriv("aes-128-ctr", Buffer.alloc(16, 7), Buffer.alloc(16));
-    const hash = createHash("sha256");
-    await using file = await open(path, "w");
-    for (let written = 0; written < bytes; written += zeros.length) {
-      const block = stream.update(zeros);
-      hash.update(block);
-      await file.writeFile(block);
-    }
-    return hash.digest("hex");
-  }
+test("capture shows the packets of a stream as the container sends them", async () => {
+  const stream = lab.start("h1c1", "ping", "-i0.01", "-s1000", "-pabcd", lab.address("h2c1"));
+  const file = `${folder}/packets`;
+  const { id } = (await lab.json<readonly { readonly id: string }[]>("h1", "ps"))[0] as { readonly id: string };
+  const capture = lab.start("h1", "weave", "capture", id, "icmp", "--write", file);
+  const payload = Buffer.from("abcd".repeat(20), "hex");
+  await until(async () => existsSync(file) && readFileSync(file).includes(payload), { what: "the captured packets" });
+  await capture.stop("SIGINT");
+  expect((await lab.exec("h1", "weave", "capture", "unknown")).status).toBe(4);
+  await stream.stop();
 });
 
-describe("podman", () => {
-  const hosts = ["h1", "h2"] as const;
-  const podman = (host: string, ...words: string[]) => lab.ok(host, "podman", ...words);
-  const inside = (host: string, ...words: string[]) => podman(host, "exec", `on-${host}`, ...words);
-
-  afterAll(async () => {
-    for (const host of hosts) await podmanClear(lab, host);
-  });
-
-  test("containers without a network, on two hosts, are joined by weave attach", async () => {
-    await makeBusyboxImage(folder);
-    const join = async (host: string) => {
-      await podmanSetUp(lab, host, folder);
-      await podman(host, "run", "--detach", "--network=none", "--cap-add=NET_RAW", `--name=on-${host}`, busyboxImage);
-      await lab.ok(host, "weave", "attach", `on-${host}`);
-      return /inet ([\d.]+)/.exec(await inside(host, "ip", "-o", "-4", "addr", "show", "dev", "ethwe"))?.[1] ?? "";
-    };
-    const addresses = [await join("h1"), await join("h2")] as const;
-    expect(new Set([...addresses, ...lab.containers().map((one) => one.addresses[0])]).size).toBe(5);
-
-    expect(await inside("h1", "ping", "-c3", "-W5", addresses[1])).toContain(" 0% packet loss");
-    expect(await inside("h2", "ping", "-c3", "-W5", addresses[0])).toContain(" 0% packet loss");
-    await inside("h2", "sh", "-c", "echo hello from h2 >/tmp/page; httpd -h /tmp");
-    expect(await inside("h1", "wget", "-q", "-O-", `http://${addresses[1]}/page`)).toBe("hello from h2\n");
-    // The lab's own containers see it as one of theirs.
-    expect(await lab.ok("h3c1", "curl", "-sS", `http://${addresses[1]}/page`)).toBe("hello from h2\n");
-    expect(await lab.ok("h1", "weave", "ps")).toContain(addresses[0]);
-
-    await lab.ok("h1", "weave", "detach", "on-h1");
-    expect(await inside("h1", "ip", "-o", "link")).not.toContain("ethwe");
-  });
+test("weave attach joins a container of podman that has no network", async () => {
+  const podman = (...words: string[]) => lab.ok("h1", "podman", ...words);
+  onTestFinished(() => podmanClear(lab, "h1"));
+  await makeBusyboxImage(folder);
+  await podmanSetUp(lab, "h1", folder);
+  await podman("run", "--detach", "--network=none", "--name=web", busyboxImage);
+  const address = (await lab.ok("h1", "weave", "attach", "web")).trim();
+  await podman("exec", "web", "sh", "-c", "echo hello >/tmp/page; httpd -h /tmp");
+  expect(await lab.ok("h2c1", "curl", "-sS", "--noproxy", "*", `http://${address}/page`)).toBe("hello\n");
+  expect(await lab.ok("h1", "weave", "ps")).toContain(address);
+  await lab.ok("h1", "weave", "detach", "web");
+  expect(await podman("exec", "web", "ip", "-o", "link")).not.toContain("ethwe");
 });

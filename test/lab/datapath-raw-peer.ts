@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import nacl from "tweetnacl";
-import { type SessionPair, sleevePort, until } from "./datapath-testbed.ts";
+import { type Host, keyOf, type SessionPair, sessionEntry, sleevePort, until } from "./datapath-testbed.ts";
 
 export const typeData = 1;
 export const typeHeartbeat = 2;
@@ -35,8 +35,9 @@ export class SocketIn {
     });
   }
 
-  ready(): Promise<boolean> {
-    return until("a socket in a namespace", () => this.#ready);
+  async ready(): Promise<this> {
+    await until("a socket in a namespace", () => this.#ready);
+    return this;
   }
 
   send(host: string, port: number, bytes: Uint8Array): void {
@@ -69,7 +70,7 @@ export function header(type: number, index: number, counter: number): Buffer {
 const nonceOf = (head: Uint8Array) => Buffer.concat([head, Buffer.alloc(8)]);
 
 /** secretbox puts its tag first, the sleeve last. */
-export function sealed(head: Uint8Array, content: Uint8Array, keyHex: string): Buffer {
+function sealed(head: Uint8Array, content: Uint8Array, keyHex: string): Buffer {
   const box = nacl.secretbox(content, nonceOf(head), Buffer.from(keyHex, "hex"));
   return Buffer.concat([head, box.subarray(16), box.subarray(0, 16)]);
 }
@@ -162,4 +163,20 @@ export class StrangePeer {
       return content ? [{ type: bytes[1] as number, content }] : [];
     });
   }
+}
+
+/** Gives `host` a peer with this short id and session, which is a socket at port 7000 of `at`. */
+export async function addStrangePeer(host: Host, at: Host, id: number, pair: SessionPair): Promise<StrangePeer> {
+  const socket = await new SocketIn(at.namespace, 7000).ready();
+  const entry = {
+    shortId: id,
+    key: keyOf(id),
+    name: "strange",
+    endpoint: { host: at.underlay, port: 7000 },
+    hops: [id],
+  };
+  host.send({ kind: "peers", set: [entry], remove: [] });
+  host.send({ kind: "sessions", set: [sessionEntry(pair, 0, id)], remove: [] });
+  await host.counters();
+  return new StrangePeer(socket, pair, host.underlay);
 }

@@ -1,30 +1,31 @@
 /**
- * The testbed of the datapath's tests: hosts as network namespaces on one switch, each with a bridge, a datapath process
- * and one container behind a veth; and the tables that a router would push, pushed by the test. Names begin with
- * `wt-datapath-`; `close` removes everything whatever happened.
+ * Datapath processes without routers, for what no router would do or let a test time: hosts as network namespaces on one switch, each
+ * with a bridge, a datapath process and one container. The test pushes the tables.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { randomBytes, randomInt } from "node:crypto";
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createHash, randomBytes, randomInt } from "node:crypto";
+import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, expect } from "vitest";
 import { ensureProcess, ProcessClient } from "../../datapath/process-client.ts";
 import type { FromProcess, PeerCounters, SessionEntry, ToProcess } from "../../datapath/process-messages.ts";
 import type { DataSuite } from "../../datapath/suite.ts";
 import { bridgeOf, tapOf } from "../../host/network-devices.ts";
 import { fileSender, hashReceiver } from "./transfer.ts";
 
-const prefix = "wt-datapath-";
+const prefix = `wt-datapath-${process.pid}-`;
 const root = new URL("../../", import.meta.url).pathname;
 /** The program of `make sanitized` dies at its first fault. */
 const program = `${root}build${process.env["WEAVE_TEST_SANITIZED"] === "1" ? "/sanitized" : ""}/weave-datapath`;
 export const sleevePort = 6783;
+/** Of the containers. */
+const mtu = 1_390;
 
 export function sh(script: string): string {
   return execFileSync("/bin/sh", ["-ec", script], { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 }
-
-export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 type Maybe<T> = T | undefined | false;
 
@@ -63,8 +64,8 @@ export class Host {
 
   constructor(name: string, number: number, folder: string) {
     this.number = number;
-    this.namespace = `${prefix}${name}-h${number}`;
-    this.container = `${prefix}${name}-c${number}`;
+    this.namespace = `${name}h${number}`;
+    this.container = `${name}c${number}`;
     this.socket = join(folder, `h${number}.sock`);
     this.underlay = `10.99.0.${number}`;
     this.overlay = `10.32.0.${number}`;
@@ -88,9 +89,9 @@ export class Host {
     this.#writeStarter(`${root}build/testing/weave-datapath-openssl`);
   }
 
-  async start(underlayMtu = 1500): Promise<void> {
+  async start(): Promise<void> {
     const { socket } = this;
-    const options = { socket, tap: "weave-tap", port: sleevePort, underlayMtu, logFile: this.#log };
+    const options = { socket, tap: "weave-tap", port: sleevePort, underlayMtu: 1_500, logFile: this.#log };
     await ensureProcess({ ...options, program: this.#starter });
     await this.connect();
   }
@@ -108,7 +109,7 @@ export class Host {
   }
 
   /** The bridge with the TAP in it, and one container. */
-  addContainer(mtu: number): void {
+  addContainer(): void {
     const { namespace, container, number } = this;
     sh(`
       ip netns add ${container}
@@ -132,13 +133,13 @@ export class Host {
       ip netns add ${container}
       ip -n ${namespace} link add ${bridge} type bridge mcast_snooping 0
       ip -n ${namespace} link set ${bridge} addrgenmode none up
-      ip link add eth0 netns ${container} address ${mac} mtu 1390 type veth peer name port${network} netns ${namespace}
-      ip -n ${namespace} link set port${network} mtu 1390 addrgenmode none master ${bridge} up
+      ip link add eth0 netns ${container} address ${mac} mtu ${mtu} type veth peer name port${network} netns ${namespace}
+      ip -n ${namespace} link set port${network} mtu ${mtu} addrgenmode none master ${bridge} up
       ip -n ${container} addr add ${this.overlay}/24 dev eth0
       ip -n ${container} addr add fe80::${number}/64 dev eth0 nodad
       ip -n ${container} link set eth0 up`);
     await this.handOver(network);
-    sh(`ip -n ${namespace} link set ${tap} mtu 1390 addrgenmode none master ${bridge} up`);
+    sh(`ip -n ${namespace} link set ${tap} mtu ${mtu} addrgenmode none master ${bridge} up`);
     return container;
   }
 
@@ -162,6 +163,11 @@ export class Host {
   /** Runs a program in the container; its output. */
   inContainer(command: string): string {
     return sh(`nsenter --net=/run/netns/${this.container} ${command}`);
+  }
+
+  /** Whether all of three pings from the container are answered. `target` may begin with flags. */
+  pings(target: string): boolean {
+    return this.inContainer(`ping -c 3 -i 0.05 -W 1 ${target} || true`).includes(" 0% packet loss");
   }
 
   spawnInContainer(...command: readonly string[]): ChildProcess {
@@ -198,83 +204,50 @@ export class Host {
       return (counters[name] ?? 0) > value && counters;
     });
   }
-
-  log(): string {
-    return readFileSync(this.#log, "utf8");
-  }
 }
 
-export class Testbed {
-  readonly hosts: readonly Host[];
-  readonly folder: string;
-  readonly #name: string;
+let testbedsMade = 0;
 
-  constructor(name: string, hosts: number) {
-    this.#name = name;
-    this.folder = mkdtempSync(join(tmpdir(), "wt-datapath-"));
-    this.hosts = Array.from({ length: hosts }, (_, i) => new Host(name, i + 1, this.folder));
-  }
+/** To be called in a `describe`: up before its tests, and removed after them whatever happened. */
+export function testbed(count: number) {
+  const name = `${prefix}${++testbedsMade}-`;
+  const folder = mkdtempSync(join(tmpdir(), name));
+  const hosts = Array.from({ length: count }, (_, at) => new Host(name, at + 1, folder));
+  const sw = `${name}sw`;
 
-  /** Switch, hosts, processes, bridges, containers. */
-  async open(options: { readonly mtu?: number; readonly underlayMtu?: number } = {}) {
-    this.#removeNamespaces();
-    const sw = `${prefix}${this.#name}-sw`;
+  beforeAll(async () => {
     sh(`ip netns add ${sw}; ip -n ${sw} link add br0 type bridge; ip -n ${sw} link set br0 up`);
-    for (const host of this.hosts) {
+    for (const host of hosts) {
       const { namespace, number, underlay } = host;
       sh(`
         ip netns add ${namespace}
         ip link add e0 netns ${namespace} type veth peer name p${number} netns ${sw}
-        ip -n ${sw} link set p${number} master br0 up
+        ip -n ${sw} link set p${number} mtu 9000 master br0 up
         ip -n ${namespace} addr add ${underlay}/24 dev e0
-        ip -n ${namespace} addr add fd99::${number}/64 dev e0 nodad
         ip -n ${namespace} link set e0 up
         ip -n ${namespace} link set lo up`);
-      await host.start(options.underlayMtu);
-      host.addContainer(options.mtu ?? 1390);
+      await host.start();
+      host.addContainer();
+      // The process has sent its state afterwards, with its pid.
+      await host.counters();
     }
-  }
-
-  host(number: number): Host {
-    return this.hosts[number - 1] as Host;
-  }
+  });
+  afterAll(() => {
+    for (const host of hosts) host.client?.close();
+    for (const namespace of readdirSync("/run/netns").filter((one) => one.startsWith(name)))
+      sh(`ip netns pids ${namespace} | xargs -r kill -9 || true; ip netns del ${namespace}`);
+    rmSync(folder, { recursive: true, force: true });
+  });
 
   /** Cuts or heals the underlay between two hosts. */
-  link(a: number, b: number, up: boolean): void {
-    const sw = `${prefix}${this.#name}-sw`;
-    const rule = (from: number, to: number) => `iifname p${from} oifname p${to} drop`;
-    sh(
-      up
-        ? `nsenter --net=/run/netns/${sw} nft delete table bridge cut${a}${b}`
-        : `nsenter --net=/run/netns/${sw} nft 'table bridge cut${a}${b} { chain forward { type filter hook forward priority 0; ${rule(a, b)}; ${rule(b, a)}; }; }'`,
-    );
+  function link(a: number, b: number, up: boolean): void {
+    const rules = `iifname p${a} oifname p${b} drop; iifname p${b} oifname p${a} drop`;
+    const table = `table bridge cut${a}${b}`;
+    const command = up ? `delete ${table}` : `${table} { chain c { type filter hook forward priority 0; ${rules}; }; }`;
+    sh(`nsenter --net=/run/netns/${sw} nft '${command}'`);
   }
-
-  close(): void {
-    for (const host of this.hosts) host.client?.send({ kind: "stop" });
-    for (const host of this.hosts) host.client?.close();
-    this.#removeNamespaces();
-    rmSync(this.folder, { recursive: true, force: true });
-  }
-
-  #removeNamespaces(): void {
-    let names: string[] = [];
-    try {
-      names = readdirSync("/run/netns").filter((name) => name.startsWith(`${prefix}${this.#name}-`));
-    } catch {
-      return;
-    }
-    for (const name of names) {
-      for (const pid of sh(`ip netns pids ${name}`).split(/\s+/).filter(Boolean)) {
-        try {
-          process.kill(Number(pid), "SIGKILL");
-        } catch {
-          // It ended by itself.
-        }
-      }
-      sh(`ip netns del ${name}`);
-    }
-  }
+  const [h1, h2, h3] = hosts as [Host, Host, Host];
+  return { hosts, h1, h2, h3, link };
 }
 
 export function sessionPair(suite: DataSuite): SessionPair {
@@ -308,40 +281,37 @@ export function joinSession(a: Host, b: Host, suite: DataSuite): SessionPair {
 export const keyOf = (host: number): string => host.toString(16).padStart(64, "0");
 
 /** Adds a peer to `host`'s table; `hops` by host number, the peer itself by default. */
-export function setPeer(
-  host: Host,
-  peer: Host,
-  hops: readonly number[] = [peer.number],
-  reachable = true,
-  address = peer.underlay,
-): void {
-  const endpoint = reachable ? { host: address, port: sleevePort } : undefined;
-  const entry = {
-    shortId: peer.number,
-    name: `02:00:00:00:01:0${peer.number}`,
-    key: keyOf(peer.number),
-    endpoint,
-    hops,
-  };
-  host.send({ kind: "peers", set: [entry], remove: [] });
+export function setPeer(host: Host, peer: Host, hops: readonly number[] = [peer.number], reachable = true): void {
+  const { number, underlay } = peer;
+  const endpoint = reachable ? { host: underlay, port: sleevePort } : undefined;
+  host.send({
+    kind: "peers",
+    set: [{ shortId: number, name: `h${number}`, key: keyOf(number), endpoint, hops }],
+    remove: [],
+  });
 }
 
 export function setFlood(host: Host, source: number, hops: readonly number[]): void {
   host.send({ kind: "floods", set: [{ source, hops }], remove: [] });
 }
 
-/** Sends `file` from a container to an address of the other by TCP; the receiver's SHA-256 in hex. */
-export async function transfer(from: Host, to: Host, file: string, address = to.overlay): Promise<string> {
-  const receiver = to.spawnInContainer(process.execPath, "-e", hashReceiver);
-  let output = "";
-  receiver.stdout?.on("data", (chunk: Buffer) => {
-    output += chunk.toString();
-  });
-  await until("the receiver", () => output.includes("ready"));
-  const sender = from.spawnInContainer(process.execPath, "-e", fileSender(file, address));
-  const hash = await until("the transfer", () => /[0-9a-f]{64}/.exec(output)?.[0], 60_000);
+/** Sends random bytes from one container to another by TCP, and compares the hashes. */
+export async function expectTransfer(from: Host, to: Host, megabytes: number): Promise<void> {
+  const [file, bytes] = [`${from.socket}.bulk`, randomBytes(megabytes << 20)];
+  writeFileSync(file, bytes);
+  const received = outputOf(to.spawnInContainer(process.execPath, "-e", hashReceiver));
+  await until("the receiver", () => received().includes("ready"));
+  const sender = from.spawnInContainer(process.execPath, "-e", fileSender(file, to.overlay));
+  const hash = await until("the transfer", () => /[0-9a-f]{64}/.exec(received())?.[0], 120_000);
   sender.kill();
-  return hash;
+  expect(hash).toBe(createHash("sha256").update(bytes).digest("hex"));
+}
+
+/** Returns a function that gives the child's output so far. */
+export function outputOf(child: ChildProcess): () => string {
+  let output = "";
+  child.stdout?.on("data", (chunk: Buffer) => (output += chunk.toString()));
+  return () => output;
 }
 
 /** Configuration, peers, sessions and floods of a full mesh. */

@@ -1,114 +1,78 @@
-/** Two hosts, their datapath processes and a container on each: real packets over tables pushed by the test. */
-import { createHash, randomBytes } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+/** Datapath processes with tables that the test pushes: each suite and library, kernels that lack a feature, networks, and late tables. */
+
+import { randomBytes } from "node:crypto";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { release } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { FromProcess } from "../../datapath/process-messages.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { beforeAll, describe, expect, test } from "vitest";
 import type { DataSuite } from "../../datapath/suite.ts";
+import { hasBoringSsl } from "../../datapath/testing/aead.ts";
+import { tapOf } from "../../host/network-devices.ts";
+import { addStrangePeer, directPieces, header, SocketIn, typeData, udpFrame } from "./datapath-raw-peer.ts";
 import {
+  expectTransfer,
   type Host,
   joinAll,
   joinSession,
+  outputOf,
   sessionEntry,
   sessionPair,
   setFlood,
   setPeer,
   sh,
-  sleep,
-  Testbed,
-  transfer,
+  sleevePort,
+  testbed,
   until,
 } from "./datapath-testbed.ts";
+import { eventually } from "./steps.ts";
 
 /** Pings while `meanwhile` runs; the summary line. */
 async function pingWhile(from: Host, to: Host, count: number, meanwhile: () => Promise<void>): Promise<string> {
-  const ping = from.spawnInContainer("ping", "-i", "0.01", "-c", String(count), "-W", "2", to.overlay);
-  let output = "";
-  ping.stdout?.on("data", (chunk: Buffer) => {
-    output += chunk.toString();
-  });
+  const output = outputOf(from.spawnInContainer("ping", "-i", "0.01", "-c", String(count), "-W", "2", to.overlay));
   await meanwhile();
-  return until("ping's summary", () => /.*packet loss.*/.exec(output)?.[0], 20_000);
+  return until("ping's summary", () => /.*packet loss.*/.exec(output())?.[0]);
 }
 
-const pathEvent = (messages: readonly FromProcess[], peer: number, alive: boolean) =>
-  messages.some((message) => message.kind === "path" && message.peer === peer && message.alive === alive);
+describe.each<DataSuite>(["none", "nacl", "aes-256-gcm", "chacha20-poly1305"])("suite %s", (suite) => {
+  const { hosts, h1, h2 } = testbed(2);
+  // Packages encrypt with BoringSSL, and clones without it with OpenSSL.
+  const hasTwoLibraries = hasBoringSsl && suite.includes("-");
+  if (hasTwoLibraries) h2.useOpenSsl();
+  beforeAll(() => joinAll(hosts, suite));
 
-describe.each<DataSuite>(["none", "nacl", "aes-256-gcm"])("the datapath between two hosts, suite %s", (suite) => {
-  const testbed = new Testbed(suite.slice(0, 4), 2);
-  const h1 = testbed.host(1);
-  const h2 = testbed.host(2);
-
-  beforeAll(async () => {
-    await testbed.open();
-    joinAll(testbed.hosts, suite);
-  });
-  afterAll(() => testbed.close());
-
-  it("carries pings of every size over IPv4 and IPv6", () => {
-    expect(h1.inContainer(`ping -c 5 -i 0.05 -W 1 ${h2.overlay}`)).toContain(" 0% packet loss");
-    expect(h1.inContainer(`ping -c 3 -i 0.05 -W 1 -s 1362 -M do ${h2.overlay}`)).toContain(" 0% packet loss");
-    expect(h1.inContainer(`ping -c 3 -i 0.05 -W 1 -s 20000 ${h2.overlay}`)).toContain(" 0% packet loss");
-    expect(h2.inContainer("ping -c 3 -i 0.05 -W 1 fd00::1")).toContain(" 0% packet loss");
+  test("carries pings of every size over IPv4 and IPv6", async () => {
+    for (const target of [h2.overlay, `-s 1362 -M do ${h2.overlay}`, `-s 20000 ${h2.overlay}`, "fd00::2"])
+      await until(target, () => h1.pings(target));
+    const states = hosts.map(({ messages }) => messages.find(({ kind }) => kind === "state"));
+    if (hasTwoLibraries) expect(states).toMatchObject([{ cryptoLibrary: "BoringSSL" }, { cryptoLibrary: "OpenSSL" }]);
   });
 
-  it("carries a TCP stream both ways unchanged, with the containers' offloads and without", async () => {
-    const bytes = randomBytes(32 << 20);
-    const file = join(testbed.folder, "bulk");
-    writeFileSync(file, bytes);
-    const hash = createHash("sha256").update(bytes).digest("hex");
-    expect(await transfer(h1, h2, file)).toBe(hash);
-    h2.inContainer("ethtool -K eth0 tso off gso off gro off tx off rx off");
-    expect(await transfer(h2, h1, file)).toBe(hash);
-    h2.inContainer("ethtool -K eth0 tso on gso on gro on tx on rx on");
+  test("carries a TCP stream both ways unchanged, with the containers' offloads and without", async () => {
+    await expectTransfer(h1, h2, 32);
     // One super-frame, not its many segments, crossed the TAP.
     const { framesFromTap = 0, bytesFromTap = 0 } = await h1.counters();
     expect(bytesFromTap / framesFromTap).toBeGreaterThan(4_000);
+    h2.inContainer("ethtool -K eth0 tso off gso off gro off tx off rx off");
+    await expectTransfer(h2, h1, 8);
+    for (const host of hosts)
+      expect(await host.counters()).toMatchObject({ dropBadTag: 0, dropMalformed: 0, dropOffload: 0 });
   });
 
-  it("shows nothing of a sealed frame on the underlay", async () => {
-    const marker = randomBytes(32).toString("hex");
-    const capture = join(testbed.folder, "capture");
-    const tcpdump = `nsenter --net=/run/netns/${h1.namespace} tcpdump -i e0 --immediate-mode -U -w ${capture} udp port 6783`;
-    const watching = sh(`touch ${capture}.log; ${tcpdump} >${capture}.log 2>&1 & echo $!`).trim();
-    await until("tcpdump to listen", () => sh(`cat ${capture}.log`).includes("listening on"));
-    h1.inContainer(`ping -c 4 -i 0.1 -p ${marker.slice(0, 32)} -s 200 ${h2.overlay}`);
-    await sleep(500);
-    sh(`kill ${watching} 2>/dev/null || true`);
-    const seen = sh(`tcpdump -r ${capture} -x 2>/dev/null | cut -d: -f2 | tr -d ' \\n'`);
-    expect(seen.length).toBeGreaterThan(1_000);
-    const mac = "020000000001";
-    if (suite === "none") expect(seen).toContain(marker.slice(0, 32));
-    else for (const secret of [marker.slice(0, 16), mac]) expect(seen).not.toContain(secret);
+  test.runIf(suite !== "none")("drops a forged record and continues", async () => {
+    for (const [host, other] of [
+      [h1, h2],
+      [h2, h1],
+    ] as const) {
+      const state = host.messages.findLast((message) => message.kind === "state");
+      const stranger = await new SocketIn(other.namespace, 7000).ready();
+      const head = header(typeData, state?.sessions[0]?.localIndex ?? 0, 1 << 30);
+      stranger.send(host.underlay, sleevePort, Buffer.concat([head, randomBytes(1_000)]));
+      expect((await host.countersAbove("dropBadTag"))["dropBadTag"]).toBe(1);
+    }
+    await until("pings", () => h1.pings(h2.overlay));
   });
 
-  it("loses no packet while the router leaves, and tells the next one what it has", async () => {
-    const summary = await pingWhile(h1, h2, 150, async () => {
-      await sleep(300);
-      h1.client?.close();
-      await sleep(700);
-      h1.messages.length = 0;
-      await h1.connect();
-    });
-    expect(summary).toContain(" 0% packet loss");
-    const state = await until("the state", () => h1.messages.find((message) => message.kind === "state"));
-    expect(state).toMatchObject({ protocol: 5, shortId: 1, tap: "weave-tap", port: 6783 });
-    if (state.kind !== "state") throw new Error("unreachable");
-    expect(state.sessions).toMatchObject([{ peer: 2, sending: true }]);
-    expect(state.peers).toEqual([
-      {
-        shortId: 2,
-        name: "02:00:00:00:01:02",
-        key: "2".padStart(64, "0"),
-        endpoint: { host: "10.99.0.2", port: 6783 },
-        hops: [2],
-      },
-    ]);
-    expect(state.floods).toEqual([{ source: 1, hops: [2] }]);
-  });
-
-  it("changes to new keys without losing a packet, and tells who confirmed them", async () => {
+  test("changes to new keys without losing a packet, and tells who confirmed them", async () => {
     const next = sessionPair(suite);
     const old = h2.messages.length;
     const summary = await pingWhile(h1, h2, 150, async () => {
@@ -126,56 +90,26 @@ describe.each<DataSuite>(["none", "nacl", "aes-256-gcm"])("the datapath between 
     });
     expect(summary).toContain(" 0% packet loss");
   });
-
-  it("notices a dead path in 2 s and a living one at once, without the router's help", async () => {
-    await until("the path to live", () => pathEvent(h2.messages, 1, true));
-    h2.messages.length = 0;
-    testbed.link(1, 2, false);
-    const cut = performance.now();
-    await until("the death of the path", () => pathEvent(h2.messages, 1, false));
-    expect(performance.now() - cut).toBeGreaterThan(1_000);
-    expect(performance.now() - cut).toBeLessThan(2_500);
-    testbed.link(1, 2, true);
-    const healed = performance.now();
-    await until("the path to live", () => pathEvent(h2.messages, 1, true));
-    expect(performance.now() - healed).toBeLessThan(2_500);
-    await until("pings", () =>
-      h1.inContainer(`ping -c 2 -i 0.05 -W 1 ${h2.overlay} || true`).includes(" 0% packet loss"),
-    );
-    const { peers } = await h1.counters();
-    expect(peers[0]).toMatchObject({ peer: 2, hop: 2 });
-    expect(peers[0]?.rttMicros).toBeGreaterThan(0);
-    expect(peers[0]?.heardMs).toBeGreaterThanOrEqual(0);
-  });
 });
 
-describe("the datapath between two hosts, at the edges", () => {
-  const testbed = new Testbed("edge", 2);
-  const h1 = testbed.host(1);
-  const h2 = testbed.host(2);
+describe("at the edges", () => {
+  const { hosts, h1, h2 } = testbed(2);
+  // As on a kernel without UDP segmentation offload.
+  for (const host of hosts) host.refuseUso();
 
-  // As on a kernel without UDP segmentation offload, on an underlay narrower than the process was told.
-  beforeAll(() => {
-    for (const host of testbed.hosts) host.refuseUso();
-    return testbed.open();
-  });
-  afterAll(() => testbed.close());
-
-  it("does without UDP segmentation offload", () => {
+  test("does without UDP segmentation offload", () => {
     expect(h1.inHost("ethtool -k weave-tap")).toMatch(/^tx-udp-segmentation: off/m);
   });
 
   const grantsSlices = release().localeCompare("6.12", "en", { numeric: true }) >= 0 && existsSync("/proc/self/sched");
-  it.runIf(grantsSlices)("gives the packet thread time slices of 0.1 ms", async () => {
-    // The thread has its name once it answers.
-    await h1.counters();
+  test.runIf(grantsSlices)("gives the packet thread time slices of 0.1 ms", async () => {
     const tasks = `/proc/${h1.pid()}/task`;
     const threads = readdirSync(tasks).map((task) => readFileSync(`${tasks}/${task}/sched`, "utf8"));
     expect(threads.find((text) => text.startsWith("weave-packets"))).toMatch(/^se\.slice +: +100000$/m);
   });
 
-  it("keeps the first frames while a session is made", async () => {
-    for (const host of testbed.hosts) {
+  test("keeps the first frames while a session is made", async () => {
+    for (const host of hosts) {
       const peer = host === h1 ? h2 : h1;
       host.send({ kind: "configure", shortId: host.number, requireSealed: true });
       setPeer(host, peer);
@@ -189,21 +123,187 @@ describe("the datapath between two hosts, at the edges", () => {
     expect(summary).toContain(" 0% packet loss");
   });
 
-  it("carries TCP and large datagrams over a narrower underlay than it was told", async () => {
-    for (const host of testbed.hosts) sh(`ip -n ${host.namespace} link set e0 mtu 1300`);
-    const bytes = randomBytes(4 << 20);
-    const file = join(testbed.folder, "bulk");
-    writeFileSync(file, bytes);
-    expect(await transfer(h1, h2, file)).toBe(createHash("sha256").update(bytes).digest("hex"));
-    expect(h1.inContainer(`ping -c 3 -i 0.05 -W 1 -s 8000 ${h2.overlay}`)).toContain(" 0% packet loss");
-    for (const host of testbed.hosts) sh(`ip -n ${host.namespace} link set e0 mtu 1500`);
+  test("carries TCP and large datagrams over a narrower underlay than it was told", async () => {
+    for (const host of hosts) sh(`ip -n ${host.namespace} link set e0 mtu 1300`);
+    await expectTransfer(h1, h2, 4);
+    await until("a large ping", () => h1.pings(`-s 8000 ${h2.overlay}`));
+    for (const host of hosts) sh(`ip -n ${host.namespace} link set e0 mtu 1500`);
   });
 
-  it("ends a session at its hard limit", async () => {
+  test("ends a session at its hard limit", async () => {
     const { sessionsExpired = 0 } = await h2.counters();
     const brief = sessionPair("nacl");
     const entry = { ...sessionEntry(brief, 1, 1, false), lifetimeMs: 300 };
     h2.send({ kind: "sessions", set: [entry], remove: [] });
     expect((await h2.countersAbove("sessionsExpired", sessionsExpired))["sessionsExpired"]).toBe(sessionsExpired + 1);
+  });
+
+  test("a frame that the peer's overlay is too narrow for is answered by ICMP, of either family", async () => {
+    const pair = sessionPair("nacl");
+    h1.send({ kind: "sessions", set: [{ ...sessionEntry(pair, 0, 2), peerMtu: 1_300 }], remove: [] });
+    h2.send({ kind: "sessions", set: [sessionEntry(pair, 1, 1)], remove: [] });
+    await Promise.all([h1.counters(), h2.counters()]);
+    const ping = (size: number, to: string) =>
+      h1.inContainer(`sh -c 'ping -M do -c 2 -i 0.1 -W 1 -s ${size} ${to} 2>&1 || true'`);
+    expect(ping(1_272, h2.overlay)).toContain(" 0% packet loss");
+    expect(ping(1_273, h2.overlay)).toMatch(/mtu ?[=:] ?1300/);
+    expect(ping(1_252, "fd00::2")).toContain(" 0% packet loss");
+    expect(ping(1_253, "fd00::2")).toMatch(/mtu ?[=:] ?1300/);
+    const { dropTooBig, tooBigAnswered } = await h1.counters();
+    // Leftovers of an earlier connection may have been counted first.
+    expect(dropTooBig).toBeGreaterThanOrEqual(1);
+    expect(tooBigAnswered).toBe(dropTooBig);
+    // TCP continues with the MTU that the kernel learned from the answers.
+    await expectTransfer(h1, h2, 1);
+  });
+});
+
+describe("the size of datagrams", () => {
+  const { hosts, h1, h2 } = testbed(2);
+  const pathMtus = async () =>
+    (await Promise.all(hosts.map((host) => host.counters()))).map(({ peers }) => peers[0]?.mtu);
+  /** Such a frame fills a datagram of 1,500 bytes, and does not end with a whole block. */
+  const mtu = 1_390;
+
+  test("with AES-GCM is whole blocks, unless that would split a frame of the peer's MTU", async () => {
+    const pair = sessionPair("aes-256-gcm");
+    // h2 does not know the MTU, so it always prefers whole blocks.
+    const ends = [
+      [h1, h2, { ...sessionEntry(pair, 0, 2), peerMtu: mtu }],
+      [h2, h1, sessionEntry(pair, 1, 1)],
+    ] as const;
+    for (const [host, other, session] of ends) {
+      host.send({ kind: "configure", shortId: host.number, requireSealed: true });
+      setPeer(host, other);
+      setFlood(host, host.number, [other.number]);
+      host.send({ kind: "sessions", set: [session], remove: [] });
+    }
+    const ping = (count: number) => h1.inContainer(`ping -q -f -c ${count} -w 60 -s ${mtu - 28} -M do ${h2.overlay}`);
+    const counters = () => Promise.all([h1.counters(), h2.counters()]);
+    ping(1);
+    await eventually(pathMtus).toEqual([1_500, 1_500]);
+
+    const before = await counters();
+    ping(1_000);
+    const datagramsPerFrame = (await counters()).map((after, i) => {
+      const grown = (name: string) => (after[name] ?? 0) - (before[i]?.[name] ?? 0);
+      // Heartbeats add a little.
+      return Math.round(grown("datagramsOut") / grown("framesFromTap"));
+    });
+    expect(datagramsPerFrame).toEqual([1, 2]);
+  });
+
+  test("grows on jumbo links once the process is told of them", async () => {
+    for (const host of hosts) {
+      host.inHost("ip link set e0 mtu 9000");
+      host.send({ kind: "underlay", mtu: 9_000, addresses: [] });
+    }
+    await until("the larger MTU", async () => h1.pings(h2.overlay) && (await pathMtus()).every((one) => one === 9_000));
+    const before = await h1.counters();
+    await expectTransfer(h1, h2, 8);
+    const after = await h1.counters();
+    const grown = (name: string) => (after[name] ?? 0) - (before[name] ?? 0);
+    expect(grown("bytesOut") / grown("datagramsOut")).toBeGreaterThan(2_000);
+  });
+});
+
+/** h1 and h3 have the networks 0 and 7 with the same addresses, and each of two MACs in one network each. h2 has only network 0. */
+describe("separate networks", () => {
+  const { hosts, h1, h2, h3 } = testbed(3);
+  const macs = ["02:aa:00:00:00:01", "02:aa:00:00:00:02"] as const;
+  /** Namespaces of the containers on h1 and h3, by network. */
+  const ends = { 0: [h1.container, h3.container], 7: ["", ""] } as Record<0 | 7, [string, string]>;
+
+  const inside = (namespace: string, command: string) => sh(`nsenter --net=/run/netns/${namespace} ${command}`);
+  const reaches = (network: 0 | 7) =>
+    until(`an answer in network ${network}`, () =>
+      inside(ends[network][0], `ping -c 1 -W 1 ${h3.overlay} || true`).includes(" 0% packet loss"),
+    );
+
+  /** Echo requests of both families that a container has received. */
+  function requestsAt(namespace: string): number {
+    const { kernel } = JSON.parse(inside(namespace, "nstat -asjz IcmpInEchos Icmp6InEchos")) as {
+      kernel: Record<string, number>;
+    };
+    return (kernel["IcmpInEchos"] ?? 0) + (kernel["Icmp6InEchos"] ?? 0);
+  }
+
+  beforeAll(async () => {
+    for (const [at, host] of [h1, h3].entries()) {
+      sh(`ip -n ${host.container} link set eth0 address ${macs[at]}`);
+      sh(`ip -n ${host.container} addr add fe80::${host.number}/64 dev eth0 nodad`);
+      ends[7][at] = await host.addNetwork(7, macs[1 - at] as string);
+    }
+    joinAll(hosts, "nacl");
+  });
+
+  test.each([
+    ["unicast", h3.overlay],
+    ["unicast in fragments", `-s 20000 ${h3.overlay}`],
+    ["broadcast", "-b 10.32.0.255"],
+    ["multicast", "-L -I eth0 224.0.0.1"],
+    ["IPv6 link-local", "fe80::3%eth0"],
+    ["IPv6 multicast", "-L ff02::1%eth0"],
+  ])("delivers %s in its own network only", async (_, target) => {
+    await reaches(0);
+    await reaches(7);
+    const before = { 0: requestsAt(ends[0][1]), 7: requestsAt(ends[7][1]) };
+    // Different numbers, so that two networks that are swapped show as well.
+    const sent = { 0: 2, 7: 3 };
+    for (const network of [0, 7] as const)
+      inside(ends[network][0], `ping -c ${sent[network]} -i 0.01 -W 0.01 ${target} >/dev/null 2>&1 || true`);
+    const received = () => ({ 0: requestsAt(ends[0][1]) - before[0], 7: requestsAt(ends[7][1]) - before[7] });
+    await expect.poll(received, { timeout: 20_000 }).toEqual(sent);
+  });
+
+  test("learns a shared MAC once in each network, and sees no move", async () => {
+    expect(await h1.counters()).toMatchObject({ macsMoved: 0, macsRefused: 0 });
+    const learned = h1.messages.flatMap((one) => (one.kind === "mac" ? [`${one.mac} ${one.peer}`] : []));
+    expect(learned).toEqual(expect.arrayContaining([`${macs[0]} 0`, `${macs[0]}@7 3`, `${macs[1]}@7 0`]));
+  });
+
+  test("drops and counts the floods of a network that the host lacks", async () => {
+    expect((await h2.counters())["dropOtherNetwork"]).toBeGreaterThanOrEqual(9);
+    expect(h2.messages.filter((one) => one.kind === "mac" && one.mac.includes("@"))).toEqual([]);
+  });
+
+  test("joins no fragments of different networks", async () => {
+    const peer = await addStrangePeer(h1, h2, 9, sessionPair("nacl"));
+    const listeners = await Promise.all([ends[0], ends[7]].map(([container]) => new SocketIn(container, 4000).ready()));
+    const send = (id: number, networks: readonly number[]) => {
+      const payload = randomBytes(600);
+      const frame = udpFrame("02:aa:00:00:00:09", "ff:ff:ff:ff:ff:ff", h1.overlay, 4000, payload);
+      for (const [at, piece] of directPieces(frame, id, 400).entries()) {
+        piece.writeUInt16BE(networks[at] as number, 2);
+        peer.send(peer.datagram(typeData, piece));
+      }
+      return payload;
+    };
+    send(1, [0, 7]);
+    send(2, [7, 0]);
+    const whole = [[send(3, [0, 0])], [send(4, [7, 7])]];
+    const received = () => listeners.map((one) => one.received.map(({ bytes }) => bytes));
+    await expect.poll(received, { timeout: 20_000 }).toEqual(whole);
+  });
+
+  const descriptors = () => readdirSync(`/proc/${h1.pid()}/fd`).length;
+
+  test("replaces the queues of a device that is handed over again", async () => {
+    const before = descriptors();
+    await h1.handOver(7);
+    await until("the old queues to close", () => descriptors() === before);
+    await reaches(7);
+  });
+
+  test("gives up a network whose device is deleted, with its descriptors and MACs, and keeps the others", async () => {
+    const [before, seen] = [descriptors(), h1.messages.length];
+    h1.inHost(`ip link del ${tapOf(7)}`);
+    await until("the queues to close", () => descriptors() === before - 31);
+    await h1.counters();
+    const events = h1.messages.slice(seen);
+    expect(events).toContainEqual({ kind: "networks", networks: [] });
+    const reported = events.flatMap((one) => (one.kind === "macs" ? one.macs : []));
+    expect(reported.filter(([mac]) => mac === `${macs[0]}@7`)).toEqual([[`${macs[0]}@7`, 0]]);
+    await reaches(0);
   });
 });

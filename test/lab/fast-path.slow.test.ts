@@ -1,33 +1,35 @@
 /**
- * The kernel's own path between hosts: used where nothing is encrypted, left and taken again when VXLAN, the sleeve or
- * one direction fails, also while a router is away, and closed to strangers. Streams of numbered datagrams show that
- * nothing arrives twice or comes back, and how long nothing arrived.
+ * The kernel's own path between hosts: used where nothing is encrypted, left and taken again when VXLAN, the sleeve or one direction
+ * fails, also while a router is away. Streams of numbered datagrams show that nothing arrives twice or comes back, and how long nothing
+ * arrived. plaintext.test.ts has the fast path of encrypted meshes, and strangers.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { DatapathView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import {
   addressOf,
   awaitCarried,
   backMsMax,
-  counter,
   cut,
   expectClean,
   netnsOf,
+  pathBecomes,
   peerOf,
   sleevePort,
   vxlanPort,
-  vxlanSender,
 } from "./fast-path-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
+import { eventually, isFull, stepsOn } from "./steps.ts";
+import { disturb, expectUnchanged } from "./transfer.ts";
 
 type Pair = readonly [from: string, to: string];
 
 describe("a mesh without encryption", () => {
-  const lab = meshLab({ hosts: 4, open: true });
+  const lab = meshLab({ hosts: 4, ipv6: true, open: true });
+  const { tries, statusOf, reaches } = stepsOn(lab);
   let port = 7_000;
 
   /** A stream that the kernel carries. */
@@ -58,7 +60,6 @@ describe("a mesh without encryption", () => {
         expect(leftMs).toBeLessThan(backMsMax);
         expect(takenMs).toBeLessThan(backMsMax);
         expect(outcome.gapMs).toBeLessThan(isOneWayBack ? 500 : backMsMax);
-        if (process.env["WEAVE_TEST_FIGURES"]) console.info(pair.join("-"), { leftMs, takenMs, ...outcome });
       },
     );
 
@@ -172,45 +173,66 @@ describe("a mesh without encryption", () => {
     await lab.ok("h2", "weave", "detach", container.path);
   });
 
-  test("takes no VXLAN from strangers", async () => {
-    const device = /^\d+: (\S+)\s+inet 10\.99\./m.exec(await lab.ok("h3", "ip", "-o", "addr"))?.[1] ?? "";
-    await lab.ok("h3", "ip", "addr", "replace", "10.99.0.77/16", "dev", device);
-    const before = await counter(lab, "h1", "stranger");
-    await lab.ok("h3", "python3", "-c", vxlanSender("10.99.0.77", addressOf(lab, "h1"), vxlanPort));
-    expect(await counter(lab, "h1", "stranger")).toBe(before + 1);
-    await until(
-      async () => (await lab.json<DatapathView>("h1", "status", "datapath")).drops["stranger"] === before + 1,
-      { what: "the status to count the stranger's datagram" },
-    );
+  test("does not call a host ready whose datapath process hangs, and is fast again when it runs", async () => {
+    const isReady = async (host: string) => (await tries(host, "status", "--ready")).status === 0;
+    const stream = await carried(["h3", "h4"]);
+    // Its router lives, and so do its connections.
+    const { pid } = (await statusOf("h4")).datapath;
+    process.kill(pid as number, "SIGSTOP");
+    try {
+      await until(async () => !(await isReady("h4")), { what: "h4 to say that it is not ready" });
+      await awaitCarried(lab, ["h3", "h4"], false);
+      expect(await isReady("h3")).toBe(true);
+    } finally {
+      process.kill(pid as number, "SIGCONT");
+    }
+    await awaitCarried(lab, ["h3", "h4"], true);
+    await until(() => isReady("h4"), { what: "h4 to be ready" });
+    await stream.stop();
   });
 
-  test("takes nothing from containers on hosts' own ports, also where a host translates their addresses", async () => {
+  test("leaves one path that is too narrow, for unicast and multicast, and no other", async () => {
+    const streams = await Promise.all([carried(["h2", "h3"]), carried(["h2", "h4"])]);
+    await lab.lab("mtu", "h2", "h3", "1400");
+    // As long as containers send, and never in fragments.
+    await reaches("h2c1", "h3c1", "-Mdo", "-s1348");
+    await lab.ok("h3c1", "sysctl", "-w", "net.ipv4.icmp_echo_ignore_broadcasts=0");
+    await lab.ok("h3c1", "ip", "address", "add", "239.1.2.3/32", "dev", "ethwe", "autojoin");
+    await reaches("h2c1", "239.1.2.3", "-Iethwe", "-Mdo", "-s1348");
+    await pathBecomes(lab, "sleeve", ["h2", "h3"]);
+    await awaitCarried(lab, ["h2", "h4"], true);
+    await lab.lab("mtu", "h2", "h3", "0");
+    await awaitCarried(lab, ["h2", "h3"], true);
+    await Promise.all(streams.map((stream) => stream.stop()));
+  });
+
+  test("carries bulk TCP unchanged over a link that loses, reorders and repeats, and while the sleeve takes over", async () => {
+    const vxlanBytes = async () => (await peerOf(lab, "h2", "h3"))?.fast?.bytesOut ?? 0;
+    const stream = await carried(["h2", "h3"]);
+    await disturb(lab, "h2", "h3");
+    const before = await vxlanBytes();
+    await expectUnchanged(lab, "h2c1", "h3c1", [lab.address("h3c1"), lab.ipv6("h3c1")], 2 << 20);
+    await eventually(vxlanBytes).toBeGreaterThan(before + (2 << 20));
+    await disturb(lab, "h2", "h3", false);
+    // Slow enough that the cut falls into it.
+    await lab.lab("rate", "h2", "h3", "4mbit");
+    const began = await vxlanBytes();
+    const arrives = expectUnchanged(lab, "h2c1", "h3c1", [lab.address("h3c1")], 3 << 20);
+    await eventually(vxlanBytes).toBeGreaterThan(began + 200_000);
+    await cut(lab, ["h3", "h2"], vxlanPort, ["from"]);
+    await Promise.all([arrives, pathBecomes(lab, "sleeve", ["h2", "h3"])]);
+    await stream.stop();
+  });
+
+  test("keeps containers from the port of a host that has another one", async () => {
     // A gateway forwards, and an exposed host translates.
     await lab.client("h1").call("POST /v1/gateway");
     const gateway = (await lab.ok("h1", "weave", "expose")).trim();
     await lab.ok("h1c1", "ip", "route", "replace", "default", "via", gateway);
-    const other = addressOf(lab, "h2");
-    await lab.ok("h2", "nft", "add table inet t; add chain inet t in { type filter hook input priority -400; }");
-    const arrived = async (port: number) => {
-      const rule = `udp dport ${port} udp length 11`;
-      await lab.ok("h2", "nft", `add rule inet t in ip saddr ${addressOf(lab, "h1")} ${rule} counter`);
-      const program = `import socket; socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b"abc", ("${other}", ${port}))`;
-      await lab.ok("h1c1", "python3", "-c", program);
-      await sleep(300);
-      return Number(
-        /packets (\d+)/.exec((await lab.ok("h2", "nft", "list", "table", "inet", "t")).split(rule)[1] ?? "")?.[1],
-      );
-    };
-    const connects = async (from: string, to: string, port = sleevePort) => {
+    const connects = async (from: string, to: string, port: number) => {
       const program = `import socket; socket.create_connection(("${to}", ${port}), 2)`;
       return (await lab.exec(from, "python3", "-c", program)).status === 0;
     };
-    expect(await arrived(vxlanPort + 1)).toBe(1);
-    expect(await arrived(vxlanPort)).toBe(0);
-    expect(await connects("h1", other)).toBe(true);
-    for (const address of [other, gateway, addressOf(lab, "h1")]) expect(await connects("h1c1", address)).toBe(false);
-
-    // A host with another port: the router updates the kernel.
     await lab.ok("h4", "weave", "stop");
     const launch = ["launch", "--open", "--foreground", "--port=7000", "--name=h4", `${addressOf(lab, "h1")}:6783`];
     const router = lab.start("h4", "weave", ...launch);
@@ -231,5 +253,22 @@ describe("a mesh without encryption", () => {
       expect((await lab.exec("h3", "ip", "link", "show", device)).status).not.toBe(0);
     }
     expect(await lab.ok("h3", "nft", "list", "tables")).not.toContain("weave_fast_path");
+  });
+});
+
+describe.runIf(isFull)("a mesh whose underlay is IPv6", () => {
+  const lab = meshLab({ hosts: 2, open: true, words: ["--underlay=ipv6"] });
+
+  test("has a fast path like any, which is left and taken", async () => {
+    const stream = await sendNumbered(lab, "h1c1", "h2c1", { port: 7_001 });
+    await awaitCarried(lab, ["h1", "h2"], true, "fd99::2");
+    expect((await peerOf(lab, "h1", "h2"))?.fast).toMatchObject({ mtu: 1_376 + 70 });
+    const heal = await cut(lab, ["h2", "h1"], vxlanPort, ["from", "to"], "fd99::1");
+    await awaitCarried(lab, ["h1", "h2"], false, "fd99::2");
+    await heal();
+    await awaitCarried(lab, ["h1", "h2"], true, "fd99::2");
+    const outcome = await stream.stop();
+    expectClean(outcome);
+    expect(outcome.gapMs).toBeLessThan(backMsMax);
   });
 });

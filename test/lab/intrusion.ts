@@ -1,6 +1,7 @@
 /** Whether packets of one container arrive in another. An attacker needs no answers, so a ping that fails proves too little. */
 import { expect } from "vitest";
 import { type MeshLab, until } from "./mesh-lab.ts";
+import { stepsOn } from "./steps.ts";
 
 type Lab = Pick<MeshLab, "address" | "exec" | "ok">;
 
@@ -35,6 +36,26 @@ export async function shutOut(lab: Lab, from: string, ...receivers: readonly str
       timeoutMs: shutOutWithinMs,
     });
   for (const to of receivers) expect(await arrives(lab, from, to), `${from} to ${to}`).toBe(false);
+}
+
+/**
+ * Ejects a host on the fast path whose router is dead, so that its kernel goes on sending. `restarted` has a router that has just
+ * started, and that keeps the kernel's entries of its predecessor.
+ */
+export async function expectShutOut(
+  lab: MeshLab,
+  ejected: string,
+  restarted: string,
+  members: readonly string[],
+): Promise<void> {
+  const { pid } = (await lab.client(ejected).call("GET /v1/status")).datapath;
+  await lab.lab("kill", ejected);
+  // Its datapath process would leave the fast path when probes fail. The lab ends a stopped process too.
+  await lab.ok(ejected, "sh", "-c", `kill -STOP ${pid}`);
+  await stepsOn(lab).restart(restarted);
+  expect(await arrives(lab, `${ejected}c1`, `${restarted}c1`)).toBe(true);
+  await lab.ok("h1", "weave", "host", "rm", ejected);
+  await shutOut(lab, `${ejected}c1`, ...members.map((host) => `${host}c1`));
 }
 
 export async function echoRequestsOf(lab: Lab, container: string): Promise<number> {

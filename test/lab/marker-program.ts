@@ -1,7 +1,7 @@
 /**
  * Runs in containers. `receive PORT` takes datagrams and streams, keeps the latest data, and prints `udp` and `tcp` when the
  * first of each came. `send ADDRESS PORT MARKER...` sends the markers (hex) there until it is ended: each again and again in
- * datagrams, of one piece and of several, and in a TCP stream; to a broadcast address in datagrams only.
+ * datagrams, of one piece and of several, and in a TCP stream.
  */
 import { createSocket } from "node:dgram";
 import { connect, createServer } from "node:net";
@@ -31,16 +31,14 @@ function receive(port: number): void {
 function send(address: string, port: number, marker: Buffer): void {
   const small = Buffer.concat(Array.from({ length: 10 }, () => marker));
   const large = Buffer.concat(Array.from({ length: 120 }, () => marker));
-  const isBroadcast = address.endsWith(".255");
   const socket = createSocket("udp4");
   socket.bind(0, () => {
-    socket.setBroadcast(isBroadcast);
     stdout.write("sending\n");
     setInterval(() => {
       for (const datagram of [small, large]) socket.send(datagram, port, address, () => {});
     }, everyMs);
   });
-  if (!isBroadcast) stream();
+  stream();
 
   function stream(): void {
     const tcp = connect(port, address);

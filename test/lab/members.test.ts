@@ -1,38 +1,29 @@
-/**
- * A mesh of three hosts: a new host joins with an invitation of its own, is ejected, and then tries to return in every
- * way that it has. Then one joins that is confined to a network.
- */
+/** docs/guides/members.md: an admin approves names, invites hosts, ejects one, and confines another to a network. */
+
 import { expect, test } from "vitest";
-import type { InvitationView, MembersView } from "../../api/members.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, until } from "./mesh-lab.ts";
+import { eventually, failure, stepsOn } from "./steps.ts";
 import { capture, captured, macOf } from "./tap-capture.ts";
 
 const lab = meshLab({ hosts: 4 });
-const membersOf = (host: string) => lab.json<MembersView>(host, "host", "ls");
+const { weave, tries, invite, pings, reaches, loses, restart, membersOn } = stepsOn(lab);
+const membersOf = (host: string) => lab.client(host).call("GET /v1/members");
 const stateOf = async (host: string, about: string) =>
   (await membersOf(host)).members.find(({ name }) => name === about)?.state;
-const pings = async (from: string, to: string) =>
-  (await lab.exec(from, "ping", "-c1", "-W1", lab.address(to))).status === 0;
 
 test("h1 is the admin, and all hosts know the same members", async () => {
   for (const host of ["h1", "h2", "h3", "h4"]) {
-    const { admission, admin, members } = await membersOf(host);
-    expect([admission, admin]).toEqual(["invitation", host === "h1"]);
-    expect(members.map(({ name, state }) => `${name} ${state}`)).toEqual([
-      "h1 admin",
-      "h2 member",
-      "h3 member",
-      "h4 member",
-    ]);
+    expect(await membersOf(host)).toMatchObject({ admission: "invitation", admin: host === "h1" });
+    await eventually(() => membersOn(host)).toBe("h1 admin, h2 member, h3 member, h4 member");
   }
 });
 
 test("a member adds a wildcard or an outside address only with an admin's approval", async () => {
-  const add = (...words: string[]) => lab.exec("h2", "weave", "dns-add", ...words);
+  const add = (...words: string[]) => tries("h2", "dns-add", ...words);
   const found = async () => (await lab.exec("h3", "weave", "dns-lookup", "printer.weave.internal")).stdout;
-  const refusal = (text: string) => ({ status: 5, stderr: expect.stringContaining(text) });
+  const refusal = (text: string) => failure(5, text);
   expect(await add(lab.address("h2c1"), "--name", "*.apps")).toMatchObject(refusal("it is a wildcard"));
   expect(await add(lab.address("h1c1"), "--name", "web")).toMatchObject(refusal("does not own the address"));
   const { stderr } = await add("192.0.2.7", "--name", "printer");
@@ -42,78 +33,74 @@ test("a member adds a wildcard or an outside address only with an admin's approv
   await until(async () => (await add("192.0.2.7", "--name", "printer")).status === 0, { what: "the approval" });
   await until(async () => (await found()) === "192.0.2.7\n", { what: "the name" });
   expect(await lab.ok("h3", "weave", "status", "dns")).toMatch(/^APPROVED NAME +HOST\nprinter +h2$/m);
-  await lab.ok("h1", "weave", "dns", "revoke", "printer", "h2");
+  await weave("h1", "dns", "revoke", "printer", "h2");
   await until(async () => (await found()) === "", { what: "the name to go" });
 });
 
 test("only an admin invites; a token for one host admits one host, through a member that is no admin", async () => {
-  const refused = await lab.exec("h2", "weave", "invite");
+  const refused = await tries("h2", "invite");
   expect(refused.stderr).toContain("run the command on h1");
-  await lab.ok("h4", "weave", "reset", "--force");
-  const { token } = await lab.json<InvitationView & { token: string }>("h1", "invite", "--address=10.99.0.2");
-  await lab.ok("h4", "weave", "launch", "--name=h4", `--join=${token}`);
+  await weave("h4", "reset", "--force");
+  await weave("h4", "launch", "--name=h4", `--join=${await invite("h1", "--address=10.99.0.2")}`);
   await until(async () => (await stateOf("h3", "h4")) === "member", { what: "h4 to be a member again" });
   expect(await stateOf("h4", "h1")).toBe("admin");
   expect((await membersOf("h1")).invitations.filter(({ uses }) => uses === 1)).toEqual([]);
 });
 
 test("an ejected host is refused within seconds, also after a restart, and other hosts do not notice", async () => {
-  const since = performance.now();
-  await lab.ok("h1", "weave", "host", "rm", "h3");
+  await weave("h1", "host", "rm", "h3");
   await until(async () => !(await lab.client("h2").call("GET /v1/status")).peers.some(({ name }) => name === "h3"), {
     what: "h2 to forget h3",
     everyMs: 50,
   });
-  console.info(`h2 refused h3 ${Math.round(performance.now() - since)} ms after the ejection`);
-  await until(async () => !(await pings("h1c1", "h3c1")), { what: "h1c1 to lose h3c1" });
-  await lab.ok("h1c1", "ping", "-c1", "-W5", lab.address("h2c1"));
-  await lab.lab("kill", "h3");
-  await lab.lab("start", "h3");
+  await loses("h1c1", "h3c1");
+  await reaches("h1c1", "h2c1");
+  await restart("h3");
   await until(async () => (await stateOf("h3", "h3")) === "ejected", { what: "h3 to know that it was ejected" });
   expect(await pings("h3c1", "h2c1")).toBe(false);
   expect(await stateOf("h2", "h3")).toBe("ejected");
 });
 
 test("the ejection can be taken back", async () => {
-  await lab.ok("h1", "weave", "host", "rm", "--undo", "h3");
-  await until(() => pings("h3c1", "h2c1"), { what: "h3's containers to reach h2's" });
+  await weave("h1", "host", "rm", "--undo", "h3");
+  await reaches("h3c1", "h2c1");
 });
 
 const hasFile = async (host: string, file: string) => (await lab.exec(host, "test", "-e", file)).status === 0;
 const refusalOn = async (host: string, ...words: string[]) => {
-  const { status, stderr } = await lab.exec(host, "weave", ...words);
+  const { status, stderr } = await tries(host, ...words);
   expect(status, words.join(" ")).not.toBe(0);
   return stderr;
 };
 
 test("a host deletes its token when it has joined, and starts again without it", async () => {
   expect(await hasFile("h4", "/run/weave/token")).toBe(false);
-  await lab.ok("h4", "weave", "reset", "--force");
-  await lab.ok("h1", "weave", "network", "create", "robots");
-  await lab.ok("h1", "weave", "network", "create", "db");
+  await weave("h4", "reset", "--force");
+  await weave("h1", "network", "create", "robots");
+  await weave("h1", "network", "create", "db");
   expect(await refusalOn("h1", "invite", "--network=robot")).toContain("there is no network robot");
   const words = ["--uses=2", "--network=robots", "--ephemeral", "--address=10.99.0.2"];
-  const { token } = await lab.json<{ token: string }>("h1", "invite", ...words);
+  const token = await invite("h1", ...words);
   await lab.ok("h4", "sh", "-c", 'echo "$0" >/etc/weave/token', token);
-  const launch = () => lab.ok("h4", "weave", "launch", "--name=robot", "--join=/etc/weave/token");
+  const launch = () => weave("h4", "launch", "--name=robot", "--join=/etc/weave/token");
   expect(await launch()).toContain("weave attach --network robots");
   await until(async () => !(await hasFile("h4", "/etc/weave/token")), { what: "the token to be deleted" });
-  await lab.ok("h4", "weave", "stop");
+  await weave("h4", "stop");
   await launch();
-  expect(await lab.ok("h4", "weave", "status", "targets")).toContain("10.99.0.2");
+  expect(await weave("h4", "status", "targets")).toContain("10.99.0.2");
 });
 
 test("a confined host has containers and names in its network, and refuses all others with the remedy", async () => {
-  expect(await lab.ok("h2", "weave", "host", "ls")).toMatch(/^robot .* member .* robots +1h/m);
-  await expect.poll(() => lab.ok("h2", "weave", "status"), { timeout: 20_000 }).toMatch(/^robot .* direct +yes .* 0$/m);
+  expect(await weave("h2", "host", "ls")).toMatch(/^robot .* member .* robots +1h/m);
+  await expect.poll(() => weave("h2", "status"), { timeout: 20_000 }).toMatch(/^robot .* direct +yes .* 0$/m);
   await using robot = await scratchNamespace("robot");
   await using floating = await scratchNamespace("floating");
-  await lab.ok("h2", "weave", "attach", "--allow-address=10.32.9.1", floating.path);
-  await lab.ok("h1", "weave", "route", "add", "198.51.100.0/24");
+  await weave("h2", "attach", "--allow-address=10.32.9.1", floating.path);
+  await weave("h1", "route", "add", "198.51.100.0/24");
   await using base = await scratchNamespace("base");
-  await lab.ok("h4", "weave", "attach", "--network=robots", "--name=arm", "--label=app=arm", robot.path);
-  await lab.ok("h2", "weave", "attach", "--network=robots", base.path);
-  const lookUp = async () => (await lab.exec("h2", "weave", "dns-lookup", "arm", "--network=robots")).stdout;
+  await weave("h4", "attach", "--network=robots", "--name=arm", "--label=app=arm", robot.path);
+  await weave("h2", "attach", "--network=robots", base.path);
+  const lookUp = async () => (await tries("h2", "dns-lookup", "arm", "--network=robots")).stdout;
   await until(async () => (await lookUp()).includes("10."), { what: "h2 to know the robot's name" });
   expect((await base.run("ping", "-c1", "-w20", (await lookUp()).split("\n")[0] as string)).status).toBe(0);
   expect((await lab.exec("h4", "weave", "trace", "arm", lab.address("h2c1"))).stdout).toContain(
@@ -130,7 +117,7 @@ test("a confined host has containers and names in its network, and refuses all o
   ])
     expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave host confine/);
   // An address outside the mesh is on the default network, so an approval does not help.
-  await lab.ok("h1", "weave", "dns", "approve", "db", (await lab.client("h4").call("GET /v1/status")).router.id);
+  await weave("h1", "dns", "approve", "db", (await lab.client("h4").call("GET /v1/status")).router.id);
   await until(async () => (await lab.client("h4").call("GET /v1/names")).approvals.length > 0, {
     what: "the approval",
   });
@@ -141,7 +128,7 @@ test("a confined host has containers and names in its network, and refuses all o
   ])
     expect(await refusalOn("h4", ...words)).toContain("confined");
   expect(await refusalOn("h1", "network", "rm", "robots")).toMatch(/granted to invitation \w+, robot/);
-  expect(await lab.ok("h4", "weave", "logs")).not.toMatch(/task-failed|not-shared|not-declared|not-applied/);
+  expect(await weave("h4", "logs")).not.toMatch(/task-failed|not-shared|not-declared|not-applied/);
 });
 
 test("a confined host can send no frame into another network, and gets none from it", async () => {

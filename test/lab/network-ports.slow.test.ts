@@ -1,6 +1,6 @@
 /**
  * The devices of a separate network under real routers, on a trusted underlay, where the kernel carries it by VXLAN. h1c2 and h2c2 are
- * in the network; h3 does not have it. The tests build on each other. datapath-networks.test.ts has the sleeve.
+ * in the network; h3 does not have it. The tests build on each other. datapath.test.ts has the sleeve.
  */
 import { beforeAll, expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";

@@ -1,7 +1,8 @@
-/** Direct paths over a modem's full queue, and to hosts with several addresses or uplinks. */
+/** Direct paths over a modem's full queue or a very slow link, and to hosts with several addresses or uplinks. */
+
 import { describe, expect, test } from "vitest";
 import { addressOf, netnsOf, pathBecomes } from "./fast-path-lab.ts";
-import { counting, type MeshLab, meshLab } from "./mesh-lab.ts";
+import { counting, type MeshLab, meshLab, until } from "./mesh-lab.ts";
 
 const ping = (lab: MeshLab, ...flags: string[]) => lab.ok("h2c1", "ping", ...flags, lab.address("h1c1"));
 const deaths = async (lab: MeshLab) => {
@@ -41,6 +42,26 @@ describe("a round trip of 5 s", () => {
     const entry = `${lab.address("h1c1")} dev ethwe`;
     const confirming = `ip neighbour change ${entry} nud probe; sleep 4; ip neighbour show ${entry}`;
     expect(await lab.ok("h2c1", "sh", "-ec", confirming)).toContain("lladdr");
+  });
+
+  test("lets a host join, get an address, and trace a container by its name", async () => {
+    await lab.lab("delay", "h1", "h2", "0ms");
+    await lab.ok("h2", "weave", "reset", "--force");
+    await lab.ok("h1", "weave", "host", "rm", "h2");
+    const { token } = await lab.json<{ token: string }>("h1", "invite");
+    await lab.lab("delay", "h1", "h2", "2500ms");
+    await lab.ok("h2", "weave", "join", "--name=far", token);
+    expect(await lab.ok("h2", "weave", "expose")).toMatch(/^10\./);
+    await until(async () => (await lab.exec("h2", "weave", "trace", "h1")).status === 0, { what: "a path" });
+    expect(await lab.exec("h2", "weave", "trace", "h1c1")).toMatchObject({ status: 0 });
+    expect(await lab.ok("h2", "weave", "status")).toMatch(/h1 .*direct/);
+    expect(await lab.ok("h2", "weave", "ps", "--all")).toContain("h1c1");
+    expect(await lab.exec("h2", "weave", "doctor")).toMatchObject({
+      status: 0,
+      stdout: expect.not.stringContaining("cannot be dialled"),
+    });
+    const { events } = await lab.client("h2").call("GET /v1/report");
+    expect([events["connection-up"], events["connection-down"]]).toEqual([1, undefined]);
   });
 });
 

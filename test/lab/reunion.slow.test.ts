@@ -1,7 +1,13 @@
-/** Homes keep direct paths without traffic, and find each other again without their server. nat-survival.test.ts has all NATs. */
-import { expect, test } from "vitest";
+/** Homes keep direct paths without traffic, and find each other again without their server. nat-survival.nightly.test.ts has all NATs. */
+
+import { describe, expect, test } from "vitest";
+import { parsePeerKey } from "../../base/host-id.ts";
+import { realCrypto } from "../../crypto/primitives.ts";
+import { probeKeyOf } from "../../datapath/probe-wire.ts";
+import { clientOf } from "../../weave-cli/lab/host-process.ts";
 import { labRoam } from "../../weave-cli/lab/roam.ts";
 import { type HomesLab, homesLab } from "./homes-lab.ts";
+import { isFull } from "./steps.ts";
 
 const storeEachOther = (lab: HomesLab) =>
   Promise.all([lab.stores("h2", lab.host("h3").address), lab.stores("h3", lab.host("h2").address)]);
@@ -36,3 +42,75 @@ test.concurrent("two hosts on one LAN meet when one has a new address, although 
   await Promise.all(["h2", "h3"].map((host) => lab.sh(host, "weave launch")));
   expect(await lab.talk("h2", "h3")).toBe(true);
 });
+
+describe.runIf(isFull)("probes", () => {
+  const poll = <Value>(read: () => Value) => expect.poll(read, { timeout: 120_000, interval: 500 });
+
+  test("probes with a pair's index are not a flood, and only a few reach the router; strangers' never do", async () => {
+    await using lab = await homesLab(["none"]);
+    const { pairKey } = await lab.stores("h1", lab.host("h2").address);
+    const numberIn = async (script: string, pattern: RegExp) => Number(pattern.exec(await lab.sh("h1", script))?.[1]);
+    const total = (name: string) => numberIn("weave report --json", new RegExp(`"${name}": (\\d+)`));
+    const excess = () => numberIn("nft list counter inet weave_flood excess", /packets (\d+)/);
+    const { key } = JSON.parse(await lab.sh("h1", "weave status --json")).router;
+    const { index } = probeKeyOf(realCrypto, Buffer.from(pairKey, "hex"), parsePeerKey(key)!);
+    const flood = (to: number) =>
+      lab.sh(
+        "h2",
+        `python3 -c 'import socket, struct
+s = socket.socket(type=socket.SOCK_DGRAM)
+for _ in range(20000): s.sendto(struct.pack("!4BI36x", 1, 3, 1, 0, ${to}), ("${lab.host("h1").address}", 6783))'`,
+      );
+    await poll(() => lab.sh("h1", "nft -j list set inet weave_flood sessions")).toContain(String(index));
+    await flood(index);
+    await poll(() => total("dropProbeLimited")).toBeGreaterThan(100);
+    expect(await excess()).toBe(0);
+    const passed = await total("probesIn");
+    await flood(index + 1);
+    await poll(() => total("dropUnknownSession")).toBeGreaterThan(100);
+    expect(await excess()).toBeGreaterThan(0);
+    expect({ in: await total("probesIn"), out: await total("probesOut") }).toEqual({ in: passed, out: 0 });
+  });
+
+  test("a host forgets a member that has left, and an ephemeral one while no admin can eject it", async () => {
+    await using lab = await homesLab(["none", "none"]);
+    const { address } = lab.host("h3");
+    const known = () => lab.contacts("h2").map(({ host }) => host);
+    await lab.stores("h2", address);
+    await lab.sh("h3", "weave reset --force");
+    await poll(known).not.toContain(address);
+    const { token } = JSON.parse(await lab.sh("h1", "weave invite --ephemeral 1m --json"));
+    await lab.sh("h3", `weave join ${token} --name guest`);
+    await lab.stores("h2", address);
+    await lab.off("h1");
+    await lab.off("h3");
+    await expect.poll(known, { timeout: 240_000, interval: 1_000 }).toEqual([lab.host("h1").address]);
+  });
+});
+
+describe.runIf(isFull)(
+  "the pairs that depend on the server, by weave status, are those whose packets stop without it",
+  () => {
+    async function dependentPairs(lab: HomesLab, asked: string): Promise<readonly string[]> {
+      const hosts = await clientOf(lab.host(asked)).call("GET /v1/hosts");
+      const nameOf = (id: string) => hosts.find((host) => host.id === id)?.name;
+      return hosts.flatMap(({ name, dependents }) =>
+        dependents.pairs.map((pair) => `${pair.map(nameOf).join()} on ${name}`),
+      );
+    }
+
+    test.for([
+      { homes: ["symmetric", "symmetric"], pairs: ["h2,h3 on h1"], survives: false },
+      { homes: ["port-restricted", "port-restricted"], pairs: [], survives: true },
+      // Only h4 has direct paths to both.
+      { homes: ["symmetric", "symmetric", "full-cone"], pairs: [], survives: true },
+    ] as const)("homes $homes", async ({ homes, pairs, survives }) => {
+      await using lab = await homesLab(homes);
+      // The server is asked, because the probes of a home would make paths that an idle home lacks.
+      await expect.poll(() => dependentPairs(lab, "h1"), { timeout: 120_000, interval: 1_000 }).toEqual(pairs);
+      await lab.off("h1");
+      expect(await lab.talk("h2", "h3", survives ? undefined : 40_000)).toBe(survives);
+      if (homes.length > 2) expect(await dependentPairs(lab, "h2")).toEqual(["h2,h3 on h4"]);
+    });
+  },
+);

@@ -1,63 +1,31 @@
-/**
- * A mesh that routes, with real packets: containers' own packets on the underlay and no tunnel around them, a tunnel or the
- * sleeve for a host whose segment drops them, and back; and in an encrypted mesh none of them, regardless of the routes.
- */
-import { createHash, randomBytes } from "node:crypto";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+/** A mesh that routes: containers' own packets on the underlay, and a tunnel or the sleeve for a host whose segment drops them. */
+
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { TraceView } from "../../api/diagnosis.ts";
 import type { StatusView } from "../../api/status.ts";
 import { containerInterface } from "../../host/attach.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
-import { addressOf, backMsMax, expectClean, netnsOf, pathBecomes } from "./fast-path-lab.ts";
-import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
+import { addressOf, backMsMax, expectClean, pathBecomes } from "./fast-path-lab.ts";
+import { expectShutOut, reach } from "./intrusion.ts";
+import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 import { container, netavarkCaller, network } from "./netavark-calls.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
-import { carrierBecomes } from "./segments.ts";
-import { hashTransferred } from "./transfer.ts";
-import { UnderlayCapture } from "./underlay-capture.ts";
+import { carrierBecomes, moveToOwnSegment } from "./segments.ts";
+import { isFull, stepsOn } from "./steps.ts";
+import { expectUnchanged } from "./transfer.ts";
+import { packetsIn, UnderlayCapture } from "./underlay-capture.ts";
 
-const range = "10.32.0.0/12";
-let folder = "";
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), "weave-routed-"));
-});
-afterAll(() => rm(folder, { recursive: true, force: true }));
+const routed = "--flag=--mode=routed";
 
-/** The packets of a capture that a filter of tcpdump selects, each as a line. */
-async function packetsIn(capture: Buffer, ...filter: string[]): Promise<readonly string[]> {
-  const file = join(folder, "selected");
-  await writeFile(file, capture);
-  const { stdout } = await run("tcpdump", ["-nn", "-q", "-r", file, ...filter]);
-  return stdout.split("\n").filter((line) => line !== "");
-}
+describe("without encryption", () => {
+  const lab = meshLab({ hosts: 3, open: true, words: [routed] });
+  const { sh, reaches } = stepsOn(lab);
 
-/** Whether packets that a filter selects hold these bytes. */
-async function hold(capture: Buffer, content: Buffer, ...filter: string[]): Promise<boolean> {
-  const file = join(folder, "searched");
-  await writeFile(file, capture);
-  const { stdout } = await run("tcpdump", ["-nn", "-q", "-x", "-r", file, ...filter]);
-  const hex = stdout.replaceAll(/^\t0x[0-9a-f]+: *|[ \n]/gm, "");
-  return hex.includes(content.toString("hex"));
-}
-
-const pings = async (lab: MeshLab, from: string, to: string) =>
-  (await lab.exec(from, "ping", "-c1", "-W1", lab.address(to))).status === 0;
-
-describe("a mesh that routes, without encryption", () => {
-  const lab = meshLab({ hosts: 3, open: true, words: ["--flag=--mode=routed"] });
-
-  test("refuses separate networks", async () => {
+  test("refuses separate networks and LAN ports", async () => {
     const creating = lab.client("h1").call("POST /v1/networks", { name: "db" });
     await expect(creating).rejects.toThrow("a routed mesh (--mode routed) has only one network");
-  });
-
-  test("refuses LAN ports", async () => {
     const bridging = lab.client("h1").call("PUT /v1/lan-ports/{port}", { port: "eth0" });
     await expect(bridging).rejects.toThrow("a routed mesh (--mode routed) has no shared Ethernet");
   });
@@ -72,7 +40,7 @@ describe("a mesh that routes, without encryption", () => {
     await plugin(["teardown", pod.path], internal);
   });
 
-  test("carries containers' packets as they are, and by a tunnel or the sleeve where the segment drops them", async () => {
+  test("containers reach the DNS server of their host, and no other host itself", async () => {
     for (const host of ["h2", "h3"]) await carrierBecomes(lab, ["h1", host], "route");
     await carrierBecomes(lab, ["h2", "h3"], "route");
 
@@ -89,34 +57,27 @@ describe("a mesh that routes, without encryption", () => {
 
     // Its own host answers DNS questions.
     expect(await lab.ok("h1c1", "dig", "+short", `@${linkLocalAddress}`, "h2c1")).toContain(lab.address("h2c1"));
+  });
 
-    const file = join(folder, "content");
-    const content = randomBytes(200_000);
-    await writeFile(file, content);
+  test("carries containers' packets as they are", async () => {
     const capture = new UnderlayCapture(lab.name);
+    onTestFinished(() => capture.remove());
     await capture.begun();
-    const hash = await pings(lab, "h1c1", "h2c1")
-      .then(() => hashTransferred(lab, { from: "h1c1", to: "h2c1", address: lab.address("h2c1"), file }))
-      .catch(async (error: Error) => {
-        await capture.remove();
-        throw error;
-      });
-    expect(hash).toBe(createHash("sha256").update(content).digest("hex"));
-    const { bytes } = await capture.end();
-    const between = ["host", lab.address("h1c1"), "and", "host", lab.address("h2c1")];
-    expect((await packetsIn(bytes, "icmp", "and", ...between)).length).toBeGreaterThanOrEqual(2);
-    const needle = content.subarray(100, 116);
-    expect(await hold(bytes, needle, "tcp", "and", ...between)).toBe(true);
-    expect(await hold(bytes, needle, "udp")).toBe(false);
+    await expectUnchanged(lab, "h1c1", "h2c1", [lab.address("h2c1")], 200_000);
+    const packets = packetsIn((await capture.end()).bytes, `src ${lab.address("h1c1")} and dst ${lab.address("h2c1")}`);
+    const lengths = packets.map((line) => Number(/tcp (\d+)$/.exec(line)?.[1] ?? 0));
+    expect(lengths.reduce((sum, length) => sum + length, 0)).toBeGreaterThanOrEqual(200_000);
+  });
 
+  test("takes a tunnel where the segment drops them, then the sleeve, and returns", async () => {
     const stream = await sendNumbered(lab, "h1c1", "h3c1", { port: 7_200 });
-    const netns = netnsOf(lab, "h3");
-    const rules = `
-add table inet segment
-add chain inet segment in { type filter hook prerouting priority -400; }
-add rule inet segment in iifname "eth0" ip saddr ${range} drop
-`;
-    await run("nft", ["-f", "-"], { netns, input: rules });
+    const dropAtH3 = (packets: string) =>
+      lab.ok(
+        "h3",
+        "nft",
+        `table inet segment { chain in { type filter hook prerouting priority -400; ${packets} drop; }; }`,
+      );
+    await dropAtH3("iifname eth0 ip saddr 10.32.0.0/12");
     await carrierBecomes(lab, ["h1", "h3"], "ipip", "vxlan");
     expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 2 of 2 hosts directly, 1 by (IPIP|VXLAN)/);
     expect(await lab.ok("h1", "weave", "route", "ls")).toMatch(/h3 +by (IPIP|VXLAN) .*no plain route/);
@@ -125,10 +86,9 @@ add rule inet segment in iifname "eth0" ip saddr ${range} drop
     // The tunnels' addresses are in the range, which is not a conflict.
     expect(findings).not.toContain("weave-rt-");
     expect(findings).toMatch(/ok +firewall-forward/);
-    for (const tunnel of ["ip protocol 4", "udp dport 6785"])
-      await run("nft", [`add rule inet segment in ${tunnel} drop`], { netns });
+    for (const tunnel of ["ip protocol 4", "udp dport 6785"]) await dropAtH3(tunnel);
     await pathBecomes(lab, "sleeve", ["h1", "h3"], ["h3", "h1"]);
-    expect(await pings(lab, "h3c1", "h1c1")).toBe(true);
+    await reaches("h3c1", "h1c1");
     const { path: why } = await lab.json<{ readonly path: TraceView }>("h1", "trace", "h3");
     expect(why.candidates[0]).toMatchObject({
       path: "fast",
@@ -137,95 +97,77 @@ add rule inet segment in iifname "eth0" ip saddr ${range} drop
     });
     expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 1 of 2 hosts directly; not h3: .* not answered/);
     expect(await lab.ok("h1", "ip", "-4", "route", "show", "table", "6783")).toContain("dev weave-tap");
-    await run("nft", ["delete", "table", "inet", "segment"], { netns });
+    await lab.ok("h3", "nft", "delete table inet segment");
     await carrierBecomes(lab, ["h1", "h3"], "route");
     const outcome = await stream.stop();
     expectClean(outcome);
     expect(outcome.gapMs).toBeLessThan(backMsMax);
-    if (process.env["WEAVE_TEST_FIGURES"]) console.info(outcome);
+  });
 
-    await lab.ok("h2", "weave", "reset", "--force");
-    const left = [
-      ["nft", "list", "tables"],
-      ["ip", "rule"],
-      ["ip", "link"],
-    ].map((words) => lab.ok("h2", ...words));
-    expect((await Promise.all(left)).join("\n")).not.toMatch(/weave|\b678\d\b/);
+  test("weave reset leaves nothing", async () => {
+    expect(await sh("h2", "weave reset --force >&2; nft list tables; ip rule; ip link")).not.toMatch(/weave|\b678\d\b/);
   });
 });
 
-describe("a mesh that routes, with encryption", () => {
-  let capture: UnderlayCapture;
-  beforeAll(() => {
-    capture = new UnderlayCapture(lab.name);
-  });
-  const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed"] });
-  afterAll(() => capture.remove());
+describe.runIf(isFull).each([
+  { path: "plain routes", isApart: false },
+  { path: "tunnels between segments", isApart: true },
+])("with encryption and a trusted underlay, by $path", ({ isApart }) => {
+  const lab = meshLab({ hosts: 3, words: [routed, trustedUnderlay] });
+  const { pings, reaches } = stepsOn(lab);
 
-  test("puts no container's packet on the wire, though a route leads there", async () => {
-    const floods = async () => (await lab.json<StatusView>("h1", "status")).datapath.totals["floodsOut"];
-    const before = await floods();
-    await until(() => pings(lab, "h1c1", "h2c1"), { what: "h2c1 to answer h1c1" });
-    // A host is found by its name, though nothing was heard from it yet.
-    expect(await floods()).toBe(before);
-    const netns = netnsOf(lab, "h1");
-    const route = ["route", "replace", `${lab.address("h2c1")}/32`, "via", addressOf(lab, "h2"), "dev", "eth0"];
-    await run("ip", route, { netns });
-    expect(await pings(lab, "h1c1", "h2c1")).toBe(false);
-    const { stdout } = await run("nft", ["list", "counter", "inet", "weave_routed", "dropped_unconsented"], { netns });
-    expect(stdout).toMatch(/packets [1-9]/);
-    await run("ip", ["route", "del", `${lab.address("h2c1")}/32`], { netns });
-    expect(await pings(lab, "h1c1", "h2c1")).toBe(true);
-    const { bytes } = await capture.end();
-    expect((await packetsIn(bytes, "udp", "port", "6783")).length).toBeGreaterThan(10);
-    expect(await packetsIn(bytes, "net", range)).toEqual([]);
-    expect(await lab.ok("h1", "ip", "link")).not.toContain("weave-rt-");
+  test("members drop the packets of an ejected host", async () => {
+    if (isApart) {
+      await moveToOwnSegment(lab, "h3");
+      for (const host of ["h1", "h2"]) await carrierBecomes(lab, ["h3", host], "ipip", "vxlan");
+    }
+    for (const to of ["h1c1", "h2c1"]) await reach(lab, "h3c1", to);
+    const peersOf = async (host: string) => (await lab.client(host).call("GET /v1/status")).datapath.peers;
+    await until(async () => (await peersOf("h3")).every(({ path }) => path === "fast"), { what: "h3's fast paths" });
+    await expectShutOut(lab, "h3", "h2", ["h1", "h2"]);
+    // The reverse-path filter drops its containers' addresses too, but in a tunnel it could use other ones.
+    for (const host of isApart ? ["h1", "h2"] : []) {
+      const guard = () => lab.ok(host, "nft", "list", "table", "inet", "weave_routed");
+      await until(async () => !(await guard()).includes(`${addressOf(lab, "h3")} . `), {
+        what: `${host} to refuse the tunnels of h3`,
+        timeoutMs: 30_000,
+      });
+    }
+    await reaches("h1c1", "h2c1");
   });
-});
 
-describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")(
-  "a mesh that routes, with encryption and a trusted underlay",
-  () => {
+  test.skipIf(isApart)("sends plain packets for as long as a router answers for it", { timeout: 420_000 }, async () => {
     const restartWindowMs = 120_000;
-    const flags = ["--mode=routed", "--fast-path=trusted=10.99.0.0/16"];
-    const lab = meshLab({ hosts: 2, words: flags.map((flag) => `--flag=${flag}`) });
+    await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
+    const agreed = async () =>
+      (await lab.ok("h1", "nft", "list", "set", "inet", "weave_routed", "next_hops")).includes(addressOf(lab, "h2"));
+    for (const began = performance.now(); performance.now() - began < restartWindowMs + 3_000; await sleep(500))
+      expect(await agreed()).toBe(true);
+    const { pid } = (await lab.json<StatusView>("h1", "status")).router;
+    process.kill(pid, "SIGSTOP");
+    try {
+      await until(async () => !(await agreed()), {
+        what: "the agreement to end",
+        timeoutMs: restartWindowMs + 30_000,
+        everyMs: 1_000,
+      });
+      expect(await pings("h1c1", "h2c1")).toBe(false);
+    } finally {
+      process.kill(pid, "SIGCONT");
+    }
+    await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
+    expect(await pings("h1c1", "h2c1")).toBe(true);
+  });
+});
 
-    test("sends plain packets for as long as a router answers for it", { timeout: 420_000 }, async () => {
-      await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
-      const agreed = async () =>
-        (await lab.ok("h1", "nft", "list", "set", "inet", "weave_routed", "next_hops")).includes(addressOf(lab, "h2"));
-      for (const began = performance.now(); performance.now() - began < restartWindowMs + 3_000; await sleep(500))
-        expect(await agreed()).toBe(true);
-      const { pid } = (await lab.json<StatusView>("h1", "status")).router;
-      process.kill(pid, "SIGSTOP");
-      try {
-        await until(async () => !(await agreed()), {
-          what: "the agreement to end",
-          timeoutMs: restartWindowMs + 30_000,
-          everyMs: 1_000,
-        });
-        expect(await pings(lab, "h1c1", "h2c1")).toBe(false);
-      } finally {
-        process.kill(pid, "SIGCONT");
-      }
-      await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
-      expect(await pings(lab, "h1c1", "h2c1")).toBe(true);
-    });
-  },
-);
-
-describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("a mesh that routes, with a host behind a NAT", () => {
+describe.runIf(isFull)("with a host behind a NAT", () => {
   const lab = meshLab({ hosts: 3, open: true, words: ["--nat=h3=port-restricted", "--flag=--mode=routed"] });
 
   test("reaches that one by the sleeve, and the others directly", async () => {
     await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
     await pathBecomes(lab, "sleeve", ["h1", "h3"], ["h3", "h1"], ["h3", "h2"]);
-    for (const [from, to] of [
-      ["h1c1", "h2c1"],
-      ["h1c1", "h3c1"],
-      ["h3c1", "h2c1"],
-    ] as const)
-      expect([from, to, await pings(lab, from, to)]).toEqual([from, to, true]);
+    for (const [from, to] of ["h1c1 h2c1", "h1c1 h3c1", "h3c1 h2c1"].map((pair) => pair.split(" ")))
+      await stepsOn(lab).reaches(from!, to!);
     expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 1 of 2 hosts directly; not h3: /);
   });
 });

@@ -1,17 +1,13 @@
 /** Mishaps of small hosts: a copied SD card, a full disk, and a clock without a battery. */
 import { cp } from "node:fs/promises";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { run } from "../../host/run.ts";
-import { labFolder } from "../../weave-cli/lab/state.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 import { follow } from "./remedy.ts";
+import { failure, stepsOn } from "./steps.ts";
 
 const lab = meshLab({ hosts: 3 });
-const shell = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
-const statusOf = (host: string) => lab.client(host).call("GET /v1/status");
-const stateOf = (host: string) => join(labFolder(lab.name), host, "state");
-const invite = async (...flags: string[]) => (await lab.json<{ token: string }>("h1", "invite", ...flags)).token;
+const { sh: shell, statusOf, stateOf, invite } = stepsOn(lab);
 const allocate = (host: string, container: string) =>
   lab.client(host).call("PUT /v1/addresses/{container}/{interface}", { container, interface: "eth0" });
 
@@ -43,16 +39,19 @@ test("a copy of h2 that starts first withdraws its names, and gets one new ident
   await lab.ok("h3", "weave", "reset", "--force");
   await lab.lab("kill", "h2");
   await cp(stateOf("h2"), stateOf("h3"), { recursive: true });
+  expect(await lab.exec("h3", "weave", "launch", "10.99.0.1")).toMatchObject(failure(5, "--identity new"));
   await lab.ok("h3", "weave", "launch", "--identity=keep", "--name=h2", "10.99.0.1");
   await finds("h1c1", "h2c1", "");
   await lab.lab("start", "h2");
   for (const host of ["h2", "h3"])
     await until(async () => (await statusOf(host)).router.fenced !== null, { what: `${host}'s fence` });
+  await expect(allocate("h3", "more")).rejects.toMatchObject({ code: "ROUTER_FENCED" });
+  expect((await statusOf("h1")).router.fenced).toBeNull();
   expect((await lab.client("h2").call("GET /v1/ready")).ready).toBe(false);
   const status = (await lab.exec("h3", "weave", "status")).stdout;
   expect(status).not.toMatch(/(?<!not )\bready/);
 
-  await follow(lab, "h3", /On the copy.*/.exec(status)?.[0] ?? status, { TOKEN: await invite() });
+  await follow(lab, "h3", /On the copy.*/.exec(status)?.[0] ?? status, { TOKEN: await invite("h1") });
   const { key, name } = (await statusOf("h3")).router;
   expect(key).not.toBe((await statusOf("h2")).router.key);
   expect(name).not.toBe("h2");

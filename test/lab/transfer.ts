@@ -1,5 +1,12 @@
-/** Sends a file by TCP from one container to another, and returns the SHA-256 of the received data in hex. */
+/** Bulk TCP from one container to another, checked by its hash. */
+
+import { createHash, randomBytes } from "node:crypto";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { execPath } from "node:process";
+import { expect } from "vitest";
+import { labSetLine } from "../../weave-cli/lab/link.ts";
+import { labFolder } from "../../weave-cli/lab/state.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 
 const port = 5001;
@@ -12,14 +19,30 @@ export function fileSender(file: string, address: string): string {
   return `require("fs").createReadStream("${file}").pipe(require("net").connect(${port}, "${address}"))`;
 }
 
-export async function hashTransferred(
+/** Sends random bytes to each of these addresses of `to`, and compares the hashes. */
+export async function expectUnchanged(
   lab: MeshLab,
-  { from, to, address, file }: Readonly<Record<"from" | "to" | "address" | "file", string>>,
-): Promise<string> {
-  const receiver = lab.start(to, execPath, "-e", hashReceiver);
-  await receiver.printed("ready");
-  const sender = lab.start(from, execPath, "-e", fileSender(file, address));
-  await receiver.printed(/[0-9a-f]{64}/, 60_000);
-  await sender.stop("SIGKILL");
-  return /[0-9a-f]{64}/.exec(receiver.stdout())?.[0] ?? "";
+  from: string,
+  to: string,
+  addresses: readonly string[],
+  bytes = 1 << 20,
+) {
+  const [file, content] = [join(labFolder(lab.name), `bulk-${from}`), randomBytes(bytes)];
+  await writeFile(file, content);
+  for (const address of addresses) {
+    const receiver = lab.start(to, execPath, "-e", hashReceiver);
+    await receiver.printed("ready");
+    const sender = lab.start(from, execPath, "-e", fileSender(file, address));
+    await receiver.ended;
+    await sender.stop("SIGKILL");
+    expect(receiver.stdout(), `${from} to ${address}`).toContain(createHash("sha256").update(content).digest("hex"));
+  }
+}
+
+/** The link loses, reorders and repeats single datagrams, or stops that. */
+export async function disturb(lab: MeshLab, from: string, to: string, isOn = true): Promise<void> {
+  const faults = isOn
+    ? { lossPpm: 5_000, reorderPpm: 10_000, duplicatePpm: 5_000 }
+    : { lossPpm: 0, reorderPpm: 0, duplicatePpm: 0 };
+  await labSetLine({ lab: lab.name, from, to, oneWay: false }, faults);
 }

@@ -2,7 +2,7 @@
  * A capture of a lab's whole underlay: every port of its switch. It begins when the switch is there, before any router is
  * launched, so it is to be started before the lab comes up. Or of all interfaces of one host, once that is there.
  */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,13 +13,11 @@ import { switchNetns } from "../../weave-cli/lab/state.ts";
 
 export interface Capture {
   readonly bytes: Buffer;
-  /** Its start, in seconds since the machine's boot. */
-  readonly since: number;
 }
 
 export class UnderlayCapture {
   readonly #folder: Promise<string> = mkdtemp(join(tmpdir(), "weave-capture-"));
-  readonly #running: Promise<{ readonly tcpdump: ChildProcess; readonly since: number }>;
+  readonly #running: Promise<ChildProcess>;
   #said = "";
   #givenUp = false;
 
@@ -35,24 +33,24 @@ export class UnderlayCapture {
 
   /** Ends it, and removes the file. @throws when it missed a packet, or never ran */
   async end(): Promise<Capture> {
-    const { tcpdump, since } = await this.#running;
+    const tcpdump = await this.#running;
     // Let tcpdump flush its buffer.
     await sleep(300);
     await stopped(tcpdump, "SIGINT");
     if (!/\b0 packets dropped by kernel/.test(this.#said)) throw new Error(`the capture has holes: ${this.#said}`);
     const bytes = await readFile(join(await this.#folder, "pcap"));
     await this.remove();
-    return { bytes, since };
+    return { bytes };
   }
 
   /** Works in any state. */
   async remove(): Promise<void> {
     this.#givenUp = true;
-    await this.#running.then(({ tcpdump }) => stopped(tcpdump, "SIGKILL")).catch(() => {});
+    await this.#running.then((tcpdump) => stopped(tcpdump, "SIGKILL")).catch(() => {});
     await rm(await this.#folder, { recursive: true, force: true });
   }
 
-  async #begin(netns: string): Promise<{ readonly tcpdump: ChildProcess; readonly since: number }> {
+  async #begin(netns: string): Promise<ChildProcess> {
     const file = join(await this.#folder, "pcap");
     const deadline = performance.now() + 60_000;
     for (;;) {
@@ -65,7 +63,7 @@ export class UnderlayCapture {
           this.#said += text;
         });
         while (tcpdump.exitCode === null && !this.#said.includes("listening on")) await sleep(2);
-        if (tcpdump.exitCode === null) return { tcpdump, since: await uptime() };
+        if (tcpdump.exitCode === null) return tcpdump;
         // The namespace's file is there a moment before the namespace.
       }
       await sleep(2);
@@ -80,6 +78,12 @@ async function stopped(child: ChildProcess, signal: NodeJS.Signals): Promise<voi
   await ended;
 }
 
-async function uptime(): Promise<number> {
-  return Number.parseFloat(await readFile("/proc/uptime", "utf8"));
+/** A line for each packet of a capture that a filter of tcpdump selects. */
+export function packetsIn(capture: Buffer, filter: string): readonly string[] {
+  const stdout = execFileSync("tcpdump", ["-nn", "-q", "-r", "-", filter], {
+    input: capture,
+    encoding: "utf8",
+    stdio: "pipe",
+  });
+  return stdout.split("\n").filter((line) => line !== "");
 }
