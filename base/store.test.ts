@@ -3,17 +3,7 @@
  * sync before each answer, and every unusable file gives an error that names it.
  */
 import { spawn, spawnSync } from "node:child_process";
-import {
-  copyFileSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
@@ -188,29 +178,13 @@ describe("a file that cannot be used", () => {
     SqliteStore.check(path.join(folder, "none"));
   });
 
-  it("of a newer schema: STORE_NEWER, with the backup to put back if there is one", () => {
+  it("of a newer schema: STORE_NEWER", () => {
     const file = filled("newer");
     const database = new DatabaseSync(file);
     database.exec(`PRAGMA user_version = ${schemaVersion + 1}`);
     database.close();
     const bare = failureOf(() => SqliteStore.open(file));
     expectNamed(bare, "STORE_NEWER", file);
-    copyFileSync(file, `${file}.v${schemaVersion}.backup`);
-    expect(failureOf(() => SqliteStore.open(file)).message).toContain(`${file}.v${schemaVersion}.backup`);
-  });
-
-  it("upgraded in one step, with a backup that the older version opens", () => {
-    const file = filled("upgraded");
-    const step = "INSERT INTO state (key, value) VALUES ('new', x'01')";
-    const store = SqliteStore.open(file, { version: schemaVersion + 1, migrations: [step] });
-    expect(store.get("new")).toEqual(Uint8Array.of(1));
-    store.close();
-    const backup = `${file}.v${schemaVersion}.backup`;
-    expect(existsSync(backup)).toBe(true);
-    const old = SqliteStore.open(backup);
-    expect(old.get("new")).toBeUndefined();
-    expect(old.keys("k/").length).toBe(200);
-    old.close();
   });
 
   it("in use by another: STORE_LOCKED", { timeout: 60_000 }, () => {

@@ -7,11 +7,10 @@
  * directory is synced after the file is made. State machines read only at launch, so nothing is cached.
  * On a full disk the store writes into its reserve (store-reserve.ts).
  *
- * The schema's version is the file's `user_version`. A newer one is refused and the refusal names the backup that the
- * migration left; before a migration the file is backed up beside itself. Every failure is a WeaveError that names the
+ * The schema's version is the file's `user_version`, and a newer one is refused. Every failure is a WeaveError that names the
  * file: STORE_CORRUPT, STORE_FULL, STORE_NEWER, STORE_LOCKED, STORE_UNUSABLE.
  */
-import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from "node:fs";
 import path from "node:path";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { WeaveError } from "./error.ts";
@@ -19,16 +18,6 @@ import type { DurableState, DurableWrite } from "./machine.ts";
 import { isDiskFull, isLogEmpty, pageBytes, StoreReserve } from "./store-reserve.ts";
 
 export const schemaVersion = 1;
-
-/** SQL that upgrades a store when it is opened: entry `i` from version `i + 1` to `i + 2`. */
-type Migration = string;
-const migrations: readonly Migration[] = [];
-
-export interface StoreOptions {
-  /** For tests of migrations; the product's are `schemaVersion` and its list. */
-  readonly version?: number;
-  readonly migrations?: readonly Migration[];
-}
 
 /** Sorts behind every character of a key. */
 const lastCharacter = "\u{10ffff}";
@@ -56,13 +45,13 @@ export class SqliteStore implements DurableState {
   }
 
   /** Opens `file`, or makes it with its directory (0700). */
-  static open(file: string, options: StoreOptions = {}): SqliteStore {
+  static open(file: string): SqliteStore {
     return withNamedFailure(file, () => {
       mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
       const isNew = !existsSync(file);
       const database = new DatabaseSync(file, { timeout: 2_000 });
       try {
-        prepare(database, file, options);
+        prepare(database, file);
         if (isNew) syncDirectory(path.dirname(file));
         return new SqliteStore(file, database);
       } catch (error) {
@@ -85,9 +74,7 @@ export class SqliteStore implements DurableState {
       // No process has the file open, and a reader would create a log beside it.
       if (isLogEmpty(file)) url.searchParams.set("immutable", "1");
       using database = new DatabaseSync(url, { readOnly: true, timeout: 2_000 });
-      checkIntegrity(database, file);
-      const found = versionOf(database);
-      if (found > schemaVersion) throw newerStore(file, found, schemaVersion);
+      checkedVersion(database, file);
     });
   }
 
@@ -166,61 +153,30 @@ function bytesOf(writes: readonly DurableWrite[]): number {
   return writes.reduce((sum, { value }) => sum + pageBytes + (value?.length ?? 0), 0);
 }
 
-function prepare(database: DatabaseSync, file: string, options: StoreOptions): void {
-  const version = options.version ?? schemaVersion;
+function prepare(database: DatabaseSync, file: string): void {
   // Without other readers SQLite needs no new file for the index of its log.
   if (isDiskFull(file)) database.exec("PRAGMA locking_mode = EXCLUSIVE");
   database.exec("PRAGMA journal_mode = WAL");
   database.exec("PRAGMA synchronous = FULL");
-  checkIntegrity(database, file);
-  const found = versionOf(database);
-  if (found > version) throw newerStore(file, found, version);
-  if (found === 0) create(database, version);
-  else if (found < version) migrate(database, file, { found, version, steps: options.migrations ?? migrations });
-}
-
-function checkIntegrity(database: DatabaseSync, file: string): void {
-  const [row] = database.prepare("PRAGMA quick_check(1)").all();
-  if (row?.["quick_check"] !== "ok") throw corrupt(file, String(row?.["quick_check"]));
-}
-
-function versionOf(database: DatabaseSync): number {
-  const row = database.prepare("PRAGMA user_version").get();
-  return Number(row?.["user_version"] ?? 0);
-}
-
-function create(database: DatabaseSync, version: number): void {
+  if (checkedVersion(database, file) > 0) return;
   database.exec(`
     BEGIN IMMEDIATE;
     CREATE TABLE state (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;
-    PRAGMA user_version = ${version};
+    PRAGMA user_version = ${schemaVersion};
     COMMIT`);
 }
 
-/** Migrates in one transaction, after syncing a backup copy beside the file. */
-function migrate(
-  database: DatabaseSync,
-  file: string,
-  { found, version, steps }: { readonly found: number; readonly version: number; readonly steps: readonly Migration[] },
-): void {
-  const backup = backupName(file, found);
-  if (!existsSync(backup)) {
-    rmSync(`${backup}.part`, { force: true });
-    database.prepare("VACUUM INTO ?").run(`${backup}.part`);
-    const descriptor = openSync(`${backup}.part`, "r+");
-    fsyncSync(descriptor);
-    closeSync(descriptor);
-    renameInto(`${backup}.part`, backup);
-  }
-  database.exec("BEGIN IMMEDIATE");
-  for (const step of steps.slice(found - 1, version - 1)) database.exec(step);
-  database.exec(`PRAGMA user_version = ${version}`);
-  database.exec("COMMIT");
-}
-
-function renameInto(from: string, to: string): void {
-  renameSync(from, to);
-  syncDirectory(path.dirname(to));
+/** The schema's version; 0 in a new file. @throws STORE_CORRUPT, STORE_NEWER */
+function checkedVersion(database: DatabaseSync, file: string): number {
+  const [row] = database.prepare("PRAGMA quick_check(1)").all();
+  if (row?.["quick_check"] !== "ok") throw corrupt(file, String(row?.["quick_check"]));
+  const found = Number(database.prepare("PRAGMA user_version").get()?.["user_version"] ?? 0);
+  if (found <= schemaVersion) return found;
+  throw new WeaveError(
+    "STORE_NEWER",
+    `${file} was written by a newer weave (schema ${found}, this one knows ${schemaVersion}): use that version again, or restore a backup`,
+    { file, found, known: schemaVersion },
+  );
 }
 
 /** Makes the names in it durable. */
@@ -228,28 +184,6 @@ function syncDirectory(folder: string): void {
   const descriptor = openSync(folder, "r");
   fsyncSync(descriptor);
   closeSync(descriptor);
-}
-
-function backupName(file: string, version: number): string {
-  return `${file}.v${version}.backup`;
-}
-
-function newerStore(file: string, found: number, version: number): WeaveError {
-  const folder = path.dirname(file);
-  const start = `${path.basename(file)}.v`;
-  const backups = readdirSync(folder).filter((name) => name.startsWith(start) && name.endsWith(".backup"));
-  const usable = backups
-    .map((name) => ({ name, version: Number(name.slice(start.length, -".backup".length)) }))
-    .filter((backup) => backup.version <= version)
-    .toSorted((a, b) => b.version - a.version)[0];
-  const wayOut = usable
-    ? `put back ${path.join(folder, usable.name)}, which the upgrade left`
-    : "no backup of an older version is beside it";
-  return new WeaveError(
-    "STORE_NEWER",
-    `${file} was written by a newer weave (schema ${found}, this one knows ${version}): use that version again, or ${wayOut}`,
-    { file, found, known: version, backup: usable && path.join(folder, usable.name) },
-  );
 }
 
 function corrupt(file: string, reason: string, cause?: unknown): WeaveError {

@@ -1,6 +1,6 @@
 /**
  * The cryptographic functions that the other modules use, synchronous and, but for `encapsulate`, deterministic. `primitives.ts` is the real implementation;
- * `stand-in.ts` is a fast one for large simulations.
+ * `testing/stand-in.ts` is a fast one for large simulations.
  */
 
 export interface Crypto {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex, utf8Encode } from "../base/bytes.ts";
 import { realCrypto, stretchPassword } from "./primitives.ts";
-import { standInCrypto } from "./stand-in.ts";
+import { standInCrypto } from "./testing/stand-in.ts";
 
 const hex = (text: string) => fromHex(text)!;
 const bytes = (fill: number, length = 32) => new Uint8Array(length).fill(fill);

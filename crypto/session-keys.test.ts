@@ -11,7 +11,7 @@ import {
   type SessionParties,
   type SessionReply,
 } from "./session-keys.ts";
-import { standInCrypto } from "./stand-in.ts";
+import { standInCrypto } from "./testing/stand-in.ts";
 
 const bytes = (fill: number, length = 32) => new Uint8Array(length).fill(fill);
 const flipped = (original: Uint8Array) => original.map((byte, i) => (i === 3 ? byte ^ 1 : byte));

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { assert, expect, it } from "vitest";
 import { fromHex, toHex } from "../base/bytes.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { decodeProbe, encodeProbe, probeKeyOf, probeKinds } from "./probe-wire.ts";
 import { type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 

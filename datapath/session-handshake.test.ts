@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { type HandshakeStep, initAttemptsMax, initBackoffMs, SessionHandshake } from "./session-handshake.ts";
 import { encodeSettings } from "./session-settings.ts";
 import { agreedSuite, type DataSuite } from "./suite.ts";

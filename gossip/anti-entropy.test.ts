@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { fanOut } from "./anti-entropy.ts";
 import { asksMax } from "./channel.ts";
 import { Gossip } from "./gossip.ts";

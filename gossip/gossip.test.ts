@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { toHex, utf8Encode } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { Gossip } from "./gossip.ts";
 import { type GossipOutput, type GossipRoutes, gossipDefaults, payloadBytesMax } from "./gossip-types.ts";
 import { identityOfIndex, keyOfIndex, ToyNetwork } from "./testing/toy-network.ts";

@@ -4,7 +4,7 @@ import { ok } from "../base/error.ts";
 import { seededRandom } from "../base/random.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { RecordSet } from "./record-set.ts";
 import { encodeRecords, signRecord } from "./signed-record.ts";
 

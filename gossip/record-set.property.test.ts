@@ -5,7 +5,7 @@ import { failed, ok } from "../base/error.ts";
 import type { DurableState } from "../base/machine.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { type RecordChanges, type RecordKind, RecordSet } from "./record-set.ts";
 
 const identities = [1, 2, 3].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32)));

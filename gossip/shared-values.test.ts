@@ -5,7 +5,7 @@ import { utf8Encode } from "../base/bytes.ts";
 import type { DurableState } from "../base/machine.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import {
   authorsOf,
   contentOf,

@@ -6,7 +6,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Cidr, cidrSize, type Ipv4, parseCidr } from "../base/address.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { restMs } from "./assigned-addresses.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
 import { World } from "./testing/world.ts";

@@ -1,7 +1,7 @@
 /** A member that moves single addresses: it neither fills the ring nor makes other members' gifts wait. */
 import { expect, test } from "vitest";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { RecordSet } from "../gossip/record-set.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { newGenesis } from "./genesis.ts";

@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { type Cidr, cidrContains, cidrSize, formatIpv4, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { donatedBlock } from "./donation.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
 import { Outbox } from "./outbox.ts";

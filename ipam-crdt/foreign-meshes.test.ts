@@ -1,7 +1,7 @@
 /** Two separately founded meshes whose hosts are connected: this is reported, they stay apart, and both work. */
 import { describe, expect, it } from "vitest";
 import { type Cidr, formatCidr, parseCidr } from "../base/address.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { IpamReply } from "./ipam-types.ts";
 import { World } from "./testing/world.ts";
 

@@ -11,7 +11,7 @@ import { networkOf } from "../base/address.ts";
 import { toHex } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import { newGenesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";

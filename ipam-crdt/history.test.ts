@@ -8,7 +8,7 @@ import { type Cidr, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
 import { donatedBlock } from "./donation.ts";
 import { newGenesis } from "./genesis.ts";

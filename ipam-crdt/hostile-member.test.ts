@@ -7,7 +7,7 @@ import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import { decodeGenesis, type Genesis, newGenesis } from "./genesis.ts";
 import { type Claim, ownershipOf } from "./ownership.ts";

@@ -7,7 +7,7 @@
 import { describe, expect, it } from "vitest";
 import { type Cidr, cidrSize, type Ipv4, parseCidr } from "../base/address.ts";
 import { randomBelow } from "../base/random.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { IpamReply } from "./ipam-types.ts";
 import { divide } from "./testing/started-world.ts";
 import { World, type WorldNode } from "./testing/world.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { type Cidr, type Ipv4, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { IpamReply } from "./ipam-types.ts";
 import { addressIn, allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
 import { World } from "./testing/world.ts";

@@ -1,7 +1,7 @@
 /** A host whose disk was restored to an earlier copy does not give out the same addresses again. */
 import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { IpamStatus } from "./ipam-types.ts";
 import { addressIn, allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
 import { World } from "./testing/world.ts";

@@ -9,7 +9,7 @@ import { toHex } from "../base/bytes.ts";
 import { ipv6Of } from "../base/ipv6.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import { newGenesis } from "./genesis.ts";
 import { contains, rangeOf } from "./range.ts";

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, networkOf } from "../base/address.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { contains, isWithinAny, rangeOf } from "./range.ts";
 import { encodeContent, ringKindName } from "./record.ts";

@@ -9,7 +9,7 @@ import { ipam } from "../base/generated/ipam-crdt.js";
 import type { PeerKey } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import { decodeGenesis, newGenesis } from "./genesis.ts";
 import { Ipam } from "./ipam.ts";

@@ -1,7 +1,7 @@
 /** Our own record returns with a higher version than we published: from an earlier launch, or from a twin. */
 import { describe, expect, it } from "vitest";
 import { seededRandom } from "../base/random.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { Fence } from "./fence.ts";
 import { OwnRecord } from "./own-record.ts";
 import { identities, keyOf, recordOf } from "./testing/records.ts";

@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { peerKeyOf } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { Fence } from "./fence.ts";
 import { OwnRecord } from "./own-record.ts";
 import { checkLinks, countLinks, findLink, forEachLink, packLinks, remoteAt } from "./packed-links.ts";

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { roundsMax } from "../gossip/anti-entropy.ts";
 import { type PeerRecord, signRecord } from "./peer-record.ts";
 import { Topology } from "./topology.ts";

@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { Gossip } from "../gossip/gossip.ts";
 import { type GossipInput, gossipDefaults } from "../gossip/gossip-types.ts";
 import { type PeerRecord, signRecord } from "./peer-record.ts";

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { PeerRecord } from "./peer-record.ts";
 import { identities, keyOf, recordOf } from "./testing/records.ts";
 import { Topology } from "./topology.ts";

@@ -5,7 +5,7 @@ import { type Cidr, parseCidr } from "../base/address.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { numberOf } from "../features/networks/network.ts";
 import { contentOf, valuesDomain } from "../gossip/shared-values.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";

@@ -1,7 +1,7 @@
 /** The limit of a cluster's invitation, made small. Its mock needs a process of its own, which the tests of pure modules do not get. */
 import { expect, test, vi } from "vitest";
 import { identityOf } from "../crypto/identity.ts";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { Members } from "../mesh/members/members.ts";
 import type { MembersRequest } from "../mesh/members/members-types.ts";
 import { noTerms } from "../mesh/members/terms.ts";

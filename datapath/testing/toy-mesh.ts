@@ -7,7 +7,7 @@ import { type Random, randomBelow, randomFraction, seededRandom } from "../../ba
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { DatapathControl } from "../control.ts";
 import type { DatapathInput, DatapathOutput, OverlayPeer } from "../datapath-types.ts";
 import type { FastPathOptions } from "../fast-path-types.ts";

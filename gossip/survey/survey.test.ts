@@ -4,7 +4,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import { identityOf } from "../../crypto/identity.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import type { Description } from "./description.ts";
 import { Survey } from "./survey.ts";
 import type { SurveyInput } from "./survey-types.ts";

@@ -9,7 +9,7 @@ import { type Random, randomBelow, randomFraction, seededRandom } from "../../ba
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { Gossip } from "../gossip.ts";
 import {
   type GossipInput,

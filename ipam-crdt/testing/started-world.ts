@@ -1,6 +1,6 @@
 /** Worlds whose nodes have been started, and requests to them. */
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { IpamReply } from "../ipam-types.ts";
 import { sizeOf } from "../range.ts";
 import { encodeMessage } from "../wire.ts";

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { MeshMembers, MeshOutput } from "../mesh-types.ts";
 import { type HostOptions, type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 import { type Control, decodeControl, encodeControl } from "../wire.ts";

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { type PeerRecord, signRecord } from "../peer-record.ts";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 import { deltasOf } from "../topology.ts";

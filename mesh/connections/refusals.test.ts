@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { seededRandom } from "../../base/random.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { latencyMs, type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 import { encodeTopologyDelta } from "../wire.ts";
 

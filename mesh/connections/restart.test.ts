@@ -1,7 +1,7 @@
 /** A router that restarts while its datapath answers, and cases that are not a restart. */
 import { describe, expect, it } from "vitest";
 import { mesh } from "../../base/generated/mesh.js";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { ownRecordKey } from "../own-record.ts";
 import { decodeRecord } from "../peer-record.ts";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";

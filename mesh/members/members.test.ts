@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { never } from "../../base/time.ts";
 import { identityOf } from "../../crypto/identity.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { decodeAdmissionRequest, encodeAdmissionRequest } from "./credentials.ts";
 import { formatToken, parseToken, type Token } from "./invitation.ts";
 import { Members } from "./members.ts";

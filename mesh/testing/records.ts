@@ -3,7 +3,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { type PeerRecord, type RecordContent, signRecord } from "../peer-record.ts";
 
 export const identities: readonly Identity[] = Array.from({ length: 12 }, (_, i) =>

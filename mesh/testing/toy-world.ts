@@ -12,7 +12,7 @@ import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { identityOf } from "../../crypto/identity.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { Mesh } from "../mesh.ts";
 import type { ConnectionId, MeshInput, MeshMembers, MeshOptions, MeshOutput } from "../mesh-types.ts";
 import { allMembers } from "./all-members.ts";

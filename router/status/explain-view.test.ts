@@ -1,7 +1,7 @@
 /** `weave ipam`: explanations of addresses and peers of real rings, case by case. */
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { divided, takeOver } from "../../ipam-crdt/testing/started-world.ts";
 import { World } from "../../ipam-crdt/testing/world.ts";
 import { encodeMessage } from "../../ipam-crdt/wire.ts";

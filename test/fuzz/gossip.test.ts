@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { fromHex, utf8Encode } from "../../base/bytes.ts";
 import { seededRandom } from "../../base/random.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { Gossip } from "../../gossip/gossip.ts";
 import { type GossipOutput, type GossipRoutes, gossipDefaults } from "../../gossip/gossip-types.ts";
 import { eventSpacingMs } from "../../gossip/outbox.ts";

@@ -3,7 +3,7 @@ import { concatBytes } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { randomBelow } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { encodeRecords, signRecord, versionMax } from "../../gossip/signed-record.ts";
 import { admissionOf, encodeStatement, membersKindName, type Statement } from "../../mesh/members/statement.ts";
 import { chance, pick } from "../simulation/draw.ts";

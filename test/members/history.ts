@@ -6,7 +6,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { randomBelow, seededRandom } from "../../base/random.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { invitationKeys, type Token } from "../../mesh/members/invitation.ts";
 import { noTerms, type Terms } from "../../mesh/members/terms.ts";
 import { chance, pick } from "../simulation/draw.ts";

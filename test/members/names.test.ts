@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { freeName, isHostName } from "../../mesh/members/host-name.ts";
 import type { MembersRequest } from "../../mesh/members/members-types.ts";
 import type { SimHost } from "./sim-host.ts";

@@ -1,7 +1,7 @@
 /** A host of the simulation of membership: one machine, its disk and its clock. It may crash between two outputs. */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
-import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { Members } from "../../mesh/members/members.ts";
 import type { MembersInput, MembersOptions, MembersOutput, MembersRequest } from "../../mesh/members/members-types.ts";
 

@@ -9,7 +9,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { PeerView, TopologyView } from "../../mesh/mesh-types.ts";
 import type { RecordReader } from "../../mesh/record-reader.ts";
 import { createRouterCore } from "../../router/core.ts";

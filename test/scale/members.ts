@@ -3,7 +3,7 @@ import { usesMax } from "../../api/defaults.ts";
 import { assert } from "../../base/assert.ts";
 import { seededRandom } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { tokenSecretBytes } from "../../mesh/members/invitation.ts";
 import type { MembersRequest } from "../../mesh/members/members-types.ts";
 import type { Host } from "../simulation/host.ts";

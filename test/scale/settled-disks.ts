@@ -6,7 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { ringKindName } from "../../ipam-crdt/record.ts";
 import { genesisKey } from "../../ipam-crdt/replica.ts";
 import { ConnectionChoice } from "../../mesh/connections/connection-choice.ts";

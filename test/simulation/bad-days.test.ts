@@ -10,7 +10,7 @@ import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { randomBelow } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { checkAlways } from "./checkers.ts";
 import type { Host } from "./host.ts";
 import { checkSettled } from "./settled-checkers.ts";

@@ -1,7 +1,7 @@
 /** Copies of a host's store at moments that random scenarios seldom draw, and which violations are excused. */
 import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { type Outcome, play, type Step } from "./scenario.ts";
 

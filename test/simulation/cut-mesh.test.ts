@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { checkReach } from "./settled-checkers.ts";
 import { World } from "./world.ts";

@@ -1,7 +1,7 @@
 /** Two separated admins take the addresses of one removed host and assign them. Afterwards the status names each duplicate. */
 import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { RouterRequest } from "../../router/core-types.ts";
 import { duplicateWarnings } from "../../router/status/duplicate-warnings.ts";
 import { labelsIn } from "../../router/status/status-view.ts";

@@ -1,6 +1,6 @@
 /** Ejections that random scenarios seldom draw. All rules of the simulator apply, without an excuse. */
 import { expect, it } from "vitest";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { generate } from "./generate.ts";
 import { type Outcome, play, type Step } from "./scenario.ts";
 

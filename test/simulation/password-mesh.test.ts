@@ -4,7 +4,7 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import { randomBelow, seededRandom } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
 import { passwordKeyOf } from "../../mesh/members/password.ts";
 import type { RouterRequest } from "../../router/core-types.ts";

@@ -1,7 +1,7 @@
 /** Short scenarios for faults that random seeds once found. A seed would go stale with each change of the product. */
 import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { portNames } from "./features/machine.ts";
 import type { Host } from "./host.ts";
 import type { LaunchOptions } from "./host-deps.ts";

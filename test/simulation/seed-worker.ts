@@ -1,7 +1,7 @@
 /** Plays one seed: in a worker thread for each message, or called directly. Measures from outside of the isolation. */
 import { parentPort } from "node:worker_threads";
 import { realCrypto } from "../../crypto/primitives.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { FaultKind } from "./faults.ts";
 import { generate } from "./generate.ts";
 import { isolated } from "./isolation.ts";

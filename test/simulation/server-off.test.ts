@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { sessionLifetimeMs } from "../../datapath/session.ts";
 import type { Host } from "./host.ts";
 import type { LaunchOptions } from "./host-deps.ts";

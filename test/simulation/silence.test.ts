@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
-import { standInCrypto } from "../../crypto/stand-in.ts";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { Host } from "./host.ts";
 import type { Affliction } from "./link.ts";
 import { World } from "./world.ts";

@@ -4,8 +4,8 @@
  * PROTECTS NOTHING: public keys reveal secrets, seals do not hide, and any host can sign. Only tests and the simulator import it.
  * Deterministic on every platform: 32-bit integer arithmetic only.
  */
-import { bytesEqual, compareBytes, concatBytes } from "../base/bytes.ts";
-import { boxOverheadBytes, type Crypto, kemCiphertextBytes, kemPublicKeyBytes } from "./crypto.ts";
+import { bytesEqual, compareBytes, concatBytes } from "../../base/bytes.ts";
+import { boxOverheadBytes, type Crypto, kemCiphertextBytes, kemPublicKeyBytes } from "../crypto.ts";
 
 export const standInCrypto: Crypto = {
   sha256: (...parts) => squeeze(absorb(1, parts), 32),
