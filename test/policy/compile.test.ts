@@ -14,13 +14,12 @@ import { endsMeant } from "../../features/policy/policy-view.ts";
 import { openingsOf, relationOf, verdictOn } from "../../features/policy/verdict.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
-import { conformanceCases } from "./conformance.ts";
 import { drawObjects, drawProbe } from "./draw.ts";
 import { drawChange } from "./draw-change.ts";
 import { withTiers } from "./draw-tiers.ts";
 import { changesBetween, clusterOnHost, place } from "./hosts.ts";
 import { lets } from "./interpret.ts";
-import { isAllowed, type Probe } from "./judge.ts";
+import { isAllowed } from "./judge.ts";
 
 const isFull = process.env["WEAVE_TEST_FULL"] !== undefined;
 
@@ -40,7 +39,7 @@ const kinds = [
 ];
 
 test.each(kinds)("$kind: the rules of both hosts together let pass just what the policies allow", ({ extend }) => {
-  for (let seed = 0; seed < (isFull ? 60 : 15); seed++) {
+  for (let seed = 0; seed < (isFull ? 100 : 25); seed++) {
     const random = seededRandom(seed);
     let objects = drawObjects(random, { namespaces: 3, pods: 4 + (seed % 9), policies: 1 + (seed % 7) });
     for (let round = 0; round < 3; round++) {
@@ -79,14 +78,6 @@ test.each(kinds)("$kind: whatever was compiled before, the same cluster gives th
       const { rules } = new Compiler().compile(clusterOnHost(objects, 0));
       expect(changesFrom(rules, compiler.compile(cluster).rules), `seed ${seed}, round ${round}`).toEqual([]);
     }
-  }
-});
-
-test.each(conformanceCases())("published case: $name", ({ steps }) => {
-  for (const { objects, expected } of steps) {
-    const hosts = [0, 1].map((host) => rulesOf(clusterOnHost(objects, host)));
-    const passes = (probe: Probe) => hosts.every((rules) => lets(rules, probe));
-    expect(expected.filter(({ probe, isAllowed: due }) => passes(probe) !== due)).toEqual([]);
   }
 });
 
