@@ -1,23 +1,29 @@
-/** Listeners of multicast groups come and go, processes restart, and containers try to cut each other off. */
-import { expect, test } from "vitest";
+/**
+ * Listeners of multicast groups come and go, processes restart, and containers try to cut each other off. Then real programs find each
+ * other. h1 and h3 have no direct path, and h2 relays no unicast.
+ */
+import { describe, expect, onTestFinished, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { containerLab, isFull, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { awaitListeners, awaitUnheard, countUnderlay, joinMany, listen, startStream } from "./multicast-programs.ts";
+import { unpacked } from "./unpacked.ts";
 
-const lab = meshLab({ hosts: 3, ipv6: true, containers: 2 });
+const lab = containerLab({ hosts: 3, ipv6: true, containers: 2, topology: "line", words: ["--flag=--relay=off"] });
+const { sh } = lab;
 
-test.each([
-  { protocol: "IGMPv3", group: "239.1.0.3", setting: "net.ipv4.conf.ethwe.force_igmp_version=0" },
-  { protocol: "IGMPv2", group: "239.1.0.2", setting: "net.ipv4.conf.ethwe.force_igmp_version=2" },
-  { protocol: "MLDv2", group: "ff05::1:2", setting: "net.ipv6.conf.ethwe.force_mld_version=0" },
-  { protocol: "MLDv1", group: "ff05::1:1", setting: "net.ipv6.conf.ethwe.force_mld_version=1" },
-])("$protocol: a host gets a stream until its last listener leaves", async ({ protocol, group, setting }) => {
+test.each(
+  [
+    { protocol: "IGMPv3", group: "239.1.0.3", setting: "net.ipv4.conf.ethwe.force_igmp_version=0" },
+    { protocol: "IGMPv2", group: "239.1.0.2", setting: "net.ipv4.conf.ethwe.force_igmp_version=2" },
+    { protocol: "MLDv2", group: "ff05::1:2", setting: "net.ipv6.conf.ethwe.force_mld_version=0" },
+    { protocol: "MLDv1", group: "ff05::1:1", setting: "net.ipv6.conf.ethwe.force_mld_version=1" },
+  ].slice(0, isFull ? 4 : 1),
+)("$protocol: a host gets a stream until its last listener leaves", async ({ group, setting }) => {
   for (const container of ["h2c1", "h2c2"]) await lab.ok(container, "sysctl", setting);
   const stream = startStream(lab, "h1c1", group);
   await awaitUnheard(lab, "h1c1");
   const counted = await countUnderlay(lab, ["h2", "h3"]);
   const stays = await listen(lab, "h2c1", group);
-  console.log(`${protocol}: ${stays.firstMs} ms from the join to the first frame`);
   await (await listen(lab, "h2c2", group)).stop();
   // For longer than the queries after a leave take.
   await stays.receives(350);
@@ -30,26 +36,25 @@ test.each([
   for (const container of ["h2c1", "h2c2"]) await lab.ok(container, "sysctl", setting.replace(/\d$/, "0"));
 });
 
-test("only the containers that joined get the frames, and the status shows listeners and rates", async () => {
+test("only the containers that joined get the frames, also behind a policy that allows nothing, and the status shows them", async () => {
   const group = "239.1.1.1";
-  await lab.ok(
-    "h2c2",
-    "nft",
-    `table netdev seen { chain in { type filter hook ingress device ethwe priority 0; ip daddr ${group} meta l4proto udp counter; }; }`,
+  const counting = `type filter hook ingress device ethwe priority 0; ip daddr ${group} meta l4proto udp counter`;
+  await sh("h2c2", `nft 'table netdev seen { chain in { ${counting}; }; }'`);
+  await lab.apply(
+    networkPolicy("default/closed", { ...selecting("h3", "weave.host"), policyTypes: ["Ingress", "Egress"] }),
   );
-  await lab.ok("h3", "weave", "expose");
+  await soon(() => lab.pings("h3c1", lab.address("h2c1"))).toBe(false);
   const stream = startStream(lab, "h1c1", group);
-  const listeners = await Promise.all([listen(lab, "h2c1", group), listen(lab, "h3", group, "weave")]);
-  await awaitListeners(lab, "h1", group, ["h2", "h3"]);
-  const shown = (host: string, pattern: RegExp) =>
-    until(async () => pattern.test(await lab.ok(host, "weave", "status", "multicast")), {
-      what: `${host} to show ${pattern}`,
-    });
-  await shown("h1", /^weave +239\.1\.1\.1 +\d+ kbit\/s +- +h[23], h[23] +-$/m);
-  await shown("h2", /^weave +239\.1\.1\.1 +- +\d+ kbit\/s +h[23], h[23] +\S*h2c1$/m);
-  await shown("h3", /^weave +239\.1\.1\.1 .* weave$/m);
-  expect(await lab.ok("h2c2", "nft", "list table netdev seen")).toContain("packets 0 ");
-  await Promise.all([stream, ...listeners].map((program) => program.stop()));
+  await awaitUnheard(lab, "h1c1");
+  const listeners = await Promise.all([listen(lab, "h2c1", group), listen(lab, "h3c1", group)]);
+  await soon(() => sh("h1", "weave status multicast")).toMatch(
+    /^weave +239\.1\.1\.1 +\d+ kbit\/s +- +h[23], h[23] +-$/m,
+  );
+  await soon(() => sh("h2", "weave status multicast")).toMatch(
+    /^weave +239\.1\.1\.1 .* kbit\/s +h[23], h[23] +\S*h2c1$/m,
+  );
+  expect(await sh("h2c2", "nft list table netdev seen")).toContain("packets 0 ");
+  await Promise.all([...[stream, ...listeners].map((program) => program.stop()), sh("h1", "weave policy rm closed")]);
 });
 
 test("a stream continues while routers are away, and a new datapath process finds the listeners", async () => {
@@ -110,4 +115,41 @@ test("a container that joins more groups than bridge and router hold cuts no lis
   await listen(lab, "h2c1", group);
   expect(await lab.ok("h1", "weave", "status", "multicast")).toMatch(/receive all groups.*: h2 \(network weave\)/);
   await Promise.all([stream.stop(), hoarder.stop()]);
+});
+
+describe("real programs find those of their own network, and hear no other", () => {
+  const avahi = `PATH=${unpacked}/usr/sbin:${unpacked}/usr/bin:$PATH
+    mount --bind ${lab.folder}/passwd /etc/passwd; mount --bind ${lab.folder}/group /etc/group; mount -t tmpfs tmpfs /run
+    export DBUS_SYSTEM_BUS_ADDRESS=unix:path=/run/bus
+    dbus-daemon --session --fork --address=$DBUS_SYSTEM_BUS_ADDRESS
+    avahi-daemon --no-drop-root --no-chroot --no-rlimits --file=${unpacked}/etc/avahi/avahi-daemon.conf &
+    avahi-publish --no-fail --service $0 _robot._tcp 9 >&2 &
+    exec stdbuf -oL avahi-browse --no-fail --parsable --resolve _robot._tcp`;
+  const pairs = { h1c1: "h2c1", h2c1: "h1c1", h1c2: "h2c2", h2c2: "h1c2" };
+
+  test("the second containers move to another network", async () => {
+    await lab.file("passwd", "root:x:0:0::/:\navahi:x:0:0::/:\n");
+    await lab.file("group", "root:x:0:\navahi:x:0:\n");
+    for (const host of ["h1", "h2"]) {
+      const path = lab.pathOf(`${host}c2`);
+      await sh(host, `weave network create robots; weave detach ${path}; weave attach --network robots ${path}`);
+    }
+  });
+
+  test.each([
+    ["avahi (mDNS)", avahi, ";IPv4;NAME;_robot._tcp;local;"],
+    // Lines with the round trips to a participant, so data has passed as well.
+    ["Cyclone DDS, which ROS 2 uses", "exec stdbuf -oL ddsperf ping 2Hz", " NAME:\\d+ size \\d+ mean "],
+  ])("%s", async (_, script, found) => {
+    const isolated = ["unshare", "--uts", "--mount", "--pid", "--kill-child", "sh", "-ec", `hostname $0; ${script}`];
+    const all = Object.entries(pairs).map(([one, other]) => ({
+      one,
+      other,
+      program: lab.start(one, ...isolated, one),
+    }));
+    onTestFinished(async () => void (await Promise.all(all.map(({ program }) => program.stop("SIGKILL")))));
+    for (const { other, program } of all) await program.printed(new RegExp(found.replace("NAME", other)), 120_000);
+    for (const { one, other, program } of all)
+      expect(new Set(program.stdout().match(/h\dc\d/g)).add(one)).toEqual(new Set([one, other]));
+  });
 });

@@ -16,13 +16,8 @@ export const webImage = "registry.test/web:1";
 
 /** Gives a host its podman, with the image loaded. `folder` is removed by the caller, after `podmanClear`. */
 export async function podmanSetUp(lab: MeshLab, host: string, folder: string): Promise<void> {
-  await podmanConfigure(lab, host, folder);
-  await lab.ok(host, "podman", "load", "--quiet", "--input", join(folder, "busybox.tar"));
-}
-
-/** The same without an image. */
-export async function podmanConfigure(lab: MeshLab, host: string, folder: string): Promise<void> {
   await lab.ok(host, "mount", "--bind", await writeConfiguration(join(folder, host)), "/etc/containers");
+  await lab.ok(host, "podman", "load", "--quiet", "--input", join(folder, "busybox.tar"));
 }
 
 /**

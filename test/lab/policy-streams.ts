@@ -29,7 +29,9 @@ n = 0
 ended = []
 signal.signal(signal.SIGTERM, lambda *_: ended.append(True))
 print("sending", flush=True)
-while not ended:
+left = 100
+while left > 0:
+    left -= len(ended)
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
         try:
             s.sendto(b"x", ("${address}", ${port}))
@@ -73,7 +75,7 @@ export interface Counts {
   readonly received: number;
 }
 
-/** `from` need not have a network yet. Returns a function that stops it and gives the counts. */
+/** `from` need not have a network yet. Returns a function that stops it after a hundred more attempts, and gives the counts. */
 export async function startConnections(
   from: ScratchNamespace,
   to: ScratchNamespace,
@@ -87,47 +89,6 @@ export async function startConnections(
     // Packets in flight arrive by then.
     await sleep(300);
     return { sent, received: await countOf(receiving) };
-  };
-}
-
-const echo = (port: number) => `
-import socket
-s = socket.create_server(("", ${port}))
-print("listening", flush=True)
-c, _ = s.accept()
-while True:
-    c.sendall(c.recv(100))`;
-
-const talker = (address: string, port: number) => `
-import socket, time
-s = socket.create_connection(("${address}", ${port}))
-while True:
-    s.sendall(b"x")
-    s.recv(100)
-    print(".", end="", flush=True)
-    time.sleep(0.02)`;
-
-export interface Conversation extends Disposable {
-  /** Answers so far. */
-  answers(): number;
-}
-
-/** One TCP connection on which a question follows each answer. It has begun when this returns. */
-export async function startConversation(
-  from: ScratchNamespace,
-  to: ScratchNamespace,
-  address: string,
-  port: number,
-): Promise<Conversation> {
-  const server = await started(to, echo(port));
-  const client = await started(from, talker(address, port));
-  let answers = 1;
-  client.stdout?.on("data", (chunk: Buffer) => (answers += chunk.length));
-  return {
-    answers: () => answers,
-    [Symbol.dispose]() {
-      for (const child of [client, server]) child.kill("SIGKILL");
-    },
   };
 }
 

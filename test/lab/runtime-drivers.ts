@@ -1,10 +1,10 @@
 /** Starts the same containers with each runtime of docs/reference/runtimes.md, as its user would. All runtimes share the hosts of one lab. */
-import { cp, mkdir, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { RunResult } from "../../host/run.ts";
-import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
-import type { MeshLab } from "./mesh-lab.ts";
+import { dockerClient, startDocker } from "./docker-host.ts";
+import { type MeshLab, until } from "./mesh-lab.ts";
 import { podman5Configure, webImage, writeConfiguration } from "./podman-host.ts";
 
 /** A container that serves a page. Its name is unique in the lab. */
@@ -69,20 +69,18 @@ export async function installRuntimes(lab: MeshLab, host: string, folder: string
   for (const client of [[dockerClient], ["podman"], podman4(folder, host)])
     await lab.ok(host, ...client, "load", "--quiet", "--input", join(folder, "busybox.tar"));
   await lab.ok(host, "podman", "network", "create", "--driver=weave", "weave");
+  const hasNetwork = async () => (await lab.exec(host, dockerClient, "network", "inspect", "weave")).status === 0;
+  await until(hasNetwork, { what: `Docker's network on ${host}`, everyMs: 300 });
 }
 
-/** Ends the lab, and removes the folder. */
-export async function removeRuntimes(lab: MeshLab, hosts: readonly string[], folder: string): Promise<void> {
-  // podman's control groups would outlive the lab.
+/** Removes podman's containers, whose control groups would outlive the lab. */
+export async function clearRuntimes(lab: MeshLab, hosts: readonly string[], folder: string): Promise<void> {
   const commands = hosts.flatMap((host) => [["podman"], podman4(folder, host)].map((client) => ({ host, client })));
   await Promise.allSettled(commands.map(({ host, client }) => lab.exec(host, ...client, "rm", "-af", "--time=0")));
-  await lab.lab("down");
-  await endContainers(folder);
-  await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
 }
 
 /** The command of Debian 12's podman, which calls CNI plugins. */
-export function podman4(folder: string, host: string): readonly string[] {
+function podman4(folder: string, host: string): readonly string[] {
   const own = join(folder, host, "podman-4");
   const files = [`CONTAINERS_CONF=${own}/etc/containers.conf`, `CONTAINERS_STORAGE_CONF=${own}/etc/storage.conf`];
   return ["env", ...files, join(own, "podman")];
