@@ -3037,23 +3037,12 @@ components:
       type: object
       properties:
         meshId: {type: string}
-        range: {anyOf: [{type: string}, {type: "null"}]}
         hosts:
-          anyOf: [{type: integer}, {type: "null"}]
-          description: Its number of hosts, as one of them reports it.
-        names: {type: array, items: {type: string}, description: Some of its hosts.}
-        via:
           type: array
           items: {type: string}
-          description: The hosts that tried to connect, with their addresses.
-        connected:
-          type: boolean
-          description: "One of its hosts is connected: it joined before this mesh had a ring."
-        metMs:
-          anyOf: [{type: integer}, {type: "null"}]
-          description: "Time since one of its hosts was last refused; null: none was."
+          description: Its hosts that are connected or tried to connect.
         advice: {type: string, description: How to make one mesh of the two.}
-      required: [meshId, range, hosts, names, via, connected, metMs, advice]
+      required: [meshId, hosts, advice]
     OwnerRequest:
       type: object
       properties:

@@ -158,12 +158,7 @@ export type OtherMeshView = Json<typeof OtherMeshView>;
 /** A mesh that started apart from this one. A host of it tried to connect. */
 export const OtherMeshView = v.object({
   meshId: v.string(),
-  range: v.nullable(v.string()),
-  hosts: about(v.nullable(integer), "Its number of hosts, as one of them reports it."),
-  names: about(v.array(v.string()), "Some of its hosts."),
-  via: about(v.array(v.string()), "The hosts that tried to connect, with their addresses."),
-  connected: about(v.boolean(), "One of its hosts is connected: it joined before this mesh had a ring."),
-  metMs: about(v.nullable(integer), "Time since one of its hosts was last refused; null: none was."),
+  hosts: about(v.array(v.string()), "Its hosts that are connected or tried to connect."),
   advice: about(v.string(), "How to make one mesh of the two."),
 });
 

@@ -8,6 +8,7 @@
  * router.
  */
 import * as v from "valibot";
+import { listOf } from "../base/wire-fields.ts";
 import type { DataSuite } from "./suite.ts";
 
 /** Changes with the messages; the router replaces a process that has another one. The same as in native/reports.h. */
@@ -151,8 +152,6 @@ export type ToProcess =
 
 const integer = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
 const text = (pattern: RegExp) => v.pipe(v.string(), v.regex(pattern));
-const list = <Item extends v.GenericSchema>(item: Item, max: number) =>
-  v.pipe(v.array(item), v.maxLength(max), v.readonly());
 
 const entriesMax = 65_536;
 const count = integer(0, Number.MAX_SAFE_INTEGER);
@@ -166,7 +165,7 @@ const mac = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/);
 /** In a separate network `@` and the network's number follow (datapath/kernel/network-mac.ts). */
 const macInNetwork = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}(@[1-9][0-9]{0,4})?$/);
 /** The separate networks whose TAP devices the process has. */
-const networks = list(integer(1, 65_535), 1_024);
+const networks = listOf(integer(1, 65_535), 1_024);
 const ip = text(/^[0-9a-f:.]{2,45}$/);
 const endpoint = v.object({ host: ip, port: integer(1, 65_535) });
 const network = integer(0, 0xffff);
@@ -187,16 +186,16 @@ const peerEntry = v.object({
   /** Its public key. A peer that is set with another key is another host, and loses its sessions. */
   key: text(/^[0-9a-f]{64}$/),
   /** The networks that an admin confined it to; absent: all. */
-  networks: v.optional(list(network, 4_096)),
+  networks: v.optional(listOf(network, 4_096)),
   /** Its UDP socket; absent for a peer that is reached through relays only. */
   endpoint: v.optional(endpoint),
   /** Short ids in order of preference; the peer's own id is the direct path. The process fails over along them. */
-  hops: list(id, 4_096),
+  hops: listOf(id, 4_096),
 });
 export type PeerEntry = v.InferOutput<typeof peerEntry>;
 
 /** The peers to which we forward floods from `source`. Our own id means floods from our containers. */
-const floodEntry = v.object({ source: id, hops: list(id, 4_096) });
+const floodEntry = v.object({ source: id, hops: listOf(id, 4_096) });
 export type FloodEntry = v.InferOutput<typeof floodEntry>;
 
 /** A relay to a peer, as measured from end to end. */
@@ -223,7 +222,7 @@ const peerCounters = v.object({
   relayedFor: count,
   relayedForRate: count,
   /** The relays that were probed, in the order of the routes. */
-  relays: list(relayCounters, 64),
+  relays: listOf(relayCounters, 64),
   /** The hop in use now (short id), 0 when none works. */
   hop: idOrNone,
   /** Round trip of the direct path; -1 unknown. */
@@ -304,9 +303,9 @@ const event = v.variant("kind", [
     shortId: idOrNone,
     relayKbits: v.optional(count),
     /** Each peer's oldest first. */
-    sessions: list(v.object({ localIndex: id, peer: id, sending: v.boolean() }), entriesMax),
-    peers: list(peerEntry, entriesMax),
-    floods: list(floodEntry, entriesMax),
+    sessions: listOf(v.object({ localIndex: id, peer: id, sending: v.boolean() }), entriesMax),
+    peers: listOf(peerEntry, entriesMax),
+    floods: listOf(floodEntry, entriesMax),
   }),
   /** After `take-taps`, and when the TAP device of a separate network is gone. */
   v.object({ kind: v.literal("networks"), networks }),
@@ -337,21 +336,21 @@ const event = v.variant("kind", [
   /** Two hosts (0: ours) claim the MAC in turn. Once when it begins, then once a minute. */
   v.object({ kind: v.literal("mac-flapping"), mac, peers: v.tuple([idOrNone, idOrNone]) }),
   /** The whole MAC table, after `query`, in parts. Also, with 0, the MACs of a network that this host no longer has. */
-  v.object({ kind: v.literal("macs"), macs: list(v.tuple([macInNetwork, idOrNone]), 512) }),
+  v.object({ kind: v.literal("macs"), macs: listOf(v.tuple([macInNetwork, idOrNone]), 512) }),
   /** The kernel's own path to a peer was taken or left. */
   v.object({ kind: v.literal("fast-path"), peer: id, live: v.boolean() }),
   /** The groups that have listeners on this host, as `NetworkGroups`. */
   v.object({
     kind: v.literal("groups"),
-    networks: list(v.object({ network, groups: v.optional(list(group, 1_024)) }), 256),
+    networks: listOf(v.object({ network, groups: v.optional(listOf(group, 1_024)) }), 256),
   }),
   /** After a second with traffic of groups: bytes a second to and from other hosts. */
   v.object({
     kind: v.literal("group-rates"),
-    rates: list(v.object({ network, group, sent: count, received: count }), 1_024),
+    rates: listOf(v.object({ network, group, sent: count, received: count }), 1_024),
   }),
   /** Every second, and after `query`: totals since the start by name, and counters of each peer. */
-  v.object({ kind: v.literal("counters"), totals: counts, peers: list(peerCounters, entriesMax), macs: count }),
+  v.object({ kind: v.literal("counters"), totals: counts, peers: listOf(peerCounters, entriesMax), macs: count }),
 ]);
 type EventOfLine = v.InferOutput<typeof event>;
 

@@ -4,6 +4,7 @@
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { weave_session as wire } from "../base/generated/datapath.js";
+import { encodeAs } from "../base/wire-fields.ts";
 import type { FastPathOffer } from "./fast-path-types.ts";
 
 export interface SessionSettings {
@@ -22,15 +23,9 @@ export interface SessionSettings {
 const overlayMtuMin = 576;
 const overlayMtuMax = 65_535;
 
-export function encodeSettings({ overlayMtu, relays, fastPath, pairShare, keepsPath }: SessionSettings): Uint8Array {
-  const encoded = wire.Settings.encode({
-    overlayMtu: overlayMtu ?? null,
-    relayOff: relays ? null : true,
-    fastPath: fastPath === undefined ? null : offerToWire(fastPath),
-    pairShare: pairShare ?? null,
-    keepsPath: keepsPath ? true : null,
-  });
-  return plain(encoded.finish());
+export function encodeSettings({ relays, fastPath, ...others }: SessionSettings): Uint8Array {
+  const tunnels = fastPath?.hostAddress === undefined ? undefined : fastPath.tunnelAddresses;
+  return encodeAs(wire.Settings, { ...others, relayOff: !relays, fastPath: fastPath && { ...fastPath, tunnels } });
 }
 
 /** Undefined: the bytes are malformed. An MTU outside its limits counts as unknown. */
@@ -45,12 +40,6 @@ export function decodeSettings(bytes: Uint8Array): SessionSettings | undefined {
     ...(pairShare.length === 32 && { pairShare: plain(pairShare) }),
     ...(keepsPath && { keepsPath }),
   };
-}
-
-function offerToWire({ consents, vni, port, hostAddress, tunnelAddresses }: FastPathOffer): wire.FastPath.$Properties {
-  if (hostAddress === undefined) return { consents, vni, port };
-  const tunnels = tunnelAddresses && { vxlan: tunnelAddresses.vxlan ?? null, ipip: tunnelAddresses.ipip ?? null };
-  return { consents, vni, port, hostAddress, tunnels: tunnels ?? null };
 }
 
 function offerFromWire({ consents, vni, port, hostAddress, tunnels }: wire.FastPath.$Properties): FastPathOffer {

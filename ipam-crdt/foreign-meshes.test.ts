@@ -1,6 +1,6 @@
 /** Two separately founded meshes whose hosts are connected: this is reported, they stay apart, and both work. */
 import { describe, expect, it } from "vitest";
-import { type Cidr, formatCidr, parseCidr } from "../base/address.ts";
+import { type Cidr, parseCidr } from "../base/address.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { IpamReply } from "./ipam-types.ts";
 import { World } from "./testing/world.ts";
@@ -41,7 +41,6 @@ describe("two meshes that were joined", () => {
       const seen = foreignPeers?.toSorted((a, b) => (a.key < b.key ? -1 : 1)) ?? [];
       expect(seen.map(({ key }) => key)).toEqual(others.map((other) => world.keyOf(other)).toSorted());
       for (const stranger of seen) {
-        expect(formatCidr(stranger.range)).toBe(formatCidr(ranges[others[0] >> 1] as Cidr));
         expect(stranger.meshId).not.toEqual(meshId);
       }
     }

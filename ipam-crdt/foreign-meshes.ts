@@ -30,7 +30,7 @@ export class ForeignMeshes {
   }
 
   seen(): readonly ForeignPeer[] {
-    return [...this.#met].map(([key, { meshId, cidr }]) => ({ key, meshId, range: cidr }));
+    return [...this.#met].map(([key, { meshId }]) => ({ key, meshId }));
   }
 
   /** The others. */

@@ -132,13 +132,7 @@ export type IpamOutput =
   | { readonly kind: "publish"; readonly payload: Uint8Array }
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
   /** The values that the founder fixed for the mesh. Output once per launch, as soon as a ring exists. */
-  | {
-      readonly kind: "mesh";
-      readonly meshId: Uint8Array;
-      readonly range: Cidr;
-      readonly ipv6Prefix: Uint8Array;
-      readonly mode: MeshMode;
-    }
+  | { readonly kind: "mesh"; readonly meshId: Uint8Array; readonly mode: MeshMode }
   /** `IpamStatus.addressOwners` has changed. */
   | { readonly kind: "owners-changed" }
   | PersistOutput
@@ -159,7 +153,6 @@ export interface Ownership {
 export interface ForeignPeer {
   readonly key: PeerKey;
   readonly meshId: Uint8Array;
-  readonly range: Cidr;
 }
 
 export type IpamState =

@@ -295,8 +295,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     const genesis = this.#replica.ring?.genesis;
     if (!genesis || this.#announced) return;
     this.#announced = true;
-    const { meshId, cidr, ipv6Prefix, mode } = genesis;
-    this.#outbox.output({ kind: "mesh", meshId, range: cidr, ipv6Prefix, mode });
+    this.#outbox.output({ kind: "mesh", meshId: genesis.meshId, mode: genesis.mode });
   }
 
   /** Other hosts know of addresses that we gave and our store does not know: it is an old copy. */

@@ -10,11 +10,13 @@
  * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the decision
  * before it, and the usage of peers that own nothing. So the ring grows with the mesh and not with its history.
  */
+import * as v from "valibot";
 import { type Cidr, type Ipv4, networkOf } from "../base/address.ts";
-import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
+import { decodeSafely, fromHex, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
-import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
+import { keyBytes, type PeerKey } from "../base/host-id.ts";
+import { anyBytes, caseOf, encodeAs, keyField, listOf, numberIn, readCase } from "../base/wire-fields.ts";
 import type { RecordKind, RecordSet, SignedRecord } from "../gossip/record-set.ts";
 import type { Envelope } from "../gossip/signed-record.ts";
 import type { Genesis } from "./genesis.ts";
@@ -183,79 +185,52 @@ function read(
 }
 
 export function encodeContent(content: RingContent): Uint8Array {
-  return plain(ipam.Record.encode(contentOut(content)).finish());
+  return encodeAs(ipam.Record, { [content.kind]: fieldsOf(content) });
 }
 
-function contentOut(content: RingContent): ipam.Record.$Properties {
-  switch (content.kind) {
-    case "token":
-      return { token: transferOut(content) };
-    case "gift":
-      return { gift: transferOut(content) };
-    case "usage":
-      return {
-        usage: { blocks: [...content.blocks], floating: [...content.floating], borrowed: [...content.borrowed] },
-      };
-    case "decision":
-      return { decision: { owners: ownersOut(content.owners) } };
-    case "seal":
-      return { seal: { ids: fromHex([...content.ids].toSorted().join("")) ?? null } };
-  }
+function fieldsOf(content: RingContent): object {
+  if (isTransfer(content)) return { ...content.prefix, owner: keyBytes(content.owner) };
+  if (content.kind === "usage") return content;
+  if (content.kind === "seal") return { ids: fromHex([...content.ids].toSorted().join("")) };
+  const entries = Array.from(content.owners, ([id, since]) => id + hex8(since));
+  return { owners: fromHex(entries.toSorted().join("")) };
 }
 
-function transferOut({ prefix, owner }: Token | Gift): ipam.Token.$Properties {
-  return { ...prefix, owner: keyBytes(owner) };
-}
+const transfer = <Kind extends "token" | "gift">(kind: Kind) =>
+  v.pipe(
+    v.object({ address: v.number(), prefixLength: numberIn(0, 32), owner: keyField }),
+    v.check((prefix) => networkOf(prefix) === prefix.address),
+    v.transform(({ owner, ...prefix }) => ({ kind, prefix, owner })),
+  );
+const floatingAddresses = v.pipe(
+  listOf(v.number(), floatingMax),
+  v.transform((addresses) => [...new Set(addresses)]),
+);
+const blocks = v.pipe(
+  v.array(v.object({ start: v.pipe(v.number(), v.multipleOf(blockSize)), usedLow: v.number(), usedHigh: v.number() })),
+  v.check((all) => all.every(({ start }, i) => i === 0 || start > (all[i - 1] as Block).start)),
+);
 
-function ownersOut(owners: Decision["owners"]): Uint8Array {
-  const entries = Array.from(owners, ([id, since]) => id + hex8(since)).toSorted();
-  return fromHex(entries.join("")) ?? new Uint8Array(0);
-}
+const contents = {
+  token: transfer("token"),
+  gift: transfer("gift"),
+  usage: caseOf("usage", { blocks, floating: floatingAddresses, borrowed: floatingAddresses }),
+  decision: caseOf("decision", { owners: v.pipe(anyBytes, v.transform(ownersIn)) }),
+  seal: caseOf("seal", { ids: v.pipe(anyBytes, v.transform(idsIn)) }),
+};
 
 /** Undefined: not valid. */
 export function decodeContent(bytes: Uint8Array): RingContent | undefined {
   const decoded = decodeSafely(bytes, (input) => ipam.Record.decode(input));
-  if (!decoded.ok) return undefined;
-  const { token, gift, usage, decision, seal } = decoded.value;
-  if (seal) return { kind: "seal", ids: new Set(toHex(seal.ids ?? new Uint8Array(0)).match(/.{32}/g)) };
-  if (token) return transferIn("token", token);
-  if (gift) return transferIn("gift", gift);
-  if (usage) return usageIn(usage);
-  return decision ? decisionIn(decision) : undefined;
+  const content = decoded.ok ? readCase(contents, decoded.value) : undefined;
+  return content?.ok ? content.value : undefined;
 }
 
-function usageIn(usage: ipam.Usage.$Properties): Usage | undefined {
-  const blocks = (usage.blocks ?? []).map(({ start, usedLow, usedHigh }) => ({
-    start: start ?? 0,
-    usedLow: usedLow ?? 0,
-    usedHigh: usedHigh ?? 0,
-  }));
-  const isInOrder = blocks.every(({ start }, i) => i === 0 || start > (blocks[i - 1] as Block).start);
-  if (!isInOrder || blocks.some(({ start }) => start % blockSize !== 0)) return undefined;
-  const [floating, borrowed] = [usage.floating ?? [], usage.borrowed ?? []];
-  if (floating.length > floatingMax || borrowed.length > floatingMax) return undefined;
-  return { kind: "usage", blocks, floating: [...new Set(floating)], borrowed: [...new Set(borrowed)] };
+function idsIn(bytes: Uint8Array): Seal["ids"] {
+  return new Set(toHex(bytes).match(/.{32}/g));
 }
 
-function transferIn(
-  kind: "token" | "gift",
-  { address, prefixLength, owner }: ipam.Token.$Properties,
-): RingContent | undefined {
-  const prefix = { address: address ?? 0, prefixLength: prefixLength ?? 0 };
-  if (owner?.length !== 32 || prefix.prefixLength > 32 || networkOf(prefix) !== prefix.address) return undefined;
-  return { kind, prefix, owner: peerKeyOf(owner) };
-}
-
-function decisionIn({ owners }: ipam.Decision.$Properties): Decision {
-  const digits = toHex(owners ?? new Uint8Array(0));
-  const entryDigits = ownerDigits + epochDigits;
-  return {
-    kind: "decision",
-    owners: new Map(
-      Array.from({ length: Math.floor(digits.length / entryDigits) }, (_, i) => {
-        const entry = digits.slice(entryDigits * i, entryDigits * (i + 1));
-        return [entry.slice(0, ownerDigits), Number.parseInt(entry.slice(ownerDigits), 16)];
-      }),
-    ),
-  };
+function ownersIn(bytes: Uint8Array): Decision["owners"] {
+  const entries = toHex(bytes).match(new RegExp(`.{${ownerDigits + epochDigits}}`, "g")) ?? [];
+  return new Map(entries.map((entry) => [entry.slice(0, ownerDigits), Number.parseInt(entry.slice(ownerDigits), 16)]));
 }

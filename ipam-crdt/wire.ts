@@ -6,96 +6,81 @@
  *
  * The records are in record.ts, the genesis in genesis.ts.
  */
+import * as v from "valibot";
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
+import {
+  anyBytes,
+  bytesOf,
+  bytesUpTo,
+  caseOf,
+  decodeAs,
+  encodeAs,
+  numberIn,
+  printableUpTo,
+  readCase,
+  unlessDefault,
+} from "../base/wire-fields.ts";
 import { payloadBytesMax } from "../gossip/gossip-types.ts";
 
 export const genesisBytesMax = 1_024;
 export const meshIdLength = 16;
-const none = new Uint8Array(0);
 /** Limit of one answer to a record question. The largest ring needs fewer parts. */
 const answerPartsMax = 16_384;
 /** Names of containers and interfaces. */
 export const nameBytesMax = 256;
 
-export interface RingDelta {
-  readonly meshId: Uint8Array;
-  readonly genesis: Uint8Array;
-  readonly records: Uint8Array;
-}
+// wire.proto explains the fields.
+const number = v.number();
+const genesis = bytesUpTo(genesisBytesMax);
 
-export type Message =
-  | {
-      readonly kind: "space-request";
-      readonly number: number;
-      readonly address: number;
-      readonly prefixLength: number;
-      readonly sparesLeases?: boolean;
-    }
-  | {
-      readonly kind: "space-answer";
-      readonly number: number;
-      readonly records: Uint8Array;
-      readonly inUse: boolean;
-      /** For an address in use: the container and its interface; empty: unknown. */
-      readonly holder: string;
-      readonly busy: boolean;
-    }
-  | { readonly kind: "record-question"; readonly number: number; readonly digest: Uint8Array }
-  | {
-      readonly kind: "record-answer";
-      readonly number: number;
-      readonly genesis: Uint8Array;
-      readonly records: Uint8Array;
-      /** Counted from 0. */
-      readonly part: number;
-      readonly more: boolean;
-      /** In place of records: where the rings differ. */
-      readonly digest: Uint8Array;
-    }
-  | { readonly kind: "hand-over"; readonly number: number; readonly records: Uint8Array }
-  | { readonly kind: "merged"; readonly number: number; readonly leaves: boolean }
-  /** A message of a newer version. */
-  | { readonly kind: "unknown" };
+const RingDelta = v.object({ meshId: bytesOf(meshIdLength), genesis, records: anyBytes });
+export type RingDelta = v.InferOutput<typeof RingDelta>;
 
-export type KnownMessage = Exclude<Message, { readonly kind: "unknown" }>;
+const messages = {
+  spaceRequest: caseOf("space-request", {
+    number,
+    address: number,
+    prefixLength: numberIn(0, 32),
+    sparesLeases: unlessDefault(v.boolean()),
+  }),
+  spaceAnswer: caseOf("space-answer", {
+    number,
+    records: anyBytes,
+    inUse: v.boolean(),
+    busy: v.boolean(),
+    // For display only, so text that is not safe in a terminal is left out.
+    holder: v.fallback(v.pipe(printableUpTo(nameBytesMax), v.regex(/^[\x20-\x7e]*$/)), ""),
+  }),
+  recordQuestion: caseOf("record-question", { number, digest: anyBytes }),
+  recordAnswer: caseOf("record-answer", {
+    number,
+    genesis,
+    records: anyBytes,
+    part: numberIn(0, answerPartsMax - 1),
+    more: v.boolean(),
+    digest: anyBytes,
+  }),
+  handOver: caseOf("hand-over", { number, records: anyBytes }),
+  merged: caseOf("merged", { number, leaves: v.boolean() }),
+};
+
+export type KnownMessage = v.InferOutput<(typeof messages)[keyof typeof messages]>;
+/** `unknown`: a message of a newer version. */
+export type Message = KnownMessage | { readonly kind: "unknown" };
 
 export function encodeRingDelta(delta: RingDelta): Uint8Array {
-  return plain(ipam.RingDelta.encode(delta).finish());
+  return encodeAs(ipam.RingDelta, delta);
 }
 
 export function decodeRingDelta(bytes: Uint8Array): Result<RingDelta> {
-  if (bytes.length > payloadBytesMax) return failed("delta-size");
-  const decoded = decodeSafely(bytes, (input) => ipam.RingDelta.decode(input));
-  if (!decoded.ok) return decoded;
-  const { meshId, genesis, records } = decoded.value;
-  if (meshId.length !== meshIdLength) return failed("delta-mesh-id");
-  if (genesis.length > genesisBytesMax) return failed("delta-genesis");
-  return ok({ meshId: plain(meshId), genesis: plain(genesis), records: plain(records) });
+  return bytes.length > payloadBytesMax ? failed("delta-size") : decodeAs(ipam.RingDelta, RingDelta, bytes, "delta");
 }
 
 export function encodeMessage(meshId: Uint8Array | undefined, message: KnownMessage): Uint8Array {
-  return plain(ipam.Message.encode({ meshId: meshId ?? none, ...messageBody(message) }).finish());
-}
-
-function messageBody(message: KnownMessage): ipam.Message.$Properties {
-  switch (message.kind) {
-    case "space-request": {
-      const { number, address, prefixLength, sparesLeases } = message;
-      return { spaceRequest: { number, address, prefixLength, ...(sparesLeases && { sparesLeases }) } };
-    }
-    case "space-answer":
-      return { spaceAnswer: { ...message, holder: holderText(message.holder) } };
-    case "record-question":
-      return { recordQuestion: message };
-    case "record-answer":
-      return { recordAnswer: message };
-    case "hand-over":
-      return { handOver: message };
-    case "merged":
-      return { merged: { number: message.number, leaves: message.leaves ? true : null } };
-  }
+  const field = message.kind.replace(/-(.)/, (_, letter: string) => letter.toUpperCase());
+  return encodeAs(ipam.Message, { meshId, [field]: message });
 }
 
 export function decodeMessage(bytes: Uint8Array): Result<{ readonly meshId: Uint8Array; readonly message: Message }> {
@@ -104,79 +89,27 @@ export function decodeMessage(bytes: Uint8Array): Result<{ readonly meshId: Uint
   if (!decoded.ok) return decoded;
   const { meshId } = decoded.value;
   if (meshId.length !== 0 && meshId.length !== meshIdLength) return failed("message-mesh-id");
-  const message = messageOf(decoded.value);
-  return message ? ok({ meshId: plain(meshId), message }) : failed("message-content");
-}
-
-/** Returns the text only if it is safe to print in a terminal. */
-function holderText(text: string): string {
-  return text.length <= nameBytesMax && /^[\x20-\x7e]*$/.test(text) ? text : "";
-}
-
-/** Undefined when a field is out of bounds. */
-function messageOf(message: ipam.Message): Message | undefined {
-  if (message.spaceRequest) {
-    const number = message.spaceRequest.number ?? 0;
-    const address = message.spaceRequest.address ?? 0;
-    const prefixLength = message.spaceRequest.prefixLength ?? 0;
-    if (prefixLength > 32) return undefined;
-    const { sparesLeases } = message.spaceRequest;
-    return { kind: "space-request", number, address, prefixLength, ...(sparesLeases && { sparesLeases }) };
-  }
-  if (message.spaceAnswer) {
-    const number = message.spaceAnswer.number ?? 0;
-    const inUse = message.spaceAnswer.inUse ?? false;
-    const busy = message.spaceAnswer.busy ?? false;
-    const records = plain(message.spaceAnswer.records ?? none);
-    const holder = holderText(message.spaceAnswer.holder ?? "");
-    return { kind: "space-answer", number, records, inUse, busy, holder };
-  }
-  if (message.recordQuestion) {
-    const digest = plain(message.recordQuestion.digest ?? none);
-    return { kind: "record-question", number: message.recordQuestion.number ?? 0, digest };
-  }
-  if (message.recordAnswer) {
-    const records = plain(message.recordAnswer.records ?? none);
-    const genesis = plain(message.recordAnswer.genesis ?? none);
-    const number = message.recordAnswer.number ?? 0;
-    const more = message.recordAnswer.more ?? false;
-    const part = message.recordAnswer.part ?? 0;
-    const digest = plain(message.recordAnswer.digest ?? none);
-    if (genesis.length > genesisBytesMax || part >= answerPartsMax) return undefined;
-    return { kind: "record-answer", number, genesis, records, part, more, digest };
-  }
-  if (message.handOver) {
-    return {
-      kind: "hand-over",
-      number: message.handOver.number ?? 0,
-      records: plain(message.handOver.records ?? none),
-    };
-  }
-  if (message.merged) {
-    return { kind: "merged", number: message.merged.number ?? 0, leaves: message.merged.leaves ?? false };
-  }
-  return { kind: "unknown" };
+  const message = readCase(messages, decoded.value) ?? ok({ kind: "unknown" } as const);
+  return message.ok ? ok({ meshId: plain(meshId), message: message.value }) : message;
 }
 
 /** Eight digits, so that keys of the store are in order. */
-export function hex8(number: number): string {
-  return number.toString(16).padStart(8, "0");
+export function hex8(value: number): string {
+  return value.toString(16).padStart(8, "0");
 }
 
-export interface StoredAllocation {
-  readonly container: string;
-  readonly interface: string;
-  readonly prefixLength: number;
-  readonly withheld: boolean;
-}
+const Allocation = v.object({
+  container: v.string(),
+  interface: v.string(),
+  prefixLength: number,
+  withheld: v.boolean(),
+});
+export type StoredAllocation = v.InferOutput<typeof Allocation>;
 
 export function encodeAllocation(allocation: StoredAllocation): Uint8Array {
-  return plain(ipam.Allocation.encode(allocation).finish());
+  return encodeAs(ipam.Allocation, allocation);
 }
 
 export function decodeAllocation(bytes: Uint8Array): Result<StoredAllocation> {
-  const decoded = decodeSafely(bytes, (input) => ipam.Allocation.decode(input));
-  if (!decoded.ok) return decoded;
-  const { container, interface: name, prefixLength, withheld } = decoded.value;
-  return ok({ container, interface: name, prefixLength, withheld });
+  return decodeAs(ipam.Allocation, Allocation, bytes, "allocation");
 }

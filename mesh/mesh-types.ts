@@ -13,7 +13,6 @@ import type { RefusalCode } from "../crypto/refusal.ts";
 import type { GossipRoutes } from "../gossip/gossip-types.ts";
 import type { RecordReader } from "./record-reader.ts";
 import type { RejectedRecord } from "./rejected-records.ts";
-import type { MeshSummary } from "./wire.ts";
 
 /** The number of a connection, unique in the life of a router. The shell chooses even ones for accepts, the mesh odd ones for the rest. */
 export type ConnectionId = number;
@@ -73,8 +72,8 @@ export type MeshInput =
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly datagrams: Uint8Array }
   /** A delivery of gossip on the channel `topology`. */
   | { readonly kind: "topology"; readonly source: PeerKey; readonly payload: Uint8Array }
-  /** The genesis fixed the mesh id (16 bytes), range and mode. Sent in every handshake from now on. */
-  | { readonly kind: "mesh-id"; readonly meshId: Uint8Array; readonly range?: string; readonly mode?: string }
+  /** The genesis fixed the mesh id (16 bytes) and the mode. Sent in every handshake from now on. */
+  | { readonly kind: "mesh-id"; readonly meshId: Uint8Array; readonly mode?: string }
   /** `MeshDeps.members` may answer otherwise from now on. */
   | { readonly kind: "members-changed" }
   /** The addresses of this host's interfaces. Sent to all neighbours. */
@@ -255,15 +254,10 @@ export interface MeshStatus {
 /** A mesh that was created independently of ours. */
 export interface OtherMesh {
   readonly meshId: Uint8Array;
-  /** As reported by its host. */
-  readonly summary: MeshSummary | undefined;
   /** Its host in the latest handshake. */
-  readonly peer: PeerKey;
   readonly id: HostId;
   readonly name: string;
   readonly address: string;
-  /** The time of that handshake. */
-  readonly metAt: Millis;
 }
 
 export interface ConnectionStatus {

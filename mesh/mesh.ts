@@ -357,7 +357,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         this.#known.mergeDelta(now, input.source, input.payload);
         return;
       case "mesh-id":
-        this.#admission.found(input.meshId, input.range ?? "", input.mode);
+        this.#admission.found(input.meshId, input.mode);
         return;
       case "members-changed":
         this.#dropStrangers();
@@ -430,7 +430,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     const { remote, hello } = connection;
     assert(remote && hello, "the hello has arrived");
     if (this.#lifetime === "stopped") return { code: "stopping" };
-    const refusal = this.#admission.whyRefuse(connection, remote, hello);
+    const refusal = this.#admission.whyRefuse(remote, hello);
     if (refusal?.code === "cloned-identity") {
       const ends = [connection.localEndpoint, connection.remoteEndpoint].filter((end) => end !== undefined);
       this.#twinSeen(ends.map(formatEndpoint), "the two hosts met");

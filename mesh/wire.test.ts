@@ -23,9 +23,7 @@ const hello = {
   range: "10.32.0.0/12",
   rangeExplicit: true,
   meshId: new Uint8Array(0),
-  summary: undefined,
 };
-const summary = { range: "10.40.0.0/16", hosts: 300, names: ["h1", "h2"] };
 const sent = (one: Hello) => decodeControl(encodeControl({ kind: "hello", hello: one }));
 
 const twin = { incarnation: 3, bootNonce: new Uint8Array(8).fill(1), signature: new Uint8Array(64).fill(2) };
@@ -64,17 +62,8 @@ describe("the control wire", () => {
     const addresses = ["192.0.2.1", "2001:db8::1"];
     const said = encodeControl({ kind: "addresses", addresses: ["h2", ...addresses] });
     expect(decodeControl(said)).toEqual({ ok: true, value: { kind: "addresses", addresses } });
-    const founded = { ...hello, meshId: new Uint8Array(16).fill(1), summary };
+    const founded = { ...hello, meshId: new Uint8Array(16).fill(1) };
     expect(sent(founded)).toEqual({ ok: true, value: { kind: "hello", hello: founded } });
-    const close = {
-      kind: "close",
-      code: "other-mesh",
-      message: "",
-      record: new Uint8Array(),
-      alternatives: [],
-      summary,
-    } as const;
-    expect(decodeControl(encodeControl(close))).toEqual({ ok: true, value: close });
     const records = [Uint8Array.of(1), Uint8Array.of(2, 3)];
     for (const patches of [[], [Uint8Array.of(4)]])
       expect(decodeTopologyDelta(encodeTopologyDelta({ records, patches }))).toEqual({
@@ -137,15 +126,8 @@ describe("the control wire", () => {
     for (const length of [0, 1, 2, 66_001])
       expect(decodeControl(encodeControl({ kind: "datagrams", length, wantsReceipt: false }))).toEqual({
         ok: false,
-        error: "datagrams",
+        error: "datagrams-length",
       });
-  });
-
-  it("leaves out what a host should not say of its mesh, and takes the hello", () => {
-    const names = ["a\nb", ...Array.from({ length: 20 }, (_, i) => `h${i}`)];
-    const decoded = sent({ ...hello, summary: { range: "\u001b[31m", hosts: 2, names } });
-    const shown = { range: "", hosts: 2, names: names.slice(1, 9) };
-    expect(decoded).toEqual({ ok: true, value: { kind: "hello", hello: { ...hello, summary: shown } } });
   });
 
   it("limits the secrets that a peer may try, and the credentials that it may show", () => {

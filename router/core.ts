@@ -8,7 +8,6 @@
  * datapath's tables after a change of topology) is done once for many changes. Cost: that of the machines, plus O(1) an
  * inner message.
  */
-import { formatCidr } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { Machine } from "../base/machine.ts";
@@ -398,15 +397,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
         this.#unicast("ipam", output);
         return;
       case "mesh":
-        this.#post({
-          to: "mesh",
-          input: {
-            kind: "mesh-id",
-            meshId: output.meshId,
-            range: formatCidr(output.range),
-            mode: output.mode,
-          },
-        });
+        this.#post({ to: "mesh", input: { kind: "mesh-id", meshId: output.meshId, mode: output.mode } });
         this.#post({ to: "datapath", input: { kind: "mesh-id", meshId: output.meshId } });
         this.#post({ to: "outside", output: { kind: "ring-known" } });
         return;

@@ -22,6 +22,7 @@ export const modules: Readonly<Record<string, Module>> = {
   base: {
     job: "types and functions that every module uses",
     imports: [],
+    packages: ["valibot"],
     shells: {
       "store.ts": ["node:sqlite", "node:fs", "node:path"],
       "store-reserve.ts": ["node:sqlite", "node:fs", "node:path"],
@@ -44,7 +45,7 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "who is a member, invitations, admins",
     imports: ["base", "crypto", "gossip", "api"],
     shells: { "handlers.ts": [] },
-    packages: [protobuf, "@scure/base", "@scure/bip39", "@scure/bip39/wordlists/english.js"],
+    packages: [protobuf, "valibot", "@scure/base", "@scure/bip39", "@scure/bip39/wordlists/english.js"],
   },
   mesh: {
     job: "peers, topology, routes, connection maker, control wire",
@@ -54,19 +55,19 @@ export const modules: Readonly<Record<string, Module>> = {
       "tls.ts": ["node:crypto", "node:net", "node:tls"],
       "tunnel.ts": ["node:events", "node:http", "node:net", "node:querystring", "node:tls"],
     },
-    packages: [protobuf],
+    packages: [protobuf, "valibot"],
   },
   "ipam-crdt": {
     job: "the ring, the allocator, the store check",
     imports: ["base", "crypto", "gossip"],
     shells: {},
-    packages: [protobuf],
+    packages: [protobuf, "valibot"],
   },
   "gossip/survey": {
     job: "asks other hosts for their paths, traffic and flows",
     imports: ["base", "crypto", "api"],
     shells: {},
-    packages: [protobuf],
+    packages: [protobuf, "valibot"],
   },
   datapath: {
     job: "the overlay wire, sessions, tables; the native thread that moves packets, and its process",

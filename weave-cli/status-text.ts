@@ -6,7 +6,6 @@ import type {
   ConnectionView,
   DatapathView,
   FastTrafficView,
-  OtherMeshView,
   ReadyView,
   StatusView,
   TrafficView,
@@ -192,22 +191,7 @@ export function ipamText({ ipam }: StatusView): string {
     `(${percent(owner.share)} of the range)`,
     `(${owner.used} in use)${owner.ejected ? " - ejected; an admin will take these addresses" : owner.reachable ? "" : " - unreachable; if it is gone for good: weave host rm"}`,
   ]);
-  const others = ipam.otherMeshes.map(otherMeshText);
-  return [head, ...(rows.length === 0 ? [] : [table(rows)]), ...others].join("\n\n");
-}
-
-function otherMeshText(other: OtherMeshView): string {
-  const hosts = `${other.hosts ?? "unknown number of"} host${other.hosts === 1 ? "" : "s"}: ${other.names.join(", ")}`;
-  return labelled(
-    [
-      ["OtherMesh", other.meshId],
-      ["Range", other.range ?? undefined],
-      ["Hosts", hosts],
-      ["Met", other.connected ? "connected, because it joined while this host had no ring" : other.via.join(", ")],
-      ["ToJoin", other.advice],
-    ],
-    width,
-  );
+  return [head, ...(rows.length === 0 ? [] : [table(rows)])].join("\n\n");
 }
 
 export function gossipText({ gossip }: StatusView): string {

@@ -43,7 +43,6 @@ export namespace mesh {
         range: string;
         rangeExplicit: boolean;
         meshId: Uint8Array;
-        summary?: (mesh.MeshSummary.$Properties|null);
         mode: string;
         credentials: Uint8Array;
         tunnelled: boolean;
@@ -62,7 +61,6 @@ export namespace mesh {
             range?: (string|null);
             rangeExplicit?: (boolean|null);
             meshId?: (Uint8Array|null);
-            summary?: (mesh.MeshSummary.$Properties|null);
             mode?: (string|null);
             credentials?: (Uint8Array|null);
             tunnelled?: (boolean|null);
@@ -70,30 +68,6 @@ export namespace mesh {
             $unknowns?: Uint8Array[];
         }
         type $Shape = mesh.Hello.$Properties;
-    }
-
-    interface IMeshSummary extends mesh.MeshSummary.$Properties {
-    }
-
-    class MeshSummary {
-        constructor(properties?: mesh.MeshSummary.$Properties);
-        $unknowns?: Uint8Array[];
-        range: string;
-        hosts: number;
-        names: string[];
-        static encode(message: mesh.MeshSummary.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.MeshSummary & mesh.MeshSummary.$Shape;
-        static getTypeUrl(prefix?: string): string;
-    }
-
-    namespace MeshSummary {
-        interface $Properties {
-            range?: (string|null);
-            hosts?: (number|null);
-            names?: (string[]|null);
-            $unknowns?: Uint8Array[];
-        }
-        type $Shape = mesh.MeshSummary.$Properties;
     }
 
     interface IControl extends mesh.Control.$Properties {
@@ -112,7 +86,7 @@ export namespace mesh {
         datagrams?: (mesh.Datagrams.$Properties|null);
         addresses?: (mesh.Addresses.$Properties|null);
         proof?: (mesh.Proof.$Properties|null);
-        hello?: (Uint8Array|null);
+        hello?: (mesh.Hello.$Properties|null);
         receipt?: (mesh.Receipt.$Properties|null);
         body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"datagrams"|"addresses"|"proof"|"hello"|"receipt");
         static encode(message: mesh.Control.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
@@ -132,7 +106,7 @@ export namespace mesh {
             datagrams?: (mesh.Datagrams.$Properties|null);
             addresses?: (mesh.Addresses.$Properties|null);
             proof?: (mesh.Proof.$Properties|null);
-            hello?: (Uint8Array|null);
+            hello?: (mesh.Hello.$Properties|null);
             receipt?: (mesh.Receipt.$Properties|null);
             body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"datagrams"|"addresses"|"proof"|"hello"|"receipt");
             $unknowns?: Uint8Array[];
@@ -148,11 +122,11 @@ export namespace mesh {
           datagrams?: mesh.Datagrams.$Shape|null;
           addresses?: mesh.Addresses.$Shape|null;
           proof?: mesh.Proof.$Shape|null;
-          hello?: Uint8Array|null;
+          hello?: mesh.Hello.$Shape|null;
           receipt?: mesh.Receipt.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "gossip"; gossip: Uint8Array; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "ping"; gossip?: null; ping: mesh.Heartbeat.$Shape; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "pong"; gossip?: null; ping?: null; pong: mesh.Heartbeat.$Shape; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "close"; gossip?: null; ping?: null; pong?: null; close: mesh.Close.$Shape; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "accept"; gossip?: null; ping?: null; pong?: null; close?: null; accept: mesh.Accept.$Shape; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "fence"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence: mesh.Fence.$Shape; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "need"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need: mesh.Need.$Shape; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "datagrams"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams: mesh.Datagrams.$Shape; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "addresses"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses: mesh.Addresses.$Shape; proof?: null; hello?: null; receipt?: null }|{ body?: "proof"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof: mesh.Proof.$Shape; hello?: null; receipt?: null }|{ body?: "hello"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello: Uint8Array; receipt?: null }|{ body?: "receipt"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt: mesh.Receipt.$Shape })
+          ({ body?: undefined; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "gossip"; gossip: Uint8Array; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "ping"; gossip?: null; ping: mesh.Heartbeat.$Shape; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "pong"; gossip?: null; ping?: null; pong: mesh.Heartbeat.$Shape; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "close"; gossip?: null; ping?: null; pong?: null; close: mesh.Close.$Shape; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "accept"; gossip?: null; ping?: null; pong?: null; close?: null; accept: mesh.Accept.$Shape; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "fence"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence: mesh.Fence.$Shape; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "need"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need: mesh.Need.$Shape; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "datagrams"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams: mesh.Datagrams.$Shape; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "addresses"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses: mesh.Addresses.$Shape; proof?: null; hello?: null; receipt?: null }|{ body?: "proof"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof: mesh.Proof.$Shape; hello?: null; receipt?: null }|{ body?: "hello"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello: mesh.Hello.$Shape; receipt?: null }|{ body?: "receipt"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt: mesh.Receipt.$Shape })
         );
     }
 
@@ -240,7 +214,6 @@ export namespace mesh {
         message: string;
         record: Uint8Array;
         alternatives: string[];
-        summary?: (mesh.MeshSummary.$Properties|null);
         static encode(message: mesh.Close.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Close & mesh.Close.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -252,7 +225,6 @@ export namespace mesh {
             message?: (string|null);
             record?: (Uint8Array|null);
             alternatives?: (string[]|null);
-            summary?: (mesh.MeshSummary.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = mesh.Close.$Properties;

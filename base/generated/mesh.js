@@ -152,7 +152,6 @@ export const mesh = $root.mesh = (() => {
         Hello.prototype.range = "";
         Hello.prototype.rangeExplicit = false;
         Hello.prototype.meshId = $util.newBuffer([]);
-        Hello.prototype.summary = null;
         Hello.prototype.mode = "";
         Hello.prototype.credentials = $util.newBuffer([]);
         Hello.prototype.tunnelled = false;
@@ -179,8 +178,6 @@ export const mesh = $root.mesh = (() => {
                 writer.uint32(48).bool(message.rangeExplicit);
             if (message.meshId != null && $Object.hasOwnProperty.call(message, "meshId") && message.meshId.length)
                 writer.uint32(58).bytes(message.meshId);
-            if (message.summary != null && $Object.hasOwnProperty.call(message, "summary"))
-                $root.mesh.MeshSummary.encode(message.summary, writer.uint32(66).fork(), _depth + 1).ldelim();
             if (message.mode != null && $Object.hasOwnProperty.call(message, "mode") && message.mode !== "")
                 writer.uint32(82).string(message.mode);
             if (message.credentials != null && $Object.hasOwnProperty.call(message, "credentials") && message.credentials.length)
@@ -285,12 +282,6 @@ export const mesh = $root.mesh = (() => {
                             delete message.meshId;
                         continue;
                     }
-                case 8: {
-                        if (wireType !== 2)
-                            break;
-                        message.summary = $root.mesh.MeshSummary.decode(reader, reader.size(), $undefined, _depth + 1, message.summary);
-                        continue;
-                    }
                 case 10: {
                         if (wireType !== 2)
                             break;
@@ -353,119 +344,6 @@ export const mesh = $root.mesh = (() => {
         return Hello;
     })();
 
-    mesh.MeshSummary = (function() {
-
-        const MeshSummary = function (properties) {
-            this.names = [];
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        MeshSummary.prototype.range = "";
-        MeshSummary.prototype.hosts = 0;
-        MeshSummary.prototype.names = $util.emptyArray;
-
-        MeshSummary.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.range != null && $Object.hasOwnProperty.call(message, "range") && message.range !== "")
-                writer.uint32(10).string(message.range);
-            if (message.hosts != null && $Object.hasOwnProperty.call(message, "hosts") && message.hosts !== 0)
-                writer.uint32(16).uint32(message.hosts);
-            if (message.names != null && message.names.length)
-                for (let i = 0; i < message.names.length; ++i)
-                    writer.uint32(26).string(message.names[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        MeshSummary.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.mesh.MeshSummary();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.range = value;
-                        else
-                            delete message.range;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.hosts = value;
-                        else
-                            delete message.hosts;
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        if (!(message.names && message.names.length))
-                            message.names = [];
-                        message.names.push(reader.stringVerify());
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        MeshSummary.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/mesh.MeshSummary";
-        };
-
-        return MeshSummary;
-    })();
-
     mesh.Control = (function() {
 
         const Control = function (properties) {
@@ -523,7 +401,7 @@ export const mesh = $root.mesh = (() => {
             if (message.proof != null && $Object.hasOwnProperty.call(message, "proof"))
                 $root.mesh.Proof.encode(message.proof, writer.uint32(82).fork(), _depth + 1).ldelim();
             if (message.hello != null && $Object.hasOwnProperty.call(message, "hello"))
-                writer.uint32(90).bytes(message.hello);
+                $root.mesh.Hello.encode(message.hello, writer.uint32(90).fork(), _depth + 1).ldelim();
             if (message.receipt != null && $Object.hasOwnProperty.call(message, "receipt"))
                 $root.mesh.Receipt.encode(message.receipt, writer.uint32(98).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -632,7 +510,7 @@ export const mesh = $root.mesh = (() => {
                 case 11: {
                         if (wireType !== 2)
                             break;
-                        message.hello = reader.bytes();
+                        message.hello = $root.mesh.Hello.decode(reader, reader.size(), $undefined, _depth + 1, message.hello);
                         message.body = "hello";
                         continue;
                     }
@@ -1028,7 +906,6 @@ export const mesh = $root.mesh = (() => {
         Close.prototype.message = "";
         Close.prototype.record = $util.newBuffer([]);
         Close.prototype.alternatives = $util.emptyArray;
-        Close.prototype.summary = null;
 
         Close.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1046,8 +923,6 @@ export const mesh = $root.mesh = (() => {
             if (message.alternatives != null && message.alternatives.length)
                 for (let i = 0; i < message.alternatives.length; ++i)
                     writer.uint32(34).string(message.alternatives[i]);
-            if (message.summary != null && $Object.hasOwnProperty.call(message, "summary"))
-                $root.mesh.MeshSummary.encode(message.summary, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1114,12 +989,6 @@ export const mesh = $root.mesh = (() => {
                         if (!(message.alternatives && message.alternatives.length))
                             message.alternatives = [];
                         message.alternatives.push(reader.stringVerify());
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 2)
-                            break;
-                        message.summary = $root.mesh.MeshSummary.decode(reader, reader.size(), $undefined, _depth + 1, message.summary);
                         continue;
                     }
                 }

@@ -33,7 +33,6 @@ import {
   type Hello,
   handshakeFrameBytesMax,
   type LaunchProof,
-  type MeshSummary,
   type Need,
   type Proof,
   protocolVersion,
@@ -54,8 +53,6 @@ export interface CloseDetails {
   readonly record?: Uint8Array | undefined;
   /** Addresses of other peers, from a peer that has reached its connection limit. */
   readonly alternatives?: readonly string[];
-  /** The mesh of a peer that refuses with `other-mesh`. */
-  readonly summary?: MeshSummary | undefined;
 }
 
 export interface ConnectionEnd extends CloseDetails {
@@ -323,8 +320,8 @@ export class Connection {
     const message = printable(text, reasonBytesMax);
     const end = this.#end({ code, message, byRemote: false });
     if (!this.#channel) return end;
-    const { record = new Uint8Array(), alternatives = [], summary } = details;
-    return [this.send({ kind: "close", code, message, record, alternatives, ...(summary && { summary }) }), ...end];
+    const { record = new Uint8Array(), alternatives = [] } = details;
+    return [this.send({ kind: "close", code, message, record, alternatives }), ...end];
   }
 
   sendNeed(need: Need): ConnectionEvent {
@@ -494,14 +491,13 @@ export class Connection {
       const shown = isBelieved ? code : "malformed";
       return this.#end({ code: shown, message: refusalMeanings[shown], byRemote: true });
     }
-    const { message, record, alternatives, summary } = close;
+    const { message, record, alternatives } = close;
     return this.#end({
       code,
       message,
       byRemote: true,
       ...(record.length > 0 && { record }),
       ...(alternatives.length > 0 && { alternatives }),
-      ...(summary && { summary }),
     });
   }
 

@@ -4,7 +4,7 @@
  *  - `refusals`: inbound connections that either end refused. Only the dialling end tries again, so without these rows
  *    `weave status connections` would show the reason at that end alone.
  *  - `foreignMeshes`: meshes whose hosts were refused because they were founded apart from ours. With them a person who joined
- *    two meshes by mistake sees at both ends how large each is.
+ *    two meshes by mistake sees that at both ends.
  *  - An event for the log, at a limited rate.
  *
  * All rows are for display. There are at most `rowsMax` of a kind, and the oldest makes room. Unauthenticated hosts can cause
@@ -66,9 +66,8 @@ export class FailedConnections {
         refusalRow(now, connection, address, end),
       );
     if (end.code === "other-mesh" && remote && hello && hello.meshId.length > 0) {
-      const { key: peer, id } = remote;
-      const { name, meshId, summary = end.summary } = hello;
-      this.#foreignMeshes.set(now, toHex(meshId), { meshId, summary, peer, id, name, address, metAt: now });
+      const { name, meshId } = hello;
+      this.#foreignMeshes.set(now, toHex(meshId), { meshId, id: remote.id, name, address });
     }
     const isHarmless = isUneventful(end) || end.code === "duplicate-connection" || isPeerFull(end);
     if (isHarmless || !this.#eventRateLimit.allows(now)) return undefined;

@@ -42,8 +42,7 @@ function launch(
     onOutput,
     ...more,
   });
-  const found = (fill: number) =>
-    host.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(fill), range: "10.1.0.0/16" });
+  const found = (fill: number) => host.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(fill) });
   const admit = (peer: { readonly host: ToyHost }) => {
     known.add(peer.host.key);
     host.step({ kind: "members-changed" });
@@ -118,7 +117,7 @@ describe("a listener", () => {
 });
 
 describe("a dialer", () => {
-  it("does not describe its mesh to a host that is not a member, and sends an ejected host no hello", () => {
+  it("sends an ejected host no hello", () => {
     const world = new ToyWorld(1);
     launch(world, 1, undefined);
     const [unknowing, knowing] = [
@@ -127,11 +126,7 @@ describe("a dialer", () => {
     ];
     for (const one of [unknowing, knowing]) one.found(1);
     world.run(300);
-    expect(unknowing.sent()).toMatchObject([
-      { kind: "proof" },
-      { hello: { summary: undefined } },
-      { code: "not-a-member" },
-    ]);
+    expect(unknowing.sent()).toMatchObject([{ kind: "proof" }, { kind: "hello" }, { code: "not-a-member" }]);
     expect(knowing.sent()).toMatchObject([{ kind: "proof" }, { code: "ejected", record: proofOfRefusal }]);
   });
 
@@ -188,8 +183,6 @@ describe("two meshes with one secret", () => {
       expect(shown()).toEqual([]);
       expect(host.mesh.status().connections).toMatchObject([{ reason: { code: "other-mesh" } }]);
     }
-    const described = ends.map(({ host }) => host.mesh.status().otherMeshes[0]?.summary?.names);
-    expect(described).toEqual(verdict ? [undefined, undefined] : [["h2"], ["h1"]]);
   });
 });
 

@@ -4,7 +4,7 @@
  *
  *  - A listener sends its hello only to a peer that is *welcome*: one that its members accept, by key or by the credentials in the
  *    peer's hello.
- *  - Otherwise the dialer has to begin. Its hello then does not describe the mesh, and an ejected host gets none.
+ *  - Otherwise the dialer has to begin. An ejected host gets no hello.
  *
  * A verdict that credentials may still change is put off for a moment, so that a new host joins with its first connection.
  */
@@ -13,7 +13,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { Connection, ConnectionEvent } from "./connection.ts";
 import type { PeerAdmission, Refusal } from "./peer-admission.ts";
 
-/** For an admin's answer, or for the dialer's description of another mesh. One round trip is added. */
+/** For an admin's answer. One round trip is added. */
 const waitMs = 1_000;
 
 export interface IntroductionDeps {
@@ -55,10 +55,7 @@ export class Introductions {
     // Also before a refusal, so that the peer comes to the same result.
     if (isWelcome && !connection.hasSentHello) this.#sendHello(now, connection);
     const refusal = this.#deps.whyRefuse(connection);
-    // A dialer that began could not describe its mesh. It does so in its refusal, now that it has our credentials.
-    const awaitsSummary =
-      refusal?.code === "other-mesh" && isWelcome && !connection.outbound && !connection.hello?.summary;
-    if ((refusal?.code === "admission-pending" || awaitsSummary) && now < connection.waitsUntil) {
+    if (refusal?.code === "admission-pending" && now < connection.waitsUntil) {
       connection.waitsUntil = Math.min(connection.waitsUntil, now + waitMs + connection.expectedRttMs);
       return;
     }

@@ -9,7 +9,7 @@ import { printable } from "../../base/printable.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import type { MeshDeps, MeshOptions } from "../mesh-types.ts";
 import type { PeerRecord } from "../peer-record.ts";
-import { type Hello, hostNameBytesMax, type MeshSummary, summaryNamesMax } from "../wire.ts";
+import { type Hello, hostNameBytesMax } from "../wire.ts";
 import type { CloseDetails, Connection, RemoteIdentity } from "./connection.ts";
 
 type AdmissionDeps = Pick<MeshDeps, "members" | "nameOf">;
@@ -30,7 +30,6 @@ export class PeerAdmission {
   meshId = new Uint8Array();
   /** The same of a member that we met before we had a ring. */
   #joinedMeshId: Uint8Array = none;
-  #meshRange = "";
   /** The mesh's mode; before there is a mesh, the one that the user asked for. */
   #mode: string | undefined;
 
@@ -43,10 +42,9 @@ export class PeerAdmission {
   }
 
   /** Sets the values of the genesis. */
-  found(meshId: Uint8Array, range: string, mode: string | undefined): void {
+  found(meshId: Uint8Array, mode: string | undefined): void {
     this.#mode = mode;
     this.meshId = new Uint8Array(meshId);
-    this.#meshRange = range;
   }
 
   /** `address`: one of this host's. */
@@ -57,13 +55,12 @@ export class PeerAdmission {
       bootNonce,
       port,
       connectionNonce: connection.ownNonce,
-      ...(connection.tunnel && { tunnelled: true }),
-      ...(address && { address }),
+      tunnelled: connection.tunnel !== undefined,
+      address,
       range: rangeText,
       rangeExplicit,
-      ...(this.#mode !== undefined && { mode: this.#mode }),
+      mode: this.#mode,
       meshId: this.meshId,
-      summary: this.isWelcome(connection) ? this.#summary() : undefined,
       credentials: this.#deps.members.credentials(),
     };
   }
@@ -101,22 +98,11 @@ export class PeerAdmission {
     return refusal?.code === "ejected" ? refusal : undefined;
   }
 
-  /** Describes our mesh to hosts of others. */
-  #summary(): MeshSummary | undefined {
-    if (this.meshId.length === 0) return undefined;
-    const { nameOf } = this.#deps;
-    const others = this.#reachable();
-    const named = others.slice(0, summaryNamesMax - 1).map(({ key }) => nameOf(key));
-    const own = printable(nameOf(this.#options.identity.key), hostNameBytesMax);
-    return { range: this.#meshRange, hosts: others.length + 1, names: [own, ...named] };
-  }
-
-  whyRefuse(connection: Connection, remote: RemoteIdentity, hello: Hello): Refusal | undefined {
+  whyRefuse(remote: RemoteIdentity, hello: Hello): Refusal | undefined {
     const { identity, bootNonce } = this.#options;
     if (remote.key === identity.key)
       return { code: bytesEqual(hello.bootNonce, bootNonce) ? "self" : "cloned-identity" };
-    if (this.isOfOtherMesh(hello))
-      return { code: "other-mesh", summary: this.isWelcome(connection) ? this.#summary() : undefined };
+    if (this.isOfOtherMesh(hello)) return { code: "other-mesh" };
     const refusal = this.refusalOfMembers(remote.key, hello.credentials);
     if (refusal) return refusal;
     const code = this.#conflictWith(remote, hello);

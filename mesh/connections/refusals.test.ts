@@ -103,8 +103,8 @@ describe("refusals", () => {
     const [a, b] = [1, 2].map((i) => world.launch({ host: `10.0.0.${i}`, name: `h${i}` })) as [ToyHost, ToyHost];
     world.launch({ host: "10.0.0.3", name: "h3", targets: ["10.0.0.2"], discovery: false });
     world.run(2_000);
-    a.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(1), range: "10.1.0.0/16" });
-    b.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(2), range: "10.2.0.0/16" });
+    a.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(1) });
+    b.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(2) });
     b.step({ kind: "connect", targets: ["10.0.0.1"], replace: false });
     world.run(3_000);
     expectRefusedAtBothEnds(a, b, "other-mesh");
@@ -112,13 +112,10 @@ describe("refusals", () => {
     expect(told(a)).toMatchObject([
       {
         meshId: new Uint8Array(16).fill(2),
-        peer: b.key,
-        summary: { range: "10.2.0.0/16", hosts: 2, names: ["h2", "h3"] },
+        name: "h2",
       },
     ]);
-    expect(told(b)).toMatchObject([
-      { meshId: new Uint8Array(16).fill(1), peer: a.key, summary: { range: "10.1.0.0/16", hosts: 1, names: ["h1"] } },
-    ]);
+    expect(told(b)).toMatchObject([{ meshId: new Uint8Array(16).fill(1), name: "h1" }]);
     world.run(180_000);
     expect(told(a).length).toBe(1);
     b.step({ kind: "forget", targets: ["10.0.0.1"] });
@@ -153,7 +150,7 @@ describe("refusals", () => {
     const meets = (mode: string | undefined, founded: string | undefined, joins: string | undefined) => {
       const world = new ToyWorld(5);
       const a = world.launch({ host: "10.0.0.1", mode });
-      if (founded !== undefined) a.step({ kind: "mesh-id", meshId, range: "10.1.0.0/16", mode: founded });
+      if (founded !== undefined) a.step({ kind: "mesh-id", meshId, mode: founded });
       const b = world.launch({ host: "10.0.0.2", mode: joins, targets: ["10.0.0.1"] });
       world.run(3_000);
       if (a.connected.size > 0) return true;
@@ -172,7 +169,7 @@ describe("refusals", () => {
   it("refuses a host that would route another range than the mesh that routes", () => {
     const world = new ToyWorld(6);
     const a = world.launch({ host: "10.0.0.1", mode: "routed", rangeText: "10.1.0.0/16" });
-    a.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(1), range: "10.1.0.0/16", mode: "routed" });
+    a.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(1), mode: "routed" });
     const join = (host: string, rangeText: string) =>
       world.launch({ host, mode: "routed", rangeText, targets: ["10.0.0.1"], discovery: false });
     const [b, c] = [join("10.0.0.2", "10.32.0.0/12"), join("10.0.0.3", "10.1.0.0/16")];

@@ -7,13 +7,15 @@
  *
  * The versions of one author rise with each record, so its oldest records are those with the lowest version.
  */
-import { decodeSafely, plain } from "../../base/bytes.ts";
+import * as v from "valibot";
+import { decodeSafely } from "../../base/bytes.ts";
 import { failed, ok, type Result } from "../../base/error.ts";
 import { members as wire } from "../../base/generated/members.js";
-import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
-import { isPrintable, printable } from "../../base/printable.ts";
+import { keyBytes, type PeerKey } from "../../base/host-id.ts";
+import { printable } from "../../base/printable.ts";
+import { caseOf, encodeAs, keyField, listOf, printableUpTo, readCase } from "../../base/wire-fields.ts";
 import type { RecordKind } from "../../gossip/record-set.ts";
-import { noTerms, type Terms, termsIn, termsOut } from "./terms.ts";
+import { noTerms, type Terms, termsField, termsOut } from "./terms.ts";
 
 /** Times are in seconds since 1970. */
 export interface AdminStatement {
@@ -161,84 +163,47 @@ export function adminKeyOf(peer: PeerKey): string {
 }
 
 export function encodeStatement(statement: Statement): Uint8Array {
-  return plain(wire.Statement.encode(statementOut(statement)).finish());
+  return encodeAs(wire.Statement, { [statement.kind]: fieldsOf(statement) });
 }
 
-function statementOut(statement: Statement): wire.Statement.$Properties {
-  switch (statement.kind) {
-    case "admin": {
-      const { peer, dismissed, name, at } = statement;
-      return { admin: { key: keyBytes(peer), dismissed, name: printable(name, hostNameBytesMax), at } };
-    }
-    case "host": {
-      const { peer, ejected, name, renames, revision, at, releaseSeconds, invitation, keepsToken } = statement;
-      const cameBy = invitation === undefined ? {} : { invitation: keyBytes(invitation) };
-      const terms = termsOut(statement.terms);
-      return {
-        host: {
-          key: keyBytes(peer),
-          ejected,
-          name: printable(name, hostNameBytesMax),
-          at,
-          releaseSeconds,
-          ...cameBy,
-          terms,
-          ...(keepsToken && { keepsToken }),
-          ...(renames > 0 && { renames }),
-          ...(revision > 0 && { revision }),
-        },
-      };
-    }
-    case "invitations":
-      return {
-        invitations: { open: statement.open.map(invitationOut), cancelled: statement.cancelled.map(invitationOut) },
-      };
+function fieldsOf(statement: Statement): object {
+  if (statement.kind === "invitations") {
+    const fields = (one: Invitation) => ({ ...one, key: keyBytes(one.key), terms: termsOut(one.terms) });
+    return { open: statement.open.map(fields), cancelled: statement.cancelled.map(fields) };
   }
+  const named = { ...statement, key: keyBytes(statement.peer), name: printable(statement.name, hostNameBytesMax) };
+  if (statement.kind === "admin") return named;
+  const { invitation, terms } = statement;
+  return { ...named, invitation: invitation && keyBytes(invitation), terms: termsOut(terms) };
 }
 
-function invitationOut({ key, uses, expires, terms }: Invitation): wire.Invitation.$Properties {
-  return { key: keyBytes(key), uses, expires, terms: termsOut(terms) };
-}
+const aboutHost = { key: keyField, name: printableUpTo(hostNameBytesMax), at: v.number() };
+const invitations = listOf(
+  v.object({ key: keyField, uses: v.number(), expires: v.number(), terms: termsField }),
+  invitationsMax,
+);
+const statements = {
+  admin: v.pipe(
+    caseOf("admin", { ...aboutHost, dismissed: v.boolean() }),
+    v.transform(({ key, ...others }) => ({ peer: key, ...others })),
+  ),
+  host: v.pipe(
+    caseOf("host", {
+      ...aboutHost,
+      ejected: v.boolean(),
+      renames: v.number(),
+      releaseSeconds: v.number(),
+      invitation: v.fallback(v.undefinedable(keyField), undefined),
+      terms: termsField,
+      revision: v.number(),
+      keepsToken: v.boolean(),
+    }),
+    v.transform(({ key, ...others }) => ({ peer: key, ...others })),
+  ),
+  invitations: caseOf("invitations", { open: invitations, cancelled: invitations }),
+};
 
 export function decodeStatement(bytes: Uint8Array): Result<Statement> {
   const decoded = decodeSafely(bytes, (input) => wire.Statement.decode(input));
-  if (!decoded.ok) return decoded;
-  const { admin, host, invitations } = decoded.value;
-  if (admin) {
-    const name = admin.name ?? "";
-    if (admin.key?.length !== 32 || !isPrintable(name, hostNameBytesMax)) return failed("admin");
-    const peer = peerKeyOf(admin.key);
-    return ok({ kind: "admin", peer, dismissed: admin.dismissed ?? false, name, at: admin.at ?? 0 });
-  }
-  if (host) {
-    const name = host.name ?? "";
-    const terms = termsIn(host.terms);
-    if (host.key?.length !== 32 || !isPrintable(name, hostNameBytesMax) || !terms) return failed("host");
-    return ok({
-      kind: "host",
-      peer: peerKeyOf(host.key),
-      ejected: host.ejected ?? false,
-      name,
-      renames: host.renames ?? 0,
-      at: host.at ?? 0,
-      releaseSeconds: host.releaseSeconds ?? 0,
-      invitation: host.invitation?.length === 32 ? peerKeyOf(host.invitation) : undefined,
-      terms,
-      revision: host.revision ?? 0,
-      keepsToken: host.keepsToken ?? false,
-    });
-  }
-  if (!invitations) return failed("statement");
-  const [open, cancelled] = [invitationsIn(invitations.open), invitationsIn(invitations.cancelled)];
-  if (open === undefined || cancelled === undefined) return failed("invitations");
-  return ok({ kind: "invitations", open, cancelled });
-}
-
-function invitationsIn(list: readonly wire.Invitation.$Properties[] | null = []): readonly Invitation[] | undefined {
-  if (list === null || list.length > invitationsMax) return undefined;
-  const invitations = list.flatMap(({ key, uses, expires, terms: encoded }) => {
-    const terms = termsIn(encoded);
-    return key?.length === 32 && terms ? { key: peerKeyOf(key), uses: uses ?? 0, expires: expires ?? 0, terms } : [];
-  });
-  return invitations.length === list.length ? invitations : undefined;
+  return decoded.ok ? (readCase(statements, decoded.value) ?? failed("statement")) : decoded;
 }

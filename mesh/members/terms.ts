@@ -2,9 +2,10 @@
  * The terms on which a host is a member (decision 0060). An invitation sets them, an admin may change them (decision 0120), and
  * every other record that an admin signs about the host repeats them. The host itself signs none of this.
  */
+import * as v from "valibot";
 import { type Cidr, networkOf } from "../../base/address.ts";
 import { members as wire } from "../../base/generated/members.js";
-import { isPrintable } from "../../base/printable.ts";
+import { numberIn, printableUpTo, unlessDefault } from "../../base/wire-fields.ts";
 
 /** A network as the admin knew it when it granted it. */
 export interface GrantedNetwork {
@@ -80,24 +81,34 @@ export function termsOut({ networks, ephemeralSeconds, cluster }: Terms): wire.T
   };
 }
 
-/** Undefined: not valid. */
-export function termsIn(terms: wire.Terms.$Properties | null | undefined): Terms | undefined {
-  if (!terms) return noTerms;
-  const networks = (terms.networks ?? []).map(({ name, number, address, prefixLength }) => ({
-    name: name ?? "",
-    number: number ?? 0,
-    subnet: { address: address ?? 0, prefixLength: prefixLength ?? 0 },
-  }));
-  const read = {
-    networks: terms.confined === true ? networks : undefined,
-    ephemeralSeconds: terms.ephemeralSeconds || undefined,
-    cluster: terms.cluster || undefined,
-  };
-  if (read.cluster !== undefined && !isClusterName(read.cluster)) return undefined;
-  return networks.every(isValid) && fitsRecord(read) ? read : undefined;
-}
-
-function isValid({ name, number, subnet }: GrantedNetwork): boolean {
-  const isSubnet = subnet.prefixLength <= 32 && networkOf(subnet) === subnet.address;
-  return isPrintable(name, nameBytesMax) && number <= 0xffff && isSubnet;
-}
+const grantedNetwork = v.pipe(
+  v.object({
+    name: printableUpTo(nameBytesMax),
+    number: numberIn(0, 0xffff),
+    address: v.number(),
+    prefixLength: numberIn(0, 32),
+  }),
+  v.check((subnet) => networkOf(subnet) === subnet.address),
+  v.transform(({ name, number, ...subnet }) => ({ name, number, subnet })),
+);
+const givenTerms = v.pipe(
+  v.object({
+    confined: v.boolean(),
+    networks: v.array(grantedNetwork),
+    ephemeralSeconds: unlessDefault(v.number()),
+    cluster: unlessDefault(v.pipe(v.string(), v.check(isClusterName))),
+  }),
+  v.transform(
+    ({ confined, networks, ephemeralSeconds, cluster }): Terms => ({
+      networks: confined ? networks : undefined,
+      ephemeralSeconds,
+      cluster,
+    }),
+  ),
+  v.check(fitsRecord),
+);
+/** Reads the terms in a decoded statement. */
+export const termsField = v.pipe(
+  v.nullable(givenTerms),
+  v.transform((terms) => terms ?? noTerms),
+);

@@ -32,7 +32,7 @@ import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
 import { duplicateWarnings } from "./duplicate-warnings.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
-import { otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
+import { otherMeshesView, otherMeshWarning } from "./other-meshes-view.ts";
 import { knownHosts, type Named } from "./peer-lookup.ts";
 import { relayWarnings } from "./relay-warnings.ts";
 import type { RouterStatus } from "./router-status.ts";
@@ -64,7 +64,7 @@ export interface ShellFacts
 export function statusView(status: RouterStatus, facts: ShellFacts): StatusView {
   const named = namesIn(status);
   const known = knownHosts(status);
-  const otherMeshes = otherMeshesView(status, named, facts.now);
+  const otherMeshes = otherMeshesView(status, named);
   return {
     router: routerView(status, facts, otherMeshes),
     peers: peersView(status, named),
@@ -97,7 +97,7 @@ function lacksProxyLine({ state, outbound, through, isForwarded }: ConnectionSta
 
 function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readonly OtherMeshView[]): RouterView {
   const { mesh, ipam } = status;
-  const warnings = [...facts.warnings, ...otherMeshWarnings(status, otherMeshes)];
+  const warnings = [...facts.warnings, ...otherMeshes.map((other) => otherMeshWarning(mesh.meshId ?? "", other))];
   warnings.push(...quarantineTexts(status));
   if (status.members.otherKeySeen)
     warnings.push(

@@ -69,7 +69,7 @@ export class Member {
     this.#secret = password ?? new Uint8Array(0);
     const facts = { name: "hostile", port, range: "10.32.0.0/12", rangeExplicit: false, credentials };
     const nonces = { bootNonce: random.bytes(8), connectionNonce: random.bytes(8) };
-    this.#hello = { ...facts, ...nonces, meshId: new Uint8Array(0), summary: undefined };
+    this.#hello = { ...facts, ...nonces, meshId: new Uint8Array(0) };
   }
 
   /** A host that makes itself an admin with the key of the mesh's password. */

@@ -158,15 +158,19 @@ describe("with --open", () => {
     await weave("h1", "connect", underlayOf("h2"));
     await weave("h2", "expose");
     expect(await meshOf("h2")).toBe(await meshOf("h1"));
-    expect(await tries("h3", "connect", underlayOf("h1"))).toMatchObject(failure(5, /on h3 .*weave reset/));
+    expect(await tries("h3", "connect", underlayOf("h1"))).toMatchObject(failure(5, /smaller mesh .*weave reset/));
     expect(await statesOn("h1")).toEqual(["h1 admin", "h2 member"]);
   });
 
   test("both ends name the other mesh, and the commands of the advice make one of the two", async () => {
     const othersOf = async (host: string) => (await statusOf(host)).ipam.otherMeshes;
-    await eventually(() => othersOf("h1")).toMatchObject([{ meshId: await meshOf("h3"), hosts: 1 }]);
-    await eventually(() => othersOf("h3")).toMatchObject([{ meshId: await meshOf("h1"), hosts: 2 }]);
-    for (const host of ["h1", "h3"]) expect(await weave(host, "status")).toContain("To join them: on h3");
+    await eventually(() => othersOf("h1")).toMatchObject([
+      { meshId: await meshOf("h3"), hosts: [expect.stringContaining("h3")] },
+    ]);
+    await eventually(() => othersOf("h3")).toMatchObject([
+      { meshId: await meshOf("h1"), hosts: [expect.stringContaining("h1")] },
+    ]);
+    for (const host of ["h1", "h3"]) expect(await weave(host, "status")).toContain("To join them: on each host");
     await follow(lab, "h3", (await othersOf("h1"))[0]?.advice ?? "", { ADDRESS: underlayOf("h1") });
     await eventually(() => meshOf("h3")).toBe(await meshOf("h1"));
     await eventually(() => othersOf("h1")).toEqual([]);
