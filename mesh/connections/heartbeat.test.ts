@@ -2,16 +2,19 @@
 import { expect, test } from "vitest";
 import { Heartbeat } from "./heartbeat.ts";
 
-test("a pause is taken off the first round trip, and voids a later one", () => {
+test("a pause voids a sample, and the first one is repeated at once", () => {
   const heartbeat = new Heartbeat(true);
   const first = heartbeat.ping(1_000);
   heartbeat.extend(20_000);
-  expect(heartbeat.ponged(21_030, first)).toBe(true);
-  expect(heartbeat.roundTrip.expectedMs).toBe(30);
+  heartbeat.heard(21_030);
+  expect(heartbeat.ponged(21_030, first)).toBe(false);
+  expect(heartbeat.wake(21_030)).toBe("ping");
+  expect(heartbeat.ponged(25_030, heartbeat.ping(21_030))).toBe(true);
+  expect(heartbeat.roundTrip.expectedMs).toBe(4_000);
 
-  const second = heartbeat.ping(30_000);
+  const later = heartbeat.ping(30_000);
   heartbeat.extend(20_000);
-  expect(heartbeat.ponged(50_030, second)).toBe(false);
+  expect(heartbeat.ponged(50_030, later)).toBe(false);
 });
 
 test("a late answer is measured again at once, but a link that stays slow is not pinged without end", () => {

@@ -119,9 +119,9 @@ export class Heartbeat {
   extend(byMs: Millis): void {
     this.#overdueAt += byMs;
     this.#deadAt += byMs;
-    // The delay would spoil the sample. The first one is corrected instead, because it brings the peer's clock.
-    if (this.#wasPonged) this.#timed = undefined;
-    else this.#timed &&= { ...this.#timed, at: this.#timed.at + byMs };
+    // The answer may have arrived at any time during the pause, so it shows neither the round trip nor the peer's clock.
+    if (this.#timed !== undefined && this.#isProvisional) this.#measureAgainAt = this.#timed.at;
+    this.#timed = undefined;
   }
 
   /** Returns the number of the ping that is sent now. */

@@ -308,7 +308,10 @@ export class Neighbours {
 
   /** Our own wake-up was late by this much. */
   extendDeadlines(byMs: number): void {
-    for (const connection of this.#connections.values()) connection.extendDeadline(byMs);
+    for (const connection of this.#connections.values()) {
+      connection.extendDeadline(byMs);
+      this.#wakeBy(connection.wakeAt());
+    }
     this.#duplicates.extendDeadlines(byMs);
   }
 
