@@ -1,5 +1,7 @@
 /** Bridge, TAP device, forwarding entries and other people's firewalls, in namespaces of our own; needs root. */
-import { expect, test } from "vitest";
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { addBridgePort, ensureBridge, removeBridge } from "./bridge.ts";
 import { allowForwarding, withdrawForwarding } from "./firewall.ts";
 import { deleteLink, getLink } from "./netlink/link.ts";
@@ -113,4 +115,21 @@ test("Docker's chain gets our rules once, more for a gateway, and they go again"
   await withdrawForwarding("weave", host.path);
   await withdrawForwarding("weave", host.path);
   expect(await rules()).toEqual([]);
+});
+
+test("rules wait while another program holds the lock of iptables-legacy", { timeout: 60_000 }, async () => {
+  await using host = await scratchNamespace("h");
+  const folder = mkdtempSync(`${tmpdir()}/xtables-`);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  symlinkSync("/usr/sbin/iptables-legacy", `${folder}/iptables`);
+  vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
+  vi.stubEnv("XTABLES_LOCKFILE", `${folder}/lock`);
+  await host.run("iptables", "-N", "DOCKER-USER");
+  // The lock stays with the child after the shell has ended.
+  await host.run("sh", "-c", `exec 3>${folder}/lock; flock 3; sleep 7 >/dev/null 2>&1 &`);
+  await allowForwarding("weave", host.path);
+  expect((await host.run("iptables", "-S")).stdout).toContain("-A DOCKER-USER -i weave -o weave -j ACCEPT");
 });

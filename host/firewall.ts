@@ -9,6 +9,7 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { WeaveError } from "../base/error.ts";
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
+import { hostError } from "./error.ts";
 import { ipv4Addresses } from "./netlink/address.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "./netns.ts";
 import { bridgeOf, separateBridgePrefix, separateNetworks } from "./network-devices.ts";
@@ -48,6 +49,8 @@ const dnsRules: Rules = ["udp", "tcp"].map((protocol) =>
  * connections to their published ports.
  */
 const publishedPortsRule = "-i docker_gwbridge -o docker_gwbridge -m conntrack --ctstate DNAT -j ACCEPT".split(" ");
+/** kube-proxy holds the lock for tens of seconds in a large cluster. `weave launch` waits a minute for the router. */
+const lockSecondsMax = 45;
 /** Two changes at once would each add the missing rules. */
 const [inTurn, firewalldsTurn] = [oneAtATime(), oneAtATime()];
 
@@ -165,8 +168,14 @@ function routedRulesFor(bridge: string): readonly (readonly string[])[] {
 /** Each in the words and the order in which `iptables -S` prints it. */
 type Rules = readonly (readonly string[])[];
 
-function iptables({ family, netns }: Chain, words: readonly string[], acceptStatus = [0]) {
-  return run(`${family}tables`, ["-w", "5", ...words], { netns, acceptStatus });
+/** Waits for the lock of iptables-legacy. @throws HOST_COMMAND_FAILED, HOST_COMMAND_MISSING */
+async function iptables({ family, netns }: Chain, words: readonly string[], acceptStatus = [0]) {
+  const options = { netns, acceptStatus, timeoutMs: 1_000 * (lockSecondsMax + 10) };
+  return run(`${family}tables`, ["-w", String(lockSecondsMax), ...words], options).catch((error: WeaveError) => {
+    if (!error.message.includes("xtables lock")) throw error;
+    const text = `cannot change the rules of iptables: another program has held /run/xtables.lock for ${lockSecondsMax} s. Find it with lslocks and end it, then try again`;
+    throw hostError("HOST_COMMAND_FAILED", text, error.facts, error);
+  });
 }
 
 /** `last`: appended after the administrator's own rules, which take precedence for traffic that leaves the mesh; all or none. */

@@ -238,9 +238,10 @@ export async function takeDownNetwork({ endpoints, values }: RunPaths): Promise<
   for (const { name, master } of await listLinks())
     if ([name, master].includes(wayOutBridge)) await gateDevice(name, "none");
   for (const folder of [endpoints, values]) rmSync(folder, { recursive: true, force: true });
-  for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeAllRouting();
   await removeAllLinks();
   // Other interfaces stop forwarding before their guard goes.
   await forwardFrom([], () => removeAllTables());
+  // Last, because another program may hold the lock of iptables.
+  for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
 }
