@@ -147,8 +147,8 @@ export interface Problem {
   /** `urn:weave:error:CODE`. */
   readonly type: string;
   readonly title: string;
-  /** The HTTP status. */
-  readonly status: number;
+  /** The HTTP status; absent in the output of a command. */
+  readonly status?: number;
   /** The failure, its cause, and the next step. */
   readonly detail: string;
   readonly code: string;
@@ -169,12 +169,12 @@ export function invalidField(field: string, message: string): WeaveError {
   return new WeaveError("API_REQUEST_INVALID", message, { field });
 }
 
-export function problemOf(error: WeaveError, status: number): Problem {
+export function problemOf(error: WeaveError, status?: number): Problem {
   const title = error.code.toLowerCase().replaceAll("_", " ");
   return {
     type: `urn:weave:error:${error.code}`,
     title,
-    status,
+    ...(status !== undefined && { status }),
     detail: error.message,
     code: error.code,
     facts: error.facts,

@@ -11,6 +11,7 @@ import { connect, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
+import { isServed } from "../base/unix-socket.ts";
 import { type FromProcess, readEvent, type ToProcess } from "./process-messages.ts";
 import { encodeBatch, MessageReader } from "./process-stream.ts";
 
@@ -189,17 +190,6 @@ function rotate(logFile: string): void {
     // There is none yet, or it is a device.
     ignoreError("datapath-log-is-missing");
   }
-}
-
-function isServed(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(path);
-    socket.on("connect", () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.on("error", () => resolve(false));
-  });
 }
 
 /** One connection to the process. It belongs to the router that sent the last first command. */

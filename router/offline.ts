@@ -1,11 +1,13 @@
 /**
  * The router's work for the command while no router runs: `node router/offline.ts WHAT`.
  *
- * - `check` reads launch orders from standard input, and prints a `Problem` if a value is not valid.
+ * - `check` reads launch orders from standard input, and checks their values.
  * - `stop` ends a datapath process that outlived its router.
  * - `discard-identity [FLAGS]` also removes interfaces, rules and state.
  * - `uninstall` also removes Docker's networks.
  * - `reset` also removes bridge, containers' interfaces, rules, and the state in the configured directory.
+ *
+ * It prints a failure as a `Problem`, so that the command can report it as its own.
  */
 import { existsSync } from "node:fs";
 import { text } from "node:stream/consumers";
@@ -30,12 +32,7 @@ import { clearLeftOver, clearRunDirectory } from "./run-directory.ts";
 import { removeState } from "./state-dir.ts";
 
 async function check(): Promise<void> {
-  try {
-    readConfig({ ...parseOrders(await text(process.stdin), "standard input"), environment: {} });
-  } catch (error) {
-    if (!(error instanceof WeaveError)) throw error;
-    process.stdout.write(JSON.stringify(problemOf(error, 400)));
-  }
+  readConfig({ ...parseOrders(await text(process.stdin), "standard input"), environment: {} });
 }
 
 /** Ignores mistakes in other lines, because `weave reset` is a way out of them. */
@@ -48,7 +45,7 @@ async function main(what: string | undefined): Promise<void> {
   if (what === "check") return check();
   const paths = runPaths(process.env);
   await stopProcess(paths.datapathSocket).catch((error: unknown) => {
-    // A removal must not end halfway.
+    // A removal must not end halfway. The command reports the process afterwards.
     if (what === "stop") throw error;
   });
   await removeFloodFilter();
@@ -57,7 +54,7 @@ async function main(what: string | undefined): Promise<void> {
   if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
   if (what === "reset") {
     await takeDownNetwork(paths);
-    clearRunDirectory(paths);
+    await clearRunDirectory(paths);
     if (existsSync(stateDirectory())) removeState(stateDirectory());
   }
   if (what === "discard-identity") {
@@ -75,6 +72,9 @@ if (import.meta.main) {
     () => {
       process.exitCode = 0;
     },
-    (error: unknown) => process.stderr.write(`${error instanceof WeaveError ? error.message : sourceStack(error)}\n`),
+    (error: unknown) => {
+      const known = error instanceof WeaveError ? error : new WeaveError("ROUTER_FAULT", sourceStack(error));
+      process.stdout.write(JSON.stringify(problemOf(known)));
+    },
   );
 }

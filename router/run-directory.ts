@@ -8,6 +8,7 @@ import { problemOf } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
 import type { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
+import { isServed } from "../base/unix-socket.ts";
 import { holderSocketOf, tapSocketOf } from "../datapath/process-client.ts";
 import { readText } from "../host/text-file.ts";
 
@@ -31,16 +32,19 @@ export function withdraw(paths: RunPaths): void {
 
 /** Removes the files of a killed router. Call it only when no router runs. */
 export function clearLeftOver(paths: RunPaths): void {
-  for (const file of [paths.routerPid, paths.socket, paths.orders]) rmSync(file, { force: true });
+  for (const file of [paths.routerPid, paths.supervisorPid, paths.socket, paths.orders]) rmSync(file, { force: true });
 }
 
 /**
  * Removes all files when the host leaves the mesh, including a token that a launch stored. Only the empty lock file
  * stays: otherwise a launch that waits for the lock would hold another file than the next launch.
  */
-export function clearRunDirectory(paths: RunPaths): void {
+export async function clearRunDirectory(paths: RunPaths): Promise<void> {
   const { datapathSocket, mapKey, failure, datapathFlags, token } = paths;
-  for (const file of [datapathSocket, mapKey, failure, datapathFlags, token]) rmSync(file, { force: true });
+  for (const file of [mapKey, failure, datapathFlags, token]) rmSync(file, { force: true });
+  // The command finds a process that survived by its socket, and reports it.
+  if (await isServed(datapathSocket)) return;
+  rmSync(datapathSocket, { force: true });
   for (const socketOf of [tapSocketOf, holderSocketOf]) rmSync(socketOf(datapathSocket), { force: true });
 }
 
@@ -48,7 +52,7 @@ export function clearRunDirectory(paths: RunPaths): void {
 export function announceFailure(paths: RunPaths, error: WeaveError): void {
   try {
     mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
-    writeFileSync(paths.failure, `${JSON.stringify(problemOf(error, 500))}\n`);
+    writeFileSync(paths.failure, `${JSON.stringify(problemOf(error))}\n`);
   } catch {
     // Standard error and exit status remain.
     ignoreError("launch-failure-is-on-stderr");

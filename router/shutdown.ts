@@ -100,7 +100,7 @@ export function endsOf(running: Running, exit: () => void): Ends {
         await close((socket) => stopProcess(socket).catch(() => ignoreError("reset-removes-datapath-devices")));
         await takeDownNetwork(running.paths);
         removeState(running.stateDirectory);
-        clearRunDirectory(running.paths);
+        await clearRunDirectory(running.paths);
       });
     },
   };

@@ -29,9 +29,10 @@ import { claimLaunch } from "./launch-claim.ts";
 import { awaitDockerNetwork } from "./launch-docker.ts";
 import { showRecoveryPhrase } from "./members.ts";
 import { note, print } from "./output.ts";
+import { hasLostSupervisor } from "./processes.ts";
 import { checkOrders, routerEnvironment, runningRouter, runsAs, startRouter } from "./router-service.ts";
 import { offline, stopRouter } from "./stop.ts";
-import { adoptProxy, inheritsProxy, removeUnusedProxy } from "./stored-proxy.ts";
+import { adoptProxy, inheritsProxy, proxyDraft } from "./stored-proxy.ts";
 import { type Changes, readSettings, storedValue, withChanges } from "./stored-settings.ts";
 import { installUnits, isPackaged, isRouterUnit, isSystemd, ownsMachine, startAtBoot, stopUnits } from "./systemd.ts";
 
@@ -50,6 +51,7 @@ export async function launch(words: readonly string[], options: Readonly<Record<
   if (options["foreground"] === true) becomeRouter(argumentsOf(withTokenInFile(flags), peers));
 
   using _alone = claimLaunch(paths);
+  using _draft = proxyDraft();
   const asked = withChanges(readSettings(), changesOf(flags, peers));
   assertSecretsInPlace(flags, asked);
   assertOneWayIn(flags, asked);
@@ -76,7 +78,6 @@ export async function launch(words: readonly string[], options: Readonly<Record<
     throw error;
   });
   if (isSystemd()) await startAtBoot(true);
-  removeUnusedProxy();
   installPodmanPlugin();
   const admitted = flags.has("join") ? await awaitAdmission() : await awaitFounding(started);
   await report(await awaitPortMapping(admitted), flags, options["json"] === true, true);
@@ -121,10 +122,15 @@ function assertMember({ excluded, fenced, admission }: StatusView["router"], isO
     );
 }
 
-/** Does those steps of a launch that need no restart. */
+/** Does the steps of a launch that remain for a router with the right options. */
 async function repeat(flags: Flags, json: boolean): Promise<void> {
   if (flags.get("join") === installedTokenFile) rmSync(installedTokenFile, { force: true });
-  const changed = (await isRouterUnit("active")) && (await startAtBoot(true));
+  const isUnsupervised = hasLostSupervisor(runPaths(process.env));
+  if (isUnsupervised) {
+    note("weave: restarting the router, because its supervisor has ended");
+    await startRouter({ configuration: readSettings(), arguments: [] });
+  }
+  const changed = isUnsupervised || ((await isRouterUnit("active")) && (await startAtBoot(true)));
   if (!changed && !json) note("weave: the router is running already with these options");
   await report(await awaitFounding(await new WeaveClient().call("GET /v1/status")), flags, json, changed);
 }

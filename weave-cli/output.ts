@@ -56,7 +56,7 @@ export function reportError(error: unknown, json: boolean): number {
   const known = error instanceof WeaveError;
   if (json) {
     const shown = known ? error : new WeaveError("CLI_FAULT", String(error));
-    note(JSON.stringify(problemOf(shown, 0)));
+    note(JSON.stringify(problemOf(shown)));
   } else if (known) note(errorText(error));
   else note(`weave: ${sourceStack(error)}`);
   return known ? exitStatusOf(error.code) : exitStatuses.fault.status;

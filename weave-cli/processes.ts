@@ -6,8 +6,10 @@ import { isProgram } from "../host/program.ts";
 import { signalProcess } from "../host/run.ts";
 import { readText } from "../host/text-file.ts";
 import { cliError } from "./error.ts";
+import { note } from "./output.ts";
 
 const endMsMax = 15_000;
+const killMsMax = 10_000;
 const pollMs = 25;
 
 /** Undefined unless it runs. */
@@ -21,23 +23,37 @@ export function routerPid(paths: RunPaths): number | undefined {
   return pidIn(paths.routerPid, "router/supervisor") === undefined ? pidIn(paths.routerPid, "router/main") : undefined;
 }
 
-/** Asks it to end, with the router under it, and waits. @throws ROUTER_DOES_NOT_END */
-export async function endSupervisor(pid: number): Promise<void> {
-  signalProcess(pid, "SIGTERM");
-  await awaitEnd(pid);
+/** Whether the router was started under a supervisor that has ended since. Only root can find that out. */
+export function hasLostSupervisor(paths: RunPaths): boolean {
+  const pid = routerPid(paths);
+  if (pid === undefined || supervisorPid(paths) !== undefined) return false;
+  return readText(`/proc/${pid}/environ`)?.split("\0").includes("WEAVE_FOREGROUND=1") === false;
 }
 
-/** @throws ROUTER_DOES_NOT_END */
-export async function awaitEnd(pid: number | undefined): Promise<void> {
-  if (pid === undefined) return;
-  for (const deadline = performance.now() + endMsMax; performance.now() < deadline; await sleep(pollMs)) {
-    if (!isAlive(pid)) return;
-  }
-  throw cliError(
-    "ROUTER_DOES_NOT_END",
-    `process ${pid} still runs ${endMsMax / 1_000} s after the request to end; see weave logs, then run kill ${pid}`,
-    { pid },
-  );
+/**
+ * Ends the router and its supervisor, and kills them if they still run after `patienceMs`. The datapath process continues.
+ * @throws ROUTER_DOES_NOT_END
+ */
+export async function endRouterProcesses(paths: RunPaths, patienceMs = endMsMax): Promise<void> {
+  const [supervisor, router] = [supervisorPid(paths), routerPid(paths)];
+  const pids = [supervisor, router].filter((pid) => pid !== undefined);
+  // A supervisor passes the signal on.
+  if (pids[0] !== undefined) signalProcess(pids[0], "SIGTERM");
+  if (await haveEnded(pids, patienceMs)) return;
+  note("weave: warning: killing the router, because it hangs");
+  // Its process group includes a router that hangs before it has written its id.
+  if (supervisor !== undefined) signalProcess(-supervisor, "SIGKILL");
+  for (const pid of pids) signalProcess(pid, "SIGKILL");
+  if (await haveEnded(pids, killMsMax)) return;
+  const pid = pids.at(-1);
+  const text = `process ${pid} hangs in the kernel, and cannot be killed. Look for a failing disk with dmesg, or reboot`;
+  throw cliError("ROUTER_DOES_NOT_END", text, { pid });
+}
+
+async function haveEnded(pids: readonly number[], withinMs: number): Promise<boolean> {
+  for (const deadline = performance.now() + withinMs; pids.some(isAlive); await sleep(pollMs))
+    if (performance.now() >= deadline) return false;
+  return true;
 }
 
 function pidIn(file: string, program: string): number | undefined {

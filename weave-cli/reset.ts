@@ -1,15 +1,18 @@
 /** `weave reset`: leaves the mesh, and removes everything that `weave launch` and the router created on this host. */
 import { WeaveClient } from "../api/client.ts";
 import { configFile } from "../api/launch-options.ts";
+import { runPaths } from "../api/paths.ts";
 import type { StatusView } from "../api/status.ts";
+import { WeaveError } from "../base/error.ts";
+import { isServed } from "../base/unix-socket.ts";
 import { unlinkPodmanPlugin } from "../host/cni-files.ts";
 import { hasDockerPlugin, listDockerNetworks } from "../host/docker-network.ts";
 import { assertRoot, cliError } from "./error.ts";
 import { note, print } from "./output.ts";
 import { runningRouter } from "./router-service.ts";
-import { cleanUpMsMax, endRunning, offline } from "./stop.ts";
-import { removeUnusedProxy } from "./stored-proxy.ts";
-import { hasIdentity, readSettings, storeSettings, withoutSettings } from "./stored-settings.ts";
+import { cleanUpMsMax, endRunning, killHungRouter, offline } from "./stop.ts";
+import { storeWithProxy } from "./stored-proxy.ts";
+import { hasIdentity, readSettings, withoutSettings } from "./stored-settings.ts";
 import { isSystemd, ownsMachine, removeUnits, startAtBoot } from "./systemd.ts";
 
 interface Losses {
@@ -21,7 +24,11 @@ interface Losses {
 export async function reset(options: { readonly json?: boolean; readonly force?: boolean }): Promise<void> {
   assertRoot("reset");
   const { json = false, force = false } = options;
-  const running = await runningRouter();
+  const running = await runningRouter().catch((error: WeaveError) => {
+    if (force) return killHungRouter(error);
+    if (error.code !== "API_TIMEOUT") throw error;
+    throw new WeaveError(error.code, `${error.message}. Run weave stop and weave launch first, or weave reset --force`);
+  });
   const wasInMesh = running !== undefined || hasIdentity();
   if (!wasInMesh && !force)
     return print({ json }, { changed: false }, () => "this host is in no mesh; --force removes leftovers");
@@ -38,9 +45,9 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
     ...networks.map((name) => `Docker's network ${name}`),
     ...(isSystemd() ? await removeUnits() : []),
     ...(ownsMachine() ? unlinkPodmanPlugin() : []),
-    ...(storeSettings(withoutSettings(readSettings())) ? [`the settings in ${configFile}`] : []),
+    ...(storeWithProxy(withoutSettings(readSettings())) ? [`the settings in ${configFile}`] : []),
   ];
-  removeUnusedProxy();
+  await assertDatapathHasEnded();
   await assertDockerIsClean();
   const changed = removed.length > 0 || wasEnabled;
   print({ json }, { changed, wasRunning, disconnected: losses?.containers ?? [], removed }, (done) =>
@@ -95,6 +102,17 @@ function assertHarmless(losses: Losses | undefined): void {
 
 async function dockerNetworkNames(): Promise<readonly string[]> {
   return (await listDockerNetworks())?.map(({ name }) => name).toSorted() ?? [];
+}
+
+/** It would keep the UDP port, and the keys of its sessions. @throws RESET_INCOMPLETE */
+async function assertDatapathHasEnded(): Promise<void> {
+  const socket = runPaths(process.env).datapathSocket;
+  if (!(await isServed(socket))) return;
+  throw cliError(
+    "RESET_INCOMPLETE",
+    `this host left the mesh, but its datapath process still runs. Find it with ss -xlp src ${socket} and kill it, or reboot`,
+    { socket },
+  );
 }
 
 /** @throws RESET_INCOMPLETE */

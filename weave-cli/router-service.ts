@@ -11,11 +11,11 @@ import { WeaveError } from "../base/error.ts";
 import { parseJson } from "../base/fields.ts";
 import { placeFile } from "../host/place-file.ts";
 import { installation, routerProgram } from "../host/program.ts";
-import { run, runInBackground } from "../host/run.ts";
+import { type RunOptions, run, runInBackground } from "../host/run.ts";
 import { readText } from "../host/text-file.ts";
 import { cliError } from "./error.ts";
-import { endSupervisor, isAlive, supervisorPid } from "./processes.ts";
-import { storeSettings } from "./stored-settings.ts";
+import { endRouterProcesses, hasLostSupervisor, isAlive, supervisorPid } from "./processes.ts";
+import { storeWithProxy } from "./stored-proxy.ts";
 import { controlRouterUnit, isSystemd } from "./systemd.ts";
 
 const readySeconds = 60;
@@ -36,11 +36,16 @@ export async function runsAs(orders: LaunchOrders): Promise<boolean> {
 }
 
 /** Checks the values without disturbing a router that runs. @throws CONFIG_INVALID, CONFIG_FILE_UNREADABLE */
-export async function checkOrders(orders: LaunchOrders): Promise<void> {
-  const words = [...routerProgram("offline"), "check"];
-  const { stdout } = await run(process.execPath, words, { input: JSON.stringify(orders), timeoutMs: 60_000 });
-  const error = errorIn(stdout);
-  if (error !== undefined) throw error;
+export function checkOrders(orders: LaunchOrders): Promise<void> {
+  return runOffline(["check"], { input: JSON.stringify(orders), timeoutMs: 60_000 });
+}
+
+/** Runs `router/offline.ts`. @throws its error */
+export async function runOffline(words: readonly string[], options: RunOptions): Promise<void> {
+  const program = [...routerProgram("offline"), ...words];
+  const { status, stdout, stderr } = await run(process.execPath, program, { ...options, acceptStatus: [0, 1] });
+  if (status !== 0)
+    throw errorIn(stdout) ?? new WeaveError("ROUTER_FAULT", `router/offline ${words[0]} failed: ${stderr}`);
 }
 
 /**
@@ -55,7 +60,7 @@ export async function startRouter(orders: LaunchOrders): Promise<StatusView> {
   try {
     if (isSystemd()) await controlRouterUnit("start");
     const status = await awaitReady(isSystemd() ? undefined : await startSupervisor());
-    storeSettings(orders.configuration);
+    storeWithProxy(orders.configuration);
     return status;
   } catch (error) {
     await endRouter();
@@ -65,8 +70,9 @@ export async function startRouter(orders: LaunchOrders): Promise<StatusView> {
 }
 
 async function endRouter(): Promise<void> {
-  const pid = supervisorPid(runPaths(process.env));
-  if (pid !== undefined) await endSupervisor(pid);
+  const paths = runPaths(process.env);
+  // A router in the foreground belongs to the program that started it.
+  if (supervisorPid(paths) !== undefined || hasLostSupervisor(paths)) await endRouterProcesses(paths);
   if (isSystemd()) await controlRouterUnit("stop");
 }
 

@@ -13,8 +13,8 @@ import { note, print } from "./output.ts";
 import { supervisorPid } from "./processes.ts";
 import { table } from "./render.ts";
 import { checkOrders, runningRouter, runsAs, startRouter } from "./router-service.ts";
-import { adoptProxy, removeUnusedProxy } from "./stored-proxy.ts";
-import { hasIdentity, readSettings, storedValue, storeSettings, withChanges } from "./stored-settings.ts";
+import { adoptProxy, proxyDraft, storeWithProxy } from "./stored-proxy.ts";
+import { hasIdentity, readSettings, storedValue, withChanges } from "./stored-settings.ts";
 import { isRouterUnit } from "./systemd.ts";
 
 export interface SetOptions {
@@ -39,6 +39,7 @@ export async function set(words: readonly string[], options: SetOptions): Promis
   const paths = runPaths(process.env);
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
   using _alone = claimLaunch(paths);
+  using _draft = proxyDraft();
   adoptProxy(changes);
   const orders = {
     configuration: withChanges(readSettings(), changes),
@@ -59,8 +60,7 @@ export async function set(words: readonly string[], options: SetOptions): Promis
   if (running !== undefined) await assertRestartable();
   const restarted = running !== undefined && !(await runsAs(orders));
   if (restarted) await restart(orders, running.router, json);
-  else storeSettings(orders.configuration);
-  if (changes.has("proxy")) removeUnusedProxy();
+  else storeWithProxy(orders.configuration);
   print({ json }, { changed: restarted || !isStored, restarted }, () =>
     running ? `stored in ${configFile}, and in effect` : `stored in ${configFile} for the next start of the router`,
   );
@@ -83,7 +83,7 @@ async function assertRestartable(): Promise<void> {
   if (supervisorPid(runPaths(process.env)) !== undefined || (await isRouterUnit("active"))) return;
   throw cliError(
     "SETUP_NOT_POSSIBLE",
-    "cannot restart a router without a supervisor. If it runs with --foreground, as in a lab or in Kubernetes, change its flags there. Otherwise run weave stop first",
+    "cannot restart a router without a supervisor. If it runs with --foreground, as in a lab or in Kubernetes, change its flags there. Otherwise run weave launch first",
   );
 }
 

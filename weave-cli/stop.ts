@@ -6,25 +6,26 @@ import { WeaveClient } from "../api/client.ts";
 import { runPaths } from "../api/paths.ts";
 import type { WeaveError } from "../base/error.ts";
 import { containersOn, listDockerNetworks } from "../host/docker-network.ts";
-import { routerProgram } from "../host/program.ts";
-import { run } from "../host/run.ts";
-import { assertRoot, cliError } from "./error.ts";
-import { note, print } from "./output.ts";
-import { awaitEnd, endSupervisor, routerPid, supervisorPid } from "./processes.ts";
+import { assertRoot } from "./error.ts";
+import { note, print, reportError } from "./output.ts";
+import { endRouterProcesses, routerPid } from "./processes.ts";
+import { runOffline } from "./router-service.ts";
 import { isRouterUnit, isSystemd, stopUnits } from "./systemd.ts";
 
 /** Docker takes up to a second to disconnect a container. */
 export const cleanUpMsMax = 300_000;
+/** The router waits up to 10 s for the datapath process. */
+const stopMsMax = 20_000;
 
 /** `uninstall`: the program is about to be removed. Docker would wait for its driver in vain, so Docker's networks go too. */
 export async function stop(options: { readonly json?: boolean; readonly uninstall?: boolean }): Promise<void> {
   assertRoot("stop");
-  let wasRunning: boolean;
-  try {
-    wasRunning = await stopRouter();
-  } finally {
-    if (options.uninstall === true) await leaveDocker();
-  }
+  const wasRunning = await stopRouter().catch(async (error: unknown) => {
+    // The removal of the package continues after an error.
+    if (options.uninstall === true) await leaveDocker().catch((second: unknown) => reportError(second, false));
+    throw error;
+  });
+  if (options.uninstall === true) await leaveDocker();
   const startsAtBoot = await isRouterUnit("enabled");
   print(options, { changed: wasRunning, startsAtBoot }, () =>
     [
@@ -46,42 +47,41 @@ async function leaveDocker(): Promise<void> {
 
 /** Ends router and datapath process. Returns false if no router was running. */
 export async function stopRouter(): Promise<boolean> {
-  const wasRunning = await endRunning((client) => client.call("POST /v1/stop"));
-  if (!wasRunning) await offline("stop");
-  return wasRunning;
+  const hasProcess = routerPid(runPaths(process.env)) !== undefined;
+  const answered = await endRunning((client) => client.call("POST /v1/stop", {}, stopMsMax));
+  if (!answered) await offline("stop");
+  return answered || hasProcess;
 }
 
-/** False: no router answers. Ends its supervisor or unit too, unless the router refuses or hangs. */
+/** Ends the router with its supervisor or unit, unless it refuses. False: no router answered, so the request is still to do. */
 export async function endRunning(ask: (client: WeaveClient) => Promise<unknown>): Promise<boolean> {
-  const paths = runPaths(process.env);
-  const pids = [routerPid(paths), supervisorPid(paths)];
   let failure: WeaveError | undefined;
   const answered = await ask(new WeaveClient()).then(
     () => true,
-    (error: WeaveError) => {
-      if (error.code === "API_UNREACHABLE") return false;
+    async (error: WeaveError) => {
       // The router ends all the same.
-      if (error.code === "DATAPATH_NOT_STOPPED") {
-        failure = error;
-        return true;
-      }
-      const [pid] = pids;
-      if (error.code !== "API_TIMEOUT" || pid === undefined) throw error;
-      throw cliError("ROUTER_DOES_NOT_END", `${error.message}. Run kill -9 ${pid}, then try again`, { pid });
+      if (error.code === "DATAPATH_NOT_STOPPED") failure = error;
+      else if (error.code !== "API_UNREACHABLE") await killHungRouter(error);
+      return failure !== undefined;
     },
   );
-  if (answered) for (const pid of pids) await awaitEnd(pid);
-  // A supervisor may be waiting to start the router again.
-  const waiting = supervisorPid(paths);
-  if (waiting !== undefined) await endSupervisor(waiting);
+  // Also without an answer: a supervisor may be waiting to start the router again.
+  await endRouterProcesses(runPaths(process.env));
   if (isSystemd()) await stopUnits();
   if (failure !== undefined) throw failure;
   return answered;
+}
+
+/** Handles the error of a call. Killing loses nothing, because the router stores each change before it acts. @throws other errors */
+export async function killHungRouter(error: WeaveError): Promise<undefined> {
+  const paths = runPaths(process.env);
+  if (error.code !== "API_TIMEOUT" || routerPid(paths) === undefined) throw error;
+  await endRouterProcesses(paths, 0);
 }
 
 export async function offline(
   what: "stop" | "uninstall" | "reset" | "discard-identity",
   ...flags: string[]
 ): Promise<void> {
-  await run(process.execPath, [...routerProgram("offline"), what, ...flags], { timeoutMs: cleanUpMsMax });
+  await runOffline([what, ...flags], { timeoutMs: cleanUpMsMax });
 }

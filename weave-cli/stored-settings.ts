@@ -27,8 +27,8 @@ export function hasIdentity(): boolean {
 }
 
 /** Works also with a file that has errors, because `weave reset` is a way out of them. */
-export function storedValue(option: string): string | undefined {
-  const lines = readSettings().split("\n").map(splitLine);
+export function storedValue(option: string, text = readSettings()): string | undefined {
+  const lines = text.split("\n").map(splitLine);
   return lines.findLast(({ name }) => name === option)?.value;
 }
 

@@ -7,8 +7,8 @@
 import { once } from "node:events";
 import { chmodSync, chownSync, readFileSync, rmSync } from "node:fs";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import { connect } from "node:net";
 import { WeaveError } from "../../base/error.ts";
+import { isServed } from "../../base/unix-socket.ts";
 import { apiError, httpStatusOf, problemOf } from "../error.ts";
 import { type Handlers, type HttpReply, type Route, type RouteName, routes, type Subscribe } from "../routes.ts";
 import { matchPath, readFields } from "./request.ts";
@@ -72,7 +72,7 @@ export async function listenOn(server: Server, socket: string): Promise<void> {
 
 /** @throws ROUTER_ALREADY_RUNNING when a router serves the socket */
 export async function assertUnanswered(socket: string): Promise<void> {
-  if (!(await isAnswered(socket))) return;
+  if (!(await isServed(socket))) return;
   throw apiError("ROUTER_ALREADY_RUNNING", `a router is already running and answers on ${socket}; weave stop ends it`, {
     socket,
   });
@@ -143,13 +143,6 @@ function send(response: ServerResponse, type: string, { status, text, headers }:
     connection: "close",
   });
   response.end(text);
-}
-
-async function isAnswered(socket: string): Promise<boolean> {
-  const probe = connect(socket);
-  return once(probe, "connect")
-    .then(Boolean, () => false)
-    .finally(() => probe.destroy());
 }
 
 /** Undefined when the host has no such group. */

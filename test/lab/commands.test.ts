@@ -57,6 +57,7 @@ const fails = async (status: number, code: string, ...words: string[]) => {
   expect({ words, status: problem.status }).toEqual({ words, status });
   const { code: said, detail } = JSON.parse(problem.stderr) as Problem;
   expect({ said, shown: text.stderr.includes(detail) }).toEqual({ said: code, shown: true });
+  expect(JSON.parse(problem.stderr)).not.toHaveProperty("status");
   return detail;
 };
 const statusOf = async (host: string, ...words: string[]) => (await on(host, ...words)).status;
@@ -127,6 +128,9 @@ describe("launch", () => {
     expect(leftOver).toBe(false);
     const forgetful = await inside("h1", "env", "WEAVE_PASSWORD=secret", "weave", "launch");
     expect(forgetful).toMatchObject({ status: 2, stderr: expect.stringContaining("--password-file") });
+    const proxied = ["HTTPS_PROXY=http://me:secret@proxy:3128", "weave", "launch", "--proxy=env", "--mtu=12"];
+    expect((await inside("h1", "env", ...proxied)).status).toBe(2);
+    expect((await inside("h1", "grep", "-rls", "me:secret", "/etc/weave", "/run/weave")).stdout).toBe("");
     expect(await stored()).toBe("");
   });
 
@@ -153,13 +157,15 @@ describe("launch", () => {
     await done("stop");
   });
 
-  test("a stop also ends a datapath process that hangs", async () => {
+  test("the removal of the package ends a router and a datapath process that hang", async () => {
     await done("launch", "h2");
     await done("status", "--wait=30");
-    const pid = (await json<StatusView>("status")).datapath.pid ?? expect.fail("no datapath process");
-    process.kill(pid, "SIGSTOP");
-    await done("stop");
-    await until(async () => !isAlive(pid), { what: "its end" });
+    const { router, datapath } = await json<StatusView>("status");
+    const pids = [router.pid, datapath.pid ?? expect.fail("no datapath process")];
+    for (const pid of pids) process.kill(pid, "SIGSTOP");
+    const removal = await inside("h1", "sh", join(weave, "../deploy/debian/prerm"), "remove");
+    expect(removal.stderr).toBe("weave: warning: killing the router, because it hangs\n");
+    await until(async () => !pids.some(isAlive), { what: "their end" });
   });
 
   test("a stop fails if it cannot end the datapath process", async () => {
@@ -192,6 +198,14 @@ describe("launch", () => {
     );
     expect(again).toMatchObject({ name: "first", id: router.id });
     expect(again.pid).not.toBe(router.pid);
+  });
+
+  test("doctor finds a router whose supervisor has ended, and a launch starts another", async () => {
+    const supervisor = async () => Number(await readFile(join(h1.folder, "run/supervisor.pid"), "utf8"));
+    process.kill(await supervisor(), "SIGKILL");
+    expect((await on("h1", "doctor")).stdout).toContain("WARN  supervisor");
+    expect(await statusOf("h1", "launch")).toBe(0);
+    expect(isAlive(await supervisor())).toBe(true);
   });
 });
 
@@ -432,5 +446,19 @@ describe("stop, launch and reset", () => {
     const { status, stderr } = await on("h1", "launch", "--password-file=/etc/weave/password");
     expect({ status, stderr }).toEqual({ status: 0, stderr: expect.stringContaining("chmod o= /etc/weave/password") });
     expect((await json<StatusView>("status")).router.warnings).toHaveLength(1);
+  });
+
+  test("a reset fails if the datapath process survives, and the next one ends it", async () => {
+    const started = async () => (await json<StatusView>("status")).datapath.pid ?? false;
+    const pid = await until(started, { what: "the datapath process" });
+    const { router } = await json<StatusView>("status");
+    process.kill(router.pid, "SIGTERM");
+    await until(async () => !isAlive(router.pid), { what: "the router's end" });
+    process.kill(pid, "SIGSTOP");
+    // No signal leaves a PID namespace.
+    const failed = await inside("h1", "unshare", "--pid", "--fork", "--mount-proc", "weave", "reset", "--force");
+    expect(failed.stderr).toMatch(/datapath process still runs.*RESET_INCOMPLETE/);
+    await json("reset", "--force");
+    await until(async () => !isAlive(pid), { what: "its end" });
   });
 });

@@ -52,6 +52,7 @@ export const diagnoses = {
   addresses: "no addresses can be allocated",
   // Problems that cause no other finding.
   unit: "the router does not start at boot",
+  supervisor: "the router does not start again after a failure",
   firewall: "doctor cannot send test packets through the firewall",
   "metrics-port": "another program uses the metrics port",
   cni: "runtimes take another CNI configuration before weave's",

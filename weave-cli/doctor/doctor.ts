@@ -37,7 +37,7 @@ import { seenAt, waysOf, waysToTargets } from "./known-ways.ts";
 import { type MeshFacts, meshFindings } from "./mesh.ts";
 import { neighbourFindings } from "./neighbours.ts";
 import { routingFindings } from "./routing.ts";
-import { missingRouterFinding, unitFindings } from "./service.ts";
+import { missingRouterFinding, serviceFindings } from "./service.ts";
 import type { StateRefusal } from "./state.ts";
 
 /** A probe of a host that does not answer takes seconds. */
@@ -68,7 +68,7 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
     await Promise.all([
       inspectHost(settings),
       packetFindings(settings, report),
-      report === undefined ? [] : unitFindings(),
+      report === undefined ? [] : serviceFindings(),
       neighbourFindings(),
     ])
   ).flat();

@@ -1,5 +1,7 @@
 /** Whether a member's router runs, and returns after a reboot. */
 import { existsSync } from "node:fs";
+import { runPaths } from "../../api/paths.ts";
+import { hasLostSupervisor } from "../processes.ts";
 import { isRouterUnit } from "../systemd.ts";
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
@@ -17,8 +19,12 @@ export function missingRouterFinding(stateDirectory: string): Finding {
   );
 }
 
-/** Empty unless systemd runs this router: a pod or another service manager starts it in its own way. */
-export async function unitFindings(): Promise<readonly Finding[]> {
+/** Empty for a router in the foreground: a pod or another service manager starts it in its own way. */
+export async function serviceFindings(): Promise<readonly Finding[]> {
+  if (hasLostSupervisor(runPaths(process.env))) {
+    const why = "nothing starts the router again if it fails";
+    return [warn("supervisor", "the router's supervisor has ended", why, "weave launch (traffic continues)")];
+  }
   if (!(await isRouterUnit("active"))) return [];
   if (await isRouterUnit("enabled")) return [ok("unit", "the router starts at boot")];
   const why = "after a reboot no router runs, and containers on weave's networks do not start";
