@@ -185,6 +185,7 @@ describe("a line of three hosts", () => {
   const { hosts, h1, h2, h3, link } = testbed(3);
 
   beforeAll(() => {
+    link(1, 3, false);
     joinAll(hosts, "nacl");
     setPeer(h1, h3, [2], false);
     setPeer(h3, h1, [2], false);
@@ -236,11 +237,18 @@ for i in range(15000): s.sendto(bytes(1000),("${h3.overlay}",9));time.sleep(0.01
   });
 
   test("keeps a frame until the relay has a session, and does not send it when no peer confirms its arrival", async () => {
-    link(1, 3, false);
-    // Whichever session is in use.
-    await h1.counters();
-    const sessions = h1.messages.findLast((one) => one.kind === "state")?.sessions ?? [];
-    h1.send({ kind: "sessions", set: [], remove: sessions.flatMap((one) => (one.peer === 2 ? one.localIndex : [])) });
+    for (const [host, peer] of [
+      [h1, 2],
+      [h2, 1],
+    ] as const) {
+      await host.counters();
+      const sessions = host.messages.findLast((one) => one.kind === "state")?.sessions ?? [];
+      host.send({
+        kind: "sessions",
+        set: [],
+        remove: sessions.flatMap((one) => (one.peer === peer ? one.localIndex : [])),
+      });
+    }
     // h3's address is known, but there is no control connection to it.
     setPeer(h1, h3, [3, 2]);
     const again = sessionPair("nacl");

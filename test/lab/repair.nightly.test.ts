@@ -44,13 +44,20 @@ async function damageTables(lab: MeshLab, expected: readonly string[]): Promise<
   await expect.poll(ids, { timeout: 60_000 }).toEqual(expect.arrayContaining([...expected]));
   const rules = async () => Object.fromEntries((await tablesOf(lab)).map((table) => [table.id, table.rules]));
   const intact = await rules();
+  const expectRepair = (message: string) =>
+    expect.poll(rules, { message, timeout: timeoutMs, interval: 100 }).toEqual(intact);
   const damage = async (command: string) => {
     await lab.ok("h1", "nft", command);
-    await expect.poll(rules, { message: command, timeout: timeoutMs, interval: 100 }).toEqual(intact);
+    await expectRepair(command);
   };
   for (const id of await ids()) {
-    const { chain, handle } = (await tablesOf(lab)).find((table) => table.id === id) as Table;
-    await damage(`replace rule ${id} ${chain} handle ${handle} accept`);
+    // A table that is written anew meanwhile, as the flood filter's is for its lease, has other handles.
+    const replacesRule = async () => {
+      const { chain, handle } = (await tablesOf(lab)).find((table) => table.id === id) as Table;
+      return (await lab.exec("h1", "nft", `replace rule ${id} ${chain} handle ${handle} accept`)).status === 0;
+    };
+    await until(replacesRule, { what: `a rule of ${id} to be replaced`, timeoutMs });
+    await expectRepair(id);
   }
   const tables = await tablesOf(lab);
   await damage(tables.map(({ id, chain }) => `insert rule ${id} ${chain} accept`).join("; "));
