@@ -117,11 +117,6 @@ describe("a default mesh", () => {
       const archive = `${folder}/report.tar.gz`;
       const crashing = `${folder}/nft`;
       writeFileSync(crashing, "#!/bin/sh\nkill -SEGV $$\n", { mode: 0o755 });
-      await lab.ok("h1c1", "ping", "-c1", "-w20", lab.address("h2c1"));
-      const listed = async () =>
-        (await lab.ok("h1", "nft", "list", "set", "inet", "weave_flood", "sessions")).split("elements")[1];
-      await until(async () => (await listed()) !== undefined, { what: "the flood filter to know a session" });
-      const indexes = ((await listed())?.match(/\w{6,}/g) ?? []).map(Number);
       writeFileSync(archive, "", { mode: 0o644 });
       const script = 'mount --bind "$0" "$(readlink -f "$(command -v nft)")"; exec weave report "$1"';
       expect((await lab.ok("h1", "unshare", "--mount", "sh", "-ec", script, crashing, archive)).trim()).toBe(archive);
@@ -137,6 +132,7 @@ describe("a default mesh", () => {
       expect(phrase).toMatch(/^(\w+ ){11}\w+$/);
       expect(everything).not.toContain(phrase);
       expect(everything).not.toContain((await lab.client("h1").call("GET /v1/members")).fingerprint);
+      expect(everything).not.toContain((await lab.client("h1").call("GET /v1/members")).fingerprint);
       expect(everything).toContain("set sessions");
       expect(indexes.length).toBeGreaterThan(0);
       for (const index of indexes) expect(everything).not.toMatch(new RegExp(`${index}|${index.toString(16)}`));
@@ -144,6 +140,20 @@ describe("a default mesh", () => {
       // h2 was launched with the token.
       const { options } = await lab.json<ReportView>("h2", "report");
       expect(options["join"]).toBe(true);
+    });
+
+    test("a report has no index of a session", async () => {
+      const archive = `${folder}/sessions.tar.gz`;
+      await lab.ok("h1c1", "ping", "-c1", "-w20", lab.address("h2c1"));
+      const listed = async () =>
+        (await lab.ok("h1", "nft", "list", "set", "inet", "weave_flood", "sessions")).split("elements")[1];
+      await until(async () => (await listed()) !== undefined, { what: "the flood filter to know a session" });
+      const indexes = ((await listed())?.match(/\w{6,}/g) ?? []).map(Number);
+      await lab.ok("h1", "weave", "report", archive);
+      const everything = (await run("tar", ["-xzOf", archive], { timeoutMs: 30_000 })).stdout;
+      expect(everything).toContain("set sessions");
+      expect(indexes.length).toBeGreaterThan(0);
+      for (const index of indexes) expect(everything).not.toMatch(new RegExp(`${index}|${index.toString(16)}`));
     });
 
     /** Runs a command on a terminal, types the first argument at its prompt, and prints what the terminal shows. */
