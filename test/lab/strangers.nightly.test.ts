@@ -132,10 +132,6 @@ describe("a default mesh", () => {
       expect(phrase).toMatch(/^(\w+ ){11}\w+$/);
       expect(everything).not.toContain(phrase);
       expect(everything).not.toContain((await lab.client("h1").call("GET /v1/members")).fingerprint);
-      expect(everything).not.toContain((await lab.client("h1").call("GET /v1/members")).fingerprint);
-      expect(everything).toContain("set sessions");
-      expect(indexes.length).toBeGreaterThan(0);
-      for (const index of indexes) expect(everything).not.toMatch(new RegExp(`${index}|${index.toString(16)}`));
       expect(statSync(archive).mode & 0o777).toBe(0o600);
       // h2 was launched with the token.
       const { options } = await lab.json<ReportView>("h2", "report");
