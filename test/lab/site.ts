@@ -43,7 +43,8 @@ export function siteOf(lab: MeshLab, more: readonly string[] = []): Site {
     namespace = await scratchNamespace("site");
     await ipBatch(
       [
-        "link add name switch up type bridge",
+        // Otherwise it has the MAC of a port, and gets another one when that port's host dies. ARP notices after half a minute.
+        "link add name switch address 02:00:00:00:05:0a up type bridge",
         `address add ${machine}/24 dev switch`,
         ...more.map((address) => `address add ${address}/32 dev lo`),
       ],
