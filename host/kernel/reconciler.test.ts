@@ -77,6 +77,27 @@ test("state that the kernel refuses is a missing protection until a retry succee
   expect(await listing(host)).toContain("443");
 });
 
+test("a route is written only after the table that guards it, and removed before it", async () => {
+  await using host = await scratchNamespace("h");
+  const kernel = new Reconciler(host.path);
+  const claims = { routingNumbers: [7] };
+  const routes = [{ table: 7, destination: "192.0.2.0/24", type: "unreachable" } as const];
+  const hasRoute = async () => (await host.run("ip", "route", "show", "table", "7")).stdout.includes("192.0.2.0/24");
+  const unwritable = { ...table, chains: chainsFrom({ arriving: [[jump("missing")]] }, { arriving: input }) };
+  await expect(kernel.set("test", { claims, routes, tables: [unwritable] })).rejects.toThrow();
+  expect(await hasRoute()).toBe(false);
+  await kernel.set("test", { claims, routes, tables: [table] });
+  expect(await hasRoute()).toBe(true);
+
+  const owning = `import { spawn } from "node:child_process";
+    const nft = spawn("nft", ["-i"], { stdio: ["pipe", "ignore", "inherit"] });
+    nft.stdin.write("delete table inet weave_test; add table inet weave_test { flags owner; }\\n");`;
+  using _owner = scratchProgram(host, owning);
+  await expect.poll(() => listing(host), { timeout: 30_000 }).toContain("owner");
+  await expect(kernel.set("test", { claims })).rejects.toThrow();
+  expect(await hasRoute()).toBe(false);
+});
+
 test("a new process keeps what it has not named, and the sets that it does not fill", async () => {
   await using host = await scratchNamespace("h");
   await new Reconciler(host.path).set("test", { tables: [table, { ...table, name: "weave_later" }] });
