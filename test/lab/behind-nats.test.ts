@@ -11,12 +11,12 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { labFolder } from "../../weave-cli/lab/state.ts";
 import { makeAdmin } from "./admin.ts";
-import { cniGround } from "./cni-ground.ts";
 import { pathBecomes, peerOf } from "./fast-path-lab.ts";
 import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { awaitListeners, listen, startStream } from "./multicast-programs.ts";
 import { startPing, stopPings } from "./ping-stream.ts";
 import { foundInMemory } from "./process-memory.ts";
+import { scratchPods } from "./scratch-pods.ts";
 import { machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
 import { eventually, isFull, networkPolicy, stepsOn } from "./steps.ts";
 import { macOf } from "./tap-capture.ts";
@@ -26,7 +26,7 @@ const [server, hub, left, right] = ["h1", "h2", "h3", "h4"] as const;
 const nats = `--nat=${hub}=restricted,${left}=port-restricted,${right}=symmetric`;
 
 function homesOf(lab: MeshLab) {
-  const { newPod } = cniGround(lab);
+  const newPod = scratchPods();
   const steps = stepsOn(lab);
   const { weave, statusOf } = steps;
   const pathOf = async (from: string, to: string) => (await peerOf(lab, from, to))?.path;

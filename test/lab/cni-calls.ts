@@ -61,3 +61,6 @@ export function cniCaller(lab: () => string, host: string, folder: string) {
     return { status, output: stdout.trim() === "" ? undefined : (JSON.parse(stdout) as CniOutput) };
   };
 }
+
+/** A network's configuration as a runtime hands it to `weave-net`. */
+export const network = (more: object = {}) => ({ cniVersion: "1.1.0", name: "weave", type: "weave-net", ...more });

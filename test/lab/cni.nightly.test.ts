@@ -9,8 +9,7 @@ import { describe, expect, test } from "vitest";
 import { ipOf } from "../../base/ip.ts";
 import { supportedVersions } from "../../cni/version.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
-import { type CniRequest, standardPlugins } from "./cni-calls.ts";
-import { network } from "./cni-ground.ts";
+import { type CniRequest, network, standardPlugins } from "./cni-calls.ts";
 import { containerLab, isFull, networkPolicy, selecting, soon } from "./container-lab.ts";
 
 const lab = containerLab({ hosts: 2, ipv6: true, containers: 1 });
@@ -20,10 +19,10 @@ const done = { status: 0, output: undefined };
 const failed = (code: number, msg: RegExp) => ({ status: 1, output: { code, msg: expect.stringMatching(msg) } });
 /** Debian's plugins speak no newer version. */
 const older = (more: object) => network({ cniVersion: "1.0.0", ...more });
-/** The holders of addresses, except the host itself and the lab's containers. */
+/** The holders of addresses, except the host itself, gateways and the lab's containers. */
 const ids = async () =>
   (await lab.client("h1").call("GET /v1/containers"))
-    .flatMap(({ id }) => (/^(weave:|wl-)/.test(id) ? [] : id))
+    .flatMap(({ id }) => (/^(weave:|wl-|cni:\w+$)/.test(id) ? [] : id))
     .toSorted();
 
 /** Adds a container, in a new namespace unless `more` has one. `again` repeats the request with the result as `prevResult`. */

@@ -7,15 +7,15 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { anyStatus, run } from "../../host/run.ts";
 import { labFolder } from "../../weave-cli/lab/state.ts";
-import { cniGround } from "./cni-ground.ts";
 import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
+import { scratchPods } from "./scratch-pods.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
 import { capture, captured, macOf } from "./tap-capture.ts";
 
 const lab = meshLab({ hosts: 3, words: [trustedUnderlay] });
 const site = siteOf(lab, ["198.51.100.7"]);
-const { newPod } = cniGround(lab);
+const newPod = scratchPods();
 const [vps, home, office] = ["h1", "h2", "h3"] as const;
 const stateOfVps = () => join(labFolder(lab.name), vps, "state");
 const weave = (host: string, ...words: string[]) => lab.ok(host, "weave", ...words);

@@ -8,13 +8,14 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
 import type { AttachedView } from "../../api/containers.ts";
 import { ipOf } from "../../base/ip.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import type { ScratchNamespace } from "../../host/scratch-namespace.ts";
 import { processesOf } from "../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { type CniRequest, cniCaller } from "./cni-calls.ts";
 import { type DockerOptions, dockerClient, endContainers, startDocker } from "./docker-host.ts";
 import { type LabProgram, type MeshLabOptions, meshLab, until } from "./mesh-lab.ts";
 import { makeBusyboxImage } from "./podman-host.ts";
+import { scratchPods } from "./scratch-pods.ts";
 
 /** `./test/run --full` adds the rare and long steps. */
 export const isFull = process.env["WEAVE_TEST_FULL"] === "1";
@@ -58,16 +59,16 @@ export type ContainerLab = ReturnType<typeof containerLab>;
 export function containerLab(options: MeshLabOptions) {
   const lab = meshLab(options);
   const folder = join(tmpdir(), `weave-${lab.name}`);
-  const namespaces: ScratchNamespace[] = [];
+  const newPod = scratchPods();
   const daemons = new Map<string, { readonly program: LabProgram; readonly options: DockerOptions }>();
   const plugins = new Map<string, Promise<string>>();
   let image: Promise<void> | undefined;
 
   beforeAll(async () => void (await mkdir(folder, { recursive: true })));
   afterAll(async () => {
-    await lab.lab("down");
+    // A lab that did not come up is gone already.
+    await lab.lab("down").catch(String);
     await endContainers(folder);
-    for (const namespace of namespaces) await namespace[Symbol.asyncDispose]();
     await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
   });
 
@@ -88,12 +89,6 @@ export function containerLab(options: MeshLabOptions) {
   function start(member: Member, ...command: string[]): LabProgram {
     if (typeof member === "string") return lab.start(member, ...command);
     return lab.start(member.host ?? "h1", "nsenter", `--net=${member.path}`, ...command);
-  }
-
-  async function newPod(): Promise<ScratchNamespace> {
-    const namespace = await scratchNamespace("pod");
-    namespaces.push(namespace);
-    return namespace;
   }
 
   /** Writes a file into the folder, and returns its path. */

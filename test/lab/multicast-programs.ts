@@ -1,8 +1,9 @@
 /** Senders and listeners of multicast groups in a lab, and counters of each host's packets on the underlay. */
-import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
+import { counting, type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
 
 /** No other datagram between hosts has about this size. */
 const payloadBytes = 1_000;
+let counters = 0;
 
 const preamble = `import socket, struct, sys, time
 device = socket.if_nametoindex(sys.argv[1])
@@ -27,13 +28,8 @@ for number in range(2 ** 31):
 const listener = `${preamble}
 s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
 s.bind((group, 5004) if family == socket.AF_INET else (group, 5004, 0, device))
-began = time.monotonic()
 join(s, family, group)
-first = struct.unpack_from("I", s.recv(2000))[0]
-print("first", round(1000 * (time.monotonic() - began)))
-for count in range(1, 2 ** 31):
-  number = struct.unpack_from("I", s.recv(2000))[0]
-  if count % 10 == 0: print("got", count, "lost", number - first - count)`;
+while s.recv(2000): print(".", end="")`;
 
 /** A socket may join 20 groups. */
 const hoarder = `${preamble}
@@ -71,64 +67,19 @@ export function joinMany(lab: MeshLab, member: string, first: string, count: num
   return lab.start(member, "python3", "-c", hoarder, "ethwe", first, String(count));
 }
 
-export interface Listener {
-  /** From the join to the first datagram. */
-  readonly firstMs: number;
-  received(): { readonly count: number; readonly lost: number };
-  /** Waits until so many more datagrams have come. */
-  receives(more: number): Promise<void>;
-  stop(): Promise<void>;
-}
-
 /** Joins the group, and returns when the first datagram has come. */
-export async function listen(lab: MeshLab, member: string, group: string, device = "ethwe"): Promise<Listener> {
+export async function listen(lab: MeshLab, member: string, group: string, device = "ethwe") {
   const program = lab.start(member, "python3", "-uc", listener, device, group);
-  await program.printed(/first \d+\n/);
-  const received = () => {
-    const [, count = 0, lost = 0] =
-      [
-        ...program
-          .stdout()
-          .slice(-100)
-          .matchAll(/got (\d+) lost (-?\d+)\n/g),
-      ].at(-1) ?? [];
-    return { count: Number(count), lost: Number(lost) };
-  };
-  return {
-    firstMs: Number(/first (\d+)/.exec(program.stdout())?.[1]),
-    received,
-    async receives(more) {
-      const wanted = received().count + more;
-      await until(async () => received().count >= wanted, { what: `${member} to receive ${group}` });
-    },
-    stop: () => program.stop(),
-  };
+  /** Waits until so many more datagrams have come. */
+  const receives = (more: number) => program.printed(".".repeat(program.stdout().length + more));
+  await receives(1);
+  return { receives, stop: () => program.stop() };
 }
 
-export interface UnderlayCount {
-  /** Datagrams that have the size of a stream's. */
-  readonly stream: number;
-  /** The bytes of all packets. */
-  readonly bytes: number;
-}
-
-/** Starts counting the packets to these hosts' own addresses. The returned function reads the counters. */
-export async function countUnderlay(
-  lab: MeshLab,
-  hosts: readonly string[],
-): Promise<() => Promise<Readonly<Record<string, UnderlayCount>>>> {
-  const rules = `table inet count; delete table inet count
-    table inet count { chain arriving { type filter hook input priority -400; iifname != { "lo", "weave" } counter
-    udp dport 6783 meta length ${payloadBytes}-${payloadBytes + 200} counter; }; }`;
-  for (const host of hosts) await lab.ok(host, "nft", rules);
-  return async () => {
-    const counts: Record<string, UnderlayCount> = {};
-    for (const host of hosts) {
-      const [all, stream] = (await lab.ok(host, "nft", "list table inet count")).matchAll(/packets (\d+) bytes (\d+)/g);
-      counts[host] = { stream: Number(stream?.[1]), bytes: Number(all?.[2]) };
-    }
-    return counts;
-  };
+/** Starts counting the datagrams of a stream's size that a host gets on the underlay. The returned function reads the count. */
+export function countUnderlay(lab: MeshLab, host: string): Promise<() => Promise<number>> {
+  const ofStream = `udp dport 6783 meta length ${payloadBytes}-${payloadBytes + 200}`;
+  return counting(lab, host, `stream${++counters}`, "input priority -400", ofStream);
 }
 
 /** Waits until `host` knows that exactly these hosts listen to the group, and that no host needs all groups but `unfiltered`. */

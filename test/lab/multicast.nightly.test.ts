@@ -22,7 +22,7 @@ test.each(
   for (const container of ["h2c1", "h2c2"]) await lab.ok(container, "sysctl", setting);
   const stream = startStream(lab, "h1c1", group);
   await awaitUnheard(lab, "h1c1");
-  const counted = await countUnderlay(lab, ["h2", "h3"]);
+  const counters = [await countUnderlay(lab, "h2"), await countUnderlay(lab, "h3")];
   const stays = await listen(lab, "h2c1", group);
   await (await listen(lab, "h2c2", group)).stop();
   // For longer than the queries after a leave take.
@@ -30,9 +30,7 @@ test.each(
   await stays.stop();
   await awaitUnheard(lab, "h1c1");
   await stream.stop();
-  const { h2, h3 } = await counted();
-  expect(h2?.stream).toBeGreaterThan(0);
-  expect(h3?.stream).toBe(0);
+  expect((await Promise.all(counters.map((counted) => counted()))).map(Boolean)).toEqual([true, false]);
   for (const container of ["h2c1", "h2c2"]) await lab.ok(container, "sysctl", setting.replace(/\d$/, "0"));
 });
 
@@ -61,7 +59,7 @@ test("a stream continues while routers are away, and a new datapath process find
   const group = "239.1.1.2";
   const stream = startStream(lab, "h1c1", group);
   await awaitUnheard(lab, "h1c1");
-  const counted = await countUnderlay(lab, ["h3"]);
+  const counted = await countUnderlay(lab, "h3");
   const listener = await listen(lab, "h2c1", group);
   for (const host of ["h1", "h2"]) {
     await labKill(lab.name, host, "router");
@@ -69,7 +67,7 @@ test("a stream continues while routers are away, and a new datapath process find
     await labStart(lab.name, host);
     await listener.receives(50);
   }
-  expect((await counted())["h3"]?.stream).toBe(0);
+  expect(await counted()).toBe(0);
   await labKill(lab.name, "h2", "datapath");
   // For longer than a new process takes all groups.
   await listener.receives(350);

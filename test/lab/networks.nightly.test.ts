@@ -14,7 +14,7 @@ import { alignedBlocks, rangeOf, without } from "../../ipam-crdt/range.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { blocksOf } from "../markdown.ts";
 import { filterBridges } from "./bridged-filtering.ts";
-import { network as cniNetwork } from "./cni-ground.ts";
+import { network as cniNetwork } from "./cni-calls.ts";
 import { type Box, containerLab, type Member, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { container, netavarkCaller, network as podmanNetwork } from "./netavark-calls.ts";
 

@@ -10,8 +10,7 @@ import type { PolicyObjects } from "../../api/policy-types.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { isSameAddress } from "../policy/digits.ts";
 import type { Place } from "../policy/draw.ts";
-import { type CniOutcome, cniCaller } from "./cni-calls.ts";
-import { network } from "./cni-ground.ts";
+import { type CniOutcome, cniCaller, network } from "./cni-calls.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 
 export interface LabPod {

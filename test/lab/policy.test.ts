@@ -40,13 +40,12 @@ beforeAll(async () => {
   ]);
 });
 
-test("only an admin applies a policy, and it holds on all hosts, also for new containers and after a restart", async () => {
+test("only an admin applies a policy, and it holds on all hosts, also after a restart", async () => {
   expect(await applyFile(JSON.stringify(onlyWeb), "h2")).toContain("not an admin");
   await soon(welcome).toBe("web,other,free");
   expect(await applyFile(JSON.stringify(onlyWeb))).toBe("applied shop/db\n");
   await soon(welcome).toBe("web");
   expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db", pods: [`shop/${db.name}`] }] });
-  await lab.reaches(await lab.attach("h2", "--namespace shop --label app=web"), db.address);
   const poser = await lab.attach("h3", "--namespace shop2 --label app=web");
   await lab.reaches(poser, web.address);
   await labKill(lab.name, "h1", "router");
@@ -69,13 +68,16 @@ test("a forged packet from outside the mesh opens no connection past a policy", 
 });
 
 test("flows, the policy's counters and the metrics show what was allowed and what was tried in vain", async () => {
+  // A flow that is older than the policy keeps its verdict.
+  const late = await lab.attach("h2", "--namespace shop --label app=web");
+  await lab.reaches(late, db.address);
   for (const host of ["h1", "h2"]) {
     const verdicts = async () =>
       (await lab.client(host).call("GET /v1/flows")).flows
         .filter(({ protocol, to }) => protocol === "icmp" && to.address === db.address)
         .map(({ from, verdict, policies }) => [from.address, verdict, ...policies].join(" "));
     await soon(verdicts).toEqual(
-      expect.arrayContaining([`${web.address} allowed shop/db`, `${other.address} denied shop/db`]),
+      expect.arrayContaining([`${late.address} allowed shop/db`, `${other.address} denied shop/db`]),
     );
   }
   expect(await sh("h1", "weave policy ls")).toMatch(

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { ipOf } from "../../base/ip.ts";
 import { announcementOf } from "../../features/lan/hello.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { network } from "./cni-ground.ts";
+import { network } from "./cni-calls.ts";
 import { type Box, containerLab, soon } from "./container-lab.ts";
 import { until } from "./mesh-lab.ts";
 import { capture, captured, macOf } from "./tap-capture.ts";
