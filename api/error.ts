@@ -1,146 +1,147 @@
 /**
  * Errors of the API: RFC 9457 problem details with stable codes. Codes of other modules (`IPAM_...`, `HOST_...`) pass unchanged.
  */
-import { type Facts, WeaveError } from "../base/error.ts";
+import { type ErrorKinds, type Facts, WeaveError } from "../base/error.ts";
 
-export type ApiErrorCode =
+export const apiErrors = {
   /** Nothing answers on the router's socket. Facts: socket. */
-  | "API_UNREACHABLE"
+  API_UNREACHABLE: "unreachable",
   /** The user may not open the socket. Facts: socket. */
-  | "API_FORBIDDEN"
+  API_FORBIDDEN: "forbidden",
   /** No answer in time; the request may have been carried out. Facts: method, path, timeoutMs. */
-  | "API_TIMEOUT"
+  API_TIMEOUT: "timeout",
   /** The answer does not match this version of the API. Facts: method, path. */
-  | "API_ANSWER_INVALID"
+  API_ANSWER_INVALID: "failed",
   /** The request is not valid. Facts: field. */
-  | "API_REQUEST_INVALID"
+  API_REQUEST_INVALID: "usage",
   /** No such resource. Facts: path. */
-  | "API_NOT_FOUND"
+  API_NOT_FOUND: "failed",
   /** The resource has no such method. Facts: method, allowed. */
-  | "API_METHOD_NOT_ALLOWED"
+  API_METHOD_NOT_ALLOWED: "failed",
   /** Too many requests are waiting. Facts: limit. */
-  | "API_TOO_MANY_REQUESTS"
+  API_TOO_MANY_REQUESTS: "timeout",
   /** The router is ending. */
-  | "API_ROUTER_ENDING"
+  API_ROUTER_ENDING: "unreachable",
   /** An internal error of the router; its log has more. */
-  | "API_INTERNAL";
-
-/** Errors of the router's launch and requests. Other modules have their own. */
-export type RouterErrorCode =
+  API_INTERNAL: "fault",
+  // The router's launch and requests.
   /** A flag, or a line of the configuration file, that is unknown or out of bounds. Facts: option, file. */
-  | "CONFIG_INVALID"
+  CONFIG_INVALID: "usage",
   /** A file cannot be read. Facts: file. */
-  | "CONFIG_FILE_UNREADABLE"
+  CONFIG_FILE_UNREADABLE: "usage",
   /** The state directory cannot be created, read or written. Facts: file. */
-  | "STATE_UNUSABLE"
+  STATE_UNUSABLE: "unavailable",
   /** A file in the state directory is damaged or from an unknown version. Facts: file. */
-  | "STATE_CORRUPT"
+  STATE_CORRUPT: "unavailable",
   /** A policy or a container's labels are not valid in Kubernetes, or too long. Facts: object, manifest; or file. */
-  | "POLICY_INVALID"
+  POLICY_INVALID: "usage",
   /** The host's policies come from Kubernetes, so the mesh's policies do not apply. */
-  | "POLICY_OF_KUBERNETES"
+  POLICY_OF_KUBERNETES: "refused",
   /** No policy of this name was applied. Facts: namespace, name. */
-  | "POLICY_UNKNOWN"
+  POLICY_UNKNOWN: "unknown",
   /** Neither an address nor the name of exactly one pod. Facts: pod. */
-  | "POLICY_POD_NOT_FOUND"
+  POLICY_POD_NOT_FOUND: "unknown",
   /** The labels of a pod did not arrive in time. Facts: pod. */
-  | "POLICY_POD_UNKNOWN"
+  POLICY_POD_UNKNOWN: "timeout",
   /** Not a valid DNS name for a container. Facts: name. */
-  | "NAME_INVALID"
+  NAME_INVALID: "usage",
   /** DNS servers would ignore the name: it needs an approval, or its address is another host's. Facts: name. */
-  | "NAME_REFUSED"
+  NAME_REFUSED: "refused",
   /** The name was never approved for the host. Facts: name. */
-  | "NAME_UNKNOWN"
+  NAME_UNKNOWN: "unknown",
   /** Another router uses the state directory. Facts: directory, pid. */
-  | "STATE_IN_USE"
+  STATE_IN_USE: "running",
   /** The state directory comes from another machine. Facts: directory, remembered, found. */
-  | "IDENTITY_MACHINE_CHANGED"
+  IDENTITY_MACHINE_CHANGED: "refused",
   /** Another router answers on the socket. Facts: socket. */
-  | "ROUTER_ALREADY_RUNNING"
+  ROUTER_ALREADY_RUNNING: "running",
   /** The mesh's range overlaps a route of this host. Facts: range, routes. */
-  | "ROUTE_OVERLAP"
+  ROUTE_OVERLAP: "refused",
   /** Not a network to which a route can lead. Facts: network. */
-  | "ROUTE_INVALID"
+  ROUTE_INVALID: "usage",
   /** This host or this mesh cannot have the route. Facts: network. */
-  | "ROUTE_REFUSED"
+  ROUTE_REFUSED: "refused",
   /** The route is not announced, or not approved. Facts: network. */
-  | "ROUTE_UNKNOWN"
+  ROUTE_UNKNOWN: "unknown",
   /** The host has no such approval of published ports, or no container has the name. */
-  | "PUBLISH_UNKNOWN"
+  PUBLISH_UNKNOWN: "unknown",
   /** Not a port or a range of ports. Facts: ports. */
-  | "PUBLISH_INVALID"
+  PUBLISH_INVALID: "usage",
   /** This host uses the port, a host cannot publish ports, or another approval covers them. */
-  | "PUBLISH_REFUSED"
+  PUBLISH_REFUSED: "refused",
   /** The datapath process does not start. */
-  | "DATAPATH_NOT_STARTED"
+  DATAPATH_NOT_STARTED: "unavailable",
   /** It hangs in the kernel, or in another PID namespace. Facts: socket. */
-  | "DATAPATH_NOT_STOPPED"
+  DATAPATH_NOT_STOPPED: "unavailable",
   /** This host has as many separate networks as it can. Facts: limit. */
-  | "NETWORK_LIMIT_REACHED"
+  NETWORK_LIMIT_REACHED: "refused",
   /** The datapath does not carry the frames of a separate network. Facts: bridge. */
-  | "NETWORK_NOT_CARRIED"
+  NETWORK_NOT_CARRIED: "unavailable",
   /** No host has this name, id or key. Facts: peer. */
-  | "PEER_UNKNOWN"
+  PEER_UNKNOWN: "unknown",
   /** Several hosts have this name. Facts: peer, matches. */
-  | "PEER_AMBIGUOUS"
+  PEER_AMBIGUOUS: "refused",
   /** The request is for meshes with invitations. This one has a password, or is open. */
-  | "MESH_HAS_PASSWORD"
+  MESH_HAS_PASSWORD: "refused",
   /** Only an admin can do this. */
-  | "NOT_AN_ADMIN"
+  NOT_AN_ADMIN: "refused",
   /** Other hosts accept no more names, labels and policies from this host. */
-  | "SHARED_VALUES_FULL"
+  SHARED_VALUES_FULL: "refused",
   /** Other hosts would refuse a name, label, policy or route. */
-  | "SHARED_VALUE_REFUSED"
+  SHARED_VALUE_REFUSED: "refused",
   /** Admins are dismissed first, with the recovery phrase. */
-  | "HOST_IS_ADMIN"
+  HOST_IS_ADMIN: "refused",
   /** Another member has this name, in upper or lower case. */
-  | "HOST_NAME_TAKEN"
+  HOST_NAME_TAKEN: "refused",
   /** A host cannot eject or dismiss itself. */
-  | "HOST_IS_SELF"
+  HOST_IS_SELF: "refused",
   /** This admin has reached its limit of invitations or admissions. */
-  | "ADMIN_FULL"
+  ADMIN_FULL: "refused",
   /** The admin that must sign is not reachable. */
-  | "ADMIN_UNREACHABLE"
+  ADMIN_UNREACHABLE: "unavailable",
   /** Another cluster has this name. */
-  | "CLUSTER_NAME_TAKEN"
+  CLUSTER_NAME_TAKEN: "refused",
   /** Each admin undoes its own ejection. */
-  | "EJECTED_BY_ANOTHER"
+  EJECTED_BY_ANOTHER: "refused",
   /** No connected host has this recovery key. */
-  | "RECOVERY_KEY_UNKNOWN"
+  RECOVERY_KEY_UNKNOWN: "unknown",
   /** No such invitation is open. Facts: id. */
-  | "INVITATION_UNKNOWN"
+  INVITATION_UNKNOWN: "unknown",
   /** Not the recovery phrase of this mesh. */
-  | "RECOVERY_PHRASE_WRONG"
+  RECOVERY_PHRASE_WRONG: "refused",
   /** An admin ejected this host, or its invitation is not valid. */
-  | "NOT_A_MEMBER"
+  NOT_A_MEMBER: "refused",
   /** The map's port is in use. */
-  | "MAP_NOT_SERVED"
+  MAP_NOT_SERVED: "refused",
   /** Not a valid address, see `address-notation.ts`. Facts: address. */
-  | "ADDRESS_INVALID"
+  ADDRESS_INVALID: "usage",
   /** The container is not attached. Facts: container. */
-  | "CONTAINER_UNKNOWN"
+  CONTAINER_UNKNOWN: "unknown",
   /** Only the runtime that attached the container can detach it. Facts: container. */
-  | "DETACH_REFUSED"
+  DETACH_REFUSED: "refused",
   /** Another container of this host has the same MAC address. Facts: container, mac. */
-  | "MAC_TAKEN"
+  MAC_TAKEN: "refused",
   /** Hosts of a routed mesh cannot have an address on the mesh. */
-  | "EXPOSE_REFUSED"
+  EXPOSE_REFUSED: "refused",
   /** Not a valid name or subnet for a network. Facts: network. */
-  | "NETWORK_INVALID"
+  NETWORK_INVALID: "usage",
   /** The mesh has no network of this name. Facts: network. */
-  | "NETWORK_UNKNOWN"
+  NETWORK_UNKNOWN: "unknown",
   /** A host has containers or other ports on the network. Facts: network. */
-  | "NETWORK_IN_USE"
+  NETWORK_IN_USE: "refused",
   /** The network conflicts with another one, the mesh is routed, or this host is confined to other networks. Facts: network. */
-  | "NETWORK_REFUSED"
+  NETWORK_REFUSED: "refused",
   /** The host has no such interface. Facts: port. */
-  | "LAN_PORT_UNKNOWN"
+  LAN_PORT_UNKNOWN: "unknown",
   /** The interface cannot be a LAN port. Facts: port. */
-  | "LAN_PORT_REFUSED"
+  LAN_PORT_REFUSED: "refused",
   /** This host does not count flows, because of --flows=off or its kernel. */
-  | "FLOWS_NOT_COUNTED"
+  FLOWS_NOT_COUNTED: "unavailable",
   /** Address management did not answer in time. Facts: request. */
-  | "IPAM_TIMEOUT";
+  IPAM_TIMEOUT: "timeout",
+} satisfies ErrorKinds;
+
+export type ApiErrorCode = keyof typeof apiErrors;
 
 /** The body of an error answer, `application/problem+json`. */
 export interface Problem {
@@ -156,7 +157,7 @@ export interface Problem {
 }
 
 export function apiError(
-  code: ApiErrorCode | RouterErrorCode,
+  code: ApiErrorCode,
   message: string,
   facts: Facts = {},
   cause?: unknown,
@@ -194,7 +195,7 @@ export function httpStatusOf(code: string): number {
   if (/_(UNKNOWN|NOT_FOUND|MISSING)$/.test(code)) return 404;
   if (/_(TAKEN|AMBIGUOUS|IN_USE|CONFLICT|NOT_RUNNING|REFUSED)$/.test(code)) return 409;
   if (/_(INVALID|INVALID_ARGUMENT|OUT_OF_RANGE)$/.test(code)) return 400;
-  return code.startsWith("IPAM_") ? 409 : 500;
+  return apiErrors[code as ApiErrorCode] === "refused" || code.startsWith("IPAM_") ? 409 : 500;
 }
 
 const statusOfCode: Readonly<Record<string, number>> = {
@@ -202,17 +203,9 @@ const statusOfCode: Readonly<Record<string, number>> = {
   API_TOO_MANY_REQUESTS: 503,
   API_ROUTER_ENDING: 503,
   API_TIMEOUT: 504,
-  MESH_HAS_PASSWORD: 409,
   NOT_AN_ADMIN: 403,
-  HOST_IS_ADMIN: 409,
-  HOST_IS_SELF: 409,
-  ADMIN_FULL: 409,
-  NETWORK_LIMIT_REACHED: 409,
-  EJECTED_BY_ANOTHER: 409,
   RECOVERY_PHRASE_WRONG: 403,
-  MAP_NOT_SERVED: 409,
   FLOWS_NOT_COUNTED: 409,
-  NOT_A_MEMBER: 409,
   HOST_CONTAINER_IN_HOST_NETWORK: 409,
   HOST_NAMESPACE_INVALID: 404,
   HOST_TOO_MANY_ADDRESSES: 409,

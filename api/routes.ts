@@ -24,7 +24,7 @@ import {
   ReleaseRequest,
 } from "./containers.ts";
 import { ExplainRequest, ExplainView, TraceRequest, TraceView } from "./diagnosis.ts";
-import type { ApiErrorCode, RouterErrorCode } from "./error.ts";
+import type { ApiErrorCode } from "./error.ts";
 import { HostContainersView, HostView } from "./hosts.ts";
 import { lanRoutes } from "./lan.ts";
 import { LaunchOrders } from "./launch-orders.ts";
@@ -72,7 +72,7 @@ export interface Route {
   /** Answers with another status than 200. */
   readonly otherAnswers?: Readonly<Record<number, { readonly description: string; readonly answer: v.GenericSchema }>>;
   /** The errors that callers usually handle. */
-  readonly errors?: readonly (ApiErrorCode | RouterErrorCode)[];
+  readonly errors?: readonly ApiErrorCode[];
 }
 
 type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";

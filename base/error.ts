@@ -6,6 +6,22 @@
 /** Facts that name the thing: peer, address, file, limit. */
 export type Facts = Readonly<Record<string, string | number | boolean | undefined>>;
 
+/** The command's exit status follows from the kind of an error. */
+export type ErrorKind =
+  | "failed"
+  | "usage"
+  | "running"
+  | "unknown"
+  | "refused"
+  | "timeout"
+  | "unreachable"
+  | "forbidden"
+  | "unavailable"
+  | "fault";
+
+/** A module's errors, by code. */
+export type ErrorKinds = Readonly<Record<string, ErrorKind>>;
+
 /** An operating error with a stable code (`ROOM_WHAT_HAPPENED`), the facts, and what to do next in the message. */
 export class WeaveError extends Error {
   readonly code: string;

@@ -2,49 +2,49 @@
  * Errors in reading or changing the host's network. Every code is stable; the message describes the failure and, if
  * there is one, the remedy. Match by `code`, never by message.
  */
-import { type Facts, WeaveError } from "../base/error.ts";
+import { type ErrorKinds, type Facts, WeaveError } from "../base/error.ts";
 
-export type HostErrorCode =
+export const hostErrors = {
   /** A program ended with an unexpected status, ran too long or printed too much. Facts: command, status, stderr. */
-  | "HOST_COMMAND_FAILED"
+  HOST_COMMAND_FAILED: "failed",
   /** A program is not installed. Facts: command. */
-  | "HOST_COMMAND_MISSING"
+  HOST_COMMAND_MISSING: "unavailable",
   /** The kernel refused to change or to list nftables' rules. Facts: errno (its name). */
-  | "HOST_NFTABLES_REFUSED"
+  HOST_NFTABLES_REFUSED: "failed",
   /** The kernel refused to change or to list links, addresses, routes or routing rules. Facts: errno (its name). */
-  | "HOST_NETLINK_REFUSED"
+  HOST_NETLINK_REFUSED: "failed",
   /** The kernel refused a BPF program, or a change to its maps. Facts: errno (its name). */
-  | "HOST_BPF_REFUSED"
+  HOST_BPF_REFUSED: "failed",
   /** An interface with a name that we need has another type, or belongs to another program. Facts: interface. */
-  | "HOST_INTERFACE_TAKEN"
+  HOST_INTERFACE_TAKEN: "refused",
   /** A port that we would use is another program's. Facts: port. */
-  | "HOST_PORT_TAKEN"
-  /** Another program takes the packets that are logged to a group. Facts: group. */
+  HOST_PORT_TAKEN: "refused",
   /** The bridge does not exist: the router was not launched here. Facts: bridge. */
-  | "HOST_BRIDGE_MISSING"
+  HOST_BRIDGE_MISSING: "unreachable",
   /** An interface or a name would have more addresses than the host's record may list. */
-  | "HOST_TOO_MANY_ADDRESSES"
+  HOST_TOO_MANY_ADDRESSES: "refused",
   /** An invalid name, address or MAC. Facts: text. */
-  | "HOST_INVALID_ARGUMENT"
+  HOST_INVALID_ARGUMENT: "usage",
   /** A file that must be a network namespace is none, or is gone. Facts: path. */
-  | "HOST_NAMESPACE_INVALID"
+  HOST_NAMESPACE_INVALID: "unknown",
   /** No namespace, process or runtime knows such a container. Facts: container. */
-  | "HOST_CONTAINER_UNKNOWN"
+  HOST_CONTAINER_UNKNOWN: "unknown",
   /** The runtime does not describe a container's image. Facts: container, image. */
-  | "HOST_IMAGE_UNKNOWN"
+  HOST_IMAGE_UNKNOWN: "failed",
   /** A container's image has a label that starts with `weave.`. Facts: container, image, label. */
-  | "HOST_IMAGE_REFUSED"
+  HOST_IMAGE_REFUSED: "failed",
   /** Several different namespaces answer to the text. Facts: container, matches. */
-  | "HOST_CONTAINER_AMBIGUOUS"
+  HOST_CONTAINER_AMBIGUOUS: "refused",
   /** The container exists and does not run. Facts: container, runtime. */
-  | "HOST_CONTAINER_NOT_RUNNING"
+  HOST_CONTAINER_NOT_RUNNING: "refused",
   /** The container shares the host's network namespace. Facts: container. */
-  | "HOST_CONTAINER_IN_HOST_NETWORK"
+  HOST_CONTAINER_IN_HOST_NETWORK: "refused",
   /** The kernel refuses rules or settings that protect containers, so none is attached. */
-  | "HOST_NOT_PROTECTED"
+  HOST_NOT_PROTECTED: "unavailable",
   /** The host lacks something that weave needs. Facts: missing. */
-  | "HOST_REQUIREMENT_MISSING";
+  HOST_REQUIREMENT_MISSING: "unavailable",
+} satisfies ErrorKinds;
 
-export function hostError(code: HostErrorCode, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
+export function hostError(code: keyof typeof hostErrors, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
   return new WeaveError(code, message, facts, cause);
 }

@@ -1,23 +1,24 @@
 /** Errors between the agent and the Kubernetes API server. */
-import { type Facts, WeaveError } from "../base/error.ts";
+import { type ErrorKinds, type Facts, WeaveError } from "../base/error.ts";
 
-export type KubeErrorCode =
+export const kubeErrors = {
   /** No answer, or the connection broke off. Facts: path. */
-  | "KUBE_UNREACHABLE"
+  KUBE_UNREACHABLE: "failed",
   /** The answer is not JSON of the requested kind. Facts: path. */
-  | "KUBE_ANSWER_INVALID"
+  KUBE_ANSWER_INVALID: "failed",
   /** Another client changed the object first (409). Facts: path. */
-  | "KUBE_CONFLICT"
+  KUBE_CONFLICT: "failed",
   /** The requested version is too old for a watch (410). Facts: path. */
-  | "KUBE_VERSION_GONE"
+  KUBE_VERSION_GONE: "failed",
   /** Every other refusal: no permission, no such object. Facts: path, status. */
-  | "KUBE_REFUSED"
+  KUBE_REFUSED: "refused",
   /** A CNI folder of the node cannot be written. Facts: folder. */
-  | "KUBE_FOLDER_UNWRITABLE"
+  KUBE_FOLDER_UNWRITABLE: "failed",
   /** The API server's address is unknown, the admin secret is not valid, or the range overlaps the Services. */
-  | "KUBE_CONFIG_INVALID";
+  KUBE_CONFIG_INVALID: "usage",
+} satisfies ErrorKinds;
 
-export function kubeError(code: KubeErrorCode, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
+export function kubeError(code: keyof typeof kubeErrors, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
   return new WeaveError(code, message, facts, cause);
 }
 

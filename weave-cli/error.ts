@@ -1,39 +1,40 @@
 /** Errors of the command itself. Other errors come from the router, the host or the lab. */
-import { type Facts, WeaveError } from "../base/error.ts";
+import { type ErrorKinds, type Facts, WeaveError } from "../base/error.ts";
 
-export type CliErrorCode =
+export const cliErrors = {
   /** The router ended before it was ready, without a reason. Facts: log. */
-  | "LAUNCH_FAILED"
+  LAUNCH_FAILED: "failed",
   /** The router is not ready in time. Facts: log, seconds. */
-  | "LAUNCH_TIMEOUT"
+  LAUNCH_TIMEOUT: "timeout",
   /** The command needs a running router. */
-  | "ROUTER_NOT_RUNNING"
+  ROUTER_NOT_RUNNING: "unreachable",
   /** The process still runs after the request to end. Facts: pid. */
-  | "ROUTER_DOES_NOT_END"
+  ROUTER_DOES_NOT_END: "timeout",
   /** The log file is missing, or the user may not read it. Facts: file. */
-  | "LOG_UNREADABLE"
+  LOG_UNREADABLE: "unavailable",
   /** The host has containers or is an admin, and `--force` is missing. Facts: containers, admin. */
-  | "RESET_REFUSED"
+  RESET_REFUSED: "refused",
   /** A host refused the connection for a reason that only the user can remove. Facts: targets. */
-  | "CONNECT_REFUSED"
+  CONNECT_REFUSED: "refused",
   /** Docker kept networks of weave. */
-  | "RESET_INCOMPLETE"
+  RESET_INCOMPLETE: "failed",
   /** The command cannot install a file or restart the router, or the router is not ready. */
-  | "SETUP_NOT_POSSIBLE"
+  SETUP_NOT_POSSIBLE: "unavailable",
   /** No policy of that name. Facts: policy. */
-  | "POLICY_UNKNOWN"
+  POLICY_UNKNOWN: "unknown",
   /** Policies of several namespaces have that name. Facts: policy. */
-  | "POLICY_AMBIGUOUS"
+  POLICY_AMBIGUOUS: "refused",
   /** The DNS server of this host does not run or has no address. */
-  | "NAMES_NOT_SERVED"
+  NAMES_NOT_SERVED: "unavailable",
   /** The map's page cannot be built. */
-  | "MAP_NOT_BUILT"
+  MAP_NOT_BUILT: "unavailable",
   /** An end of `weave trace` is not a host, a container, a name or an address. */
-  | "TRACE_END_UNKNOWN"
+  TRACE_END_UNKNOWN: "unknown",
   /** Only root can run the command. */
-  | "NOT_ROOT";
+  NOT_ROOT: "forbidden",
+} satisfies ErrorKinds;
 
-export function cliError(code: CliErrorCode, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
+export function cliError(code: keyof typeof cliErrors, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
   return new WeaveError(code, message, facts, cause);
 }
 

@@ -1,28 +1,28 @@
 /** Errors of labs. Codes are stable, and messages include the remedy. */
-import { type Facts, WeaveError } from "../../base/error.ts";
+import { type ErrorKinds, type Facts, WeaveError } from "../../base/error.ts";
 
-export type LabErrorCode =
+export const labErrors = {
   /** There is no lab of that name. Facts: lab. */
-  | "LAB_UNKNOWN"
+  LAB_UNKNOWN: "unknown",
   /** A lab of that name is up, or left over. Facts: lab. */
-  | "LAB_EXISTS"
+  LAB_EXISTS: "running",
   /** A name, count, percentage or other argument that is out of bounds. Facts: text. */
-  | "LAB_INVALID_ARGUMENT"
+  LAB_INVALID_ARGUMENT: "usage",
   /** The lab has no such host or container. Facts: lab, name. */
-  | "LAB_MEMBER_UNKNOWN"
+  LAB_MEMBER_UNKNOWN: "unknown",
   /** The topology has no link between the two. Facts: lab, from, to. */
-  | "LAB_LINK_ABSENT"
+  LAB_LINK_ABSENT: "unknown",
   /** A host is down (`weave lab kill --host`): start it first. Facts: lab, host. */
-  | "LAB_HOST_DOWN"
+  LAB_HOST_DOWN: "refused",
   /** Something did not become ready in time. Facts: lab, what, log. */
-  | "LAB_NOT_READY"
-  /** A NAT does not behave like its kind. Facts: lab, host, kind. */
+  LAB_NOT_READY: "failed",
   /** The line between a host and the switch does not run or answer. Facts: lab, host. */
-  | "LAB_LINE_FAILED"
+  LAB_LINE_FAILED: "failed",
   /** A lab needs root. */
-  | "LAB_NOT_ROOT";
+  LAB_NOT_ROOT: "forbidden",
+} satisfies ErrorKinds;
 
-export function labError(code: LabErrorCode, message: string, facts: Facts = {}): WeaveError {
+export function labError(code: keyof typeof labErrors, message: string, facts: Facts = {}): WeaveError {
   return new WeaveError(code, message, facts);
 }
 
