@@ -101,11 +101,6 @@ export const ExposureView = v.object({
 /** Addresses belong to an interface of a container. */
 const owner = { container: word, interface: word };
 export const OwnerRequest = v.object(owner);
-export const AllocateRequest = v.object({
-  ...owner,
-  subnet: v.optional(about(subnet, "One address of this subnet.")),
-  address: v.optional(about(addressWithPrefix, "Exactly this address.")),
-});
 export const ReleaseRequest = v.object({ ...owner, address: v.optional(about(ipv4, "Absent: all addresses.")) });
 
 export type AddressesView = Json<typeof AddressesView>;

@@ -336,7 +336,7 @@ export const routes = {
 
   "GET /v1/ring": {
     summary: "Wait until the mesh has a ring of addresses",
-    answer: v.object({ state: v.string(), range: v.nullable(v.string()), meshId: v.nullable(v.string()) }),
+    answer: done,
   },
   "GET /v1/ipam/explain": {
     summary: "Explain who owns and uses an address, or which addresses a host owns",
@@ -344,14 +344,9 @@ export const routes = {
     answer: ExplainView,
     errors: ["PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
-  "GET /v1/addresses/{container}/{interface}": {
-    summary: "List the addresses of an interface",
-    request: OwnerRequest,
-    answer: AddressesView,
-  },
   "PUT /v1/addresses/{container}/{interface}": {
     summary: "Allocate an address for an interface. Repeating the request returns the same address",
-    request: AllocateRequest,
+    request: OwnerRequest,
     answer: AddressesView,
   },
   "DELETE /v1/addresses/{container}/{interface}": {

@@ -49,7 +49,6 @@ export function wholeNumber(least: number, most: number) {
 }
 
 export const subnet = parsed(parseCidr, "a subnet, such as 10.2.1.0/24");
-export const addressWithPrefix = parsed(parseAddressWithPrefix, "an address with its prefix, such as 10.2.1.3/24");
 export const ipv4 = parsed(parseIpv4, "an IPv4 address, such as 10.2.1.3");
 
 function parsed<T>(parse: (text: string) => T | undefined, wanted: string) {

@@ -167,8 +167,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
 
     "GET /v1/ring": async (_request, signal) => {
       await context.awaitRing(signal);
-      const { state, range, meshId } = context.ipam();
-      return { state, range: range ? formatCidr(range) : null, meshId: meshId ? toHex(meshId) : null };
+      return { done: true };
     },
     "GET /v1/ipam/explain": ({ about }) => explainView(drive.status(), about),
 

@@ -96,11 +96,11 @@ describe("a request", () => {
     const { value } = await ask("POST", "/v1/containers", '{"container":"c","other":1,"__proto__":{"mtu":600}}');
     expect(value).toEqual({ container: "c", addresses: [] });
     const owner = { container: "a/b", interface: "eth0" };
-    const parsed = await client.call("PUT /v1/addresses/{container}/{interface}", {
+    const parsed = await client.call("DELETE /v1/addresses/{container}/{interface}", {
       ...owner,
-      address: "10.32.0.9/12",
+      address: "10.32.0.9",
     });
-    expect(parsed).toEqual({ ...owner, address: { address: 0x0a200009, prefixLength: 12 } });
+    expect(parsed).toEqual({ ...owner, address: 0x0a200009 });
   });
 
   test.each([
@@ -139,9 +139,9 @@ describe("a request", () => {
     ],
     ["POST", "/v1/containers", `"${"x".repeat(70_000)}"`, 400, "the body has more than 65536 bytes"],
     [
-      "PUT",
-      "/v1/addresses/c/eth0",
-      '{"subnet":"10.2.1.0"}',
+      "POST",
+      "/v1/networks",
+      '{"name":"n","subnet":"10.2.1.0"}',
       400,
       'subnet must be a subnet, such as 10.2.1.0/24, not "10.2.1.0"',
     ],

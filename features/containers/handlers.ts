@@ -52,8 +52,11 @@ export function containersHandlers(operations: ContainersOperations): Pick<Handl
     "POST /v1/expose": (request, signal) => changing(exposed, () => expose(operations, request, signal)),
     "POST /v1/hide": (request) => changing(exposed, () => hide(operations, request)),
     "POST /v1/gateway": (_request, signal) => gateway(operations, signal),
-    "GET /v1/addresses/{container}/{interface}": (owner) => lookup(operations, owner),
-    "PUT /v1/addresses/{container}/{interface}": (request, signal) => allocate(operations, request, signal),
+    "PUT /v1/addresses/{container}/{interface}": async (of, signal) => {
+      const owner = addressOwner(of.container, of.interface);
+      const { addresses } = await ask({ kind: "allocate", owner, subnet: undefined }, undefined, signal);
+      return { ...of, addresses: addresses.map(formatCidr) };
+    },
     "DELETE /v1/addresses/{container}/{interface}": async ({ address, ...owner }) => {
       await ask({ kind: "release", owner: addressOwner(owner.container, owner.interface), address });
       return { done: true };
@@ -113,22 +116,4 @@ async function gateway({ awaitRing, ipam, exposure }: ContainersOperations, sign
   if (ipam().mode === "routed") return { addresses: [] };
   await exposure.nodeAddress();
   return { addresses: await exposure.addresses() };
-}
-
-async function allocate(
-  operations: ContainersOperations,
-  { address, subnet, ...of }: Parsed<typeof AllocateRequest>,
-  signal: AbortSignal,
-): Promise<AddressesView> {
-  const owner = addressOwner(of.container, of.interface);
-  if (address !== undefined && subnet !== undefined)
-    throw apiError("API_REQUEST_INVALID", "address and subnet exclude each other", { field: "address" });
-  if (address !== undefined) await operations.request({ kind: "claim", owner, address }, undefined, signal);
-  else await operations.request({ kind: "allocate", owner, subnet }, undefined, signal);
-  return lookup(operations, of);
-}
-
-async function lookup({ request }: ContainersOperations, of: Parsed<typeof OwnerRequest>): Promise<AddressesView> {
-  const { addresses } = await request({ kind: "lookup", owner: addressOwner(of.container, of.interface) });
-  return { ...of, addresses: addresses.map(formatCidr) };
 }
