@@ -10,7 +10,7 @@ import { installCommand } from "./packages.ts";
 import { isInstalled } from "./run.ts";
 
 export interface Requirement {
-  readonly name: string;
+  readonly name: "root" | "/dev/net/tun" | "/proc/sys" | "nsenter";
   readonly met: boolean;
   /** The advice if it is not met. */
   readonly remedy: string;

@@ -8,7 +8,6 @@ import { apiError } from "../../api/error.ts";
 import { type DefaultedName, defaultOf, type OptionName } from "../../api/launch-options.ts";
 import { type Endpoint, parseHostPort } from "../../base/address.ts";
 import { isIp } from "../../base/ip.ts";
-import { isOpenToOthers } from "../../host/secret-file.ts";
 import { passwordLengthMin } from "../../mesh/members/password.ts";
 
 const passwordBytesMax = 1_024;
@@ -55,7 +54,8 @@ export function readSecret({ value: path, source }: Setting): {
 } {
   const { text, mode } = readWithMode(path, source);
   const warning = `every user of this host can read or change the password in ${path}; run chmod o= ${path}`;
-  return { secret: text.split(/\r?\n/)[0] ?? "", warnings: isOpenToOthers(mode) ? [warning] : [] };
+  // The owner decides about the group: a container engine or a configuration tool may need access.
+  return { secret: text.split(/\r?\n/)[0] ?? "", warnings: (mode & 0o007) !== 0 ? [warning] : [] };
 }
 
 /** `file`: where a new password belongs. */

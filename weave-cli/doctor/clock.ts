@@ -6,10 +6,11 @@ import type { ConnectionView } from "../../api/status.ts";
 import { note } from "../output.ts";
 import { duration, plural } from "../render.ts";
 import { type Finding, ok, warn } from "./finding.ts";
-import { clockMatters } from "./resources.ts";
 
 /** More than the error of any synchronised clock, or than a slow answer can cause. */
 const differenceMsMax = 5_000;
+const clockMatters =
+  "weave's invitations may expire too early or too late, logs of two hosts cannot be compared, and certificates of other programs fail";
 
 export function clockFindings(connections: readonly ConnectionView[]): readonly Finding[] {
   const told = connections.flatMap(({ id, name, clockAheadMs }) =>

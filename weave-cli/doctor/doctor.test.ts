@@ -16,17 +16,9 @@ import { type WayFacts, waysFindings } from "./ways.ts";
 const troubles = (findings: readonly Finding[]) =>
   findings.filter(({ level }) => level !== "ok").map(({ code, level }) => `${level} ${code}`);
 
-const kernel: KernelFacts = {
-  tunDevice: "ok",
-  missingOptions: [],
-  missingPrograms: [],
-  root: true,
-  forwards: true,
-  settingsRemedy: undefined,
-};
+const kernel: KernelFacts = { requirements: [], missingOptions: [], forwards: true };
 const underlay: UnderlayFacts = {
   port: 6783,
-  metricsPort: 6782,
   listeners: [],
   ours: [],
   bereft: undefined,
@@ -38,11 +30,8 @@ const underlay: UnderlayFacts = {
 };
 const resources: ResourceFacts = {
   memoryAvailableBytes: 4e9,
-  openFilesMax: 524_288,
   connections: { tracked: 800, max: 1_000 },
-  year: 2026,
   running: false,
-  passwordFiles: [{ path: "/etc/weave/password", mode: 0o100600 }],
 };
 const directory: StateFacts = {
   path: "/var/lib/weave",
@@ -80,15 +69,17 @@ describe("a sound host", () => {
       resourceFindings(resources),
     ].flat();
     expect(troubles(all)).toEqual([]);
-    expect(all.length).toBeGreaterThan(15);
+    expect(all.length).toBeGreaterThan(10);
   });
 });
 
 describe("each trouble is named, with why and what to do", () => {
   test.each<[string, readonly Finding[], readonly string[]]>([
-    ["no TAP", kernelFindings({ ...kernel, tunDevice: "missing" }), ["fail tun"]],
-    ["settings that are read-only", kernelFindings({ ...kernel, settingsRemedy: "remount it" }), ["fail sysctl"]],
-    ["a closed TAP", kernelFindings({ ...kernel, tunDevice: "denied" }), ["fail tun"]],
+    [
+      "no TAP",
+      kernelFindings({ ...kernel, requirements: [{ name: "/dev/net/tun", met: false, remedy: "modprobe tun" }] }),
+      ["fail tun"],
+    ],
     [
       "no bridge, no nftables",
       kernelFindings({
@@ -96,11 +87,6 @@ describe("each trouble is named, with why and what to do", () => {
         missingOptions: [kernelOptions.bridge, kernelOptions.inetTables, kernelOptions.vxlan],
       }),
       ["fail kernel", "fail kernel"],
-    ],
-    [
-      "no nft",
-      kernelFindings({ ...kernel, missingPrograms: [{ name: "nft", remedy: "apt-get install nftables" }] }),
-      ["fail programs"],
     ],
     ["a strict reverse path filter", ways({}, { droppedOn: "eth1" }), ["fail rp-filter"]],
     ["a narrow tunnel on the way", ways({ mtu: 1_400 }, {}), ["warn path-mtu"]],
@@ -132,7 +118,7 @@ describe("each trouble is named, with why and what to do", () => {
           'tcp   LISTEN 0      128          *:6783            *:*    users:(("weaver",pid=812,fd=18))\nudp   UNCONN 0 0 0.0.0.0:6783 0.0.0.0:* users:(("weaver",pid=812,fd=20))\ntcp LISTEN 0 5 127.0.0.1:6782 0.0.0.0:*',
         ),
       }),
-      ["fail control-port", "fail control-port", "warn metrics-port"],
+      ["fail control-port", "fail control-port"],
     ],
     ["a datapath process without its router", underlayFindings({ ...underlay, bereft: 7 }), ["fail router"]],
     ["a gateway that does not forward", kernelFindings({ ...kernel, forwards: false }), ["fail ip-forward"]],
@@ -157,19 +143,7 @@ describe("each trouble is named, with why and what to do", () => {
       }),
       ["fail identity", "fail state-files"],
     ],
-    [
-      "secrets that others can read",
-      [
-        ...stateFindings({ ...directory, identityMode: 0o100644 }),
-        ...resourceFindings({ ...resources, passwordFiles: [{ path: "/etc/weave/password", mode: 0o100644 }] }),
-      ],
-      ["fail identity-file", "fail password-file"],
-    ],
-    [
-      "few descriptors, an empty battery",
-      resourceFindings({ ...resources, openFilesMax: 1_024, year: 1970 }),
-      ["warn open-files", "warn clock"],
-    ],
+    ["a key that others can read", stateFindings({ ...directory, identityMode: 0o100644 }), ["fail identity-file"]],
   ])("%s", (_, findings, expected) => {
     expect(troubles(findings)).toEqual(expected);
     for (const { level, why, next } of findings) expect(level === "ok" || (why !== "" && next !== "")).toBe(true);

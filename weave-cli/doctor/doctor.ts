@@ -63,7 +63,7 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
     report === undefined ? undefined : meshFacts(client, report.status),
     stateRefusals(directory),
   ]);
-  const settings = { ...optionsOf(report, mesh, configuration), stateDirectory: directory, stateRefusals: refusals };
+  const settings = { ...optionsOf(mesh, configuration), stateDirectory: directory, stateRefusals: refusals };
   const host = (
     await Promise.all([
       inspectHost(settings),
@@ -142,23 +142,16 @@ async function reportIfAny(client: WeaveClient): Promise<{ report?: ReportView; 
 
 /** Settings of the running router, else of the configuration file, else defaults. */
 function optionsOf(
-  report: ReportView | undefined,
   mesh: MeshFacts | undefined,
   { settings, targets }: Configuration,
 ): Omit<InspectOptions, "stateDirectory" | "stateRefusals"> {
   const given = (name: string) => settings.get(name)?.value || undefined;
   const status = mesh?.status;
-  const metricsAt = report?.options["metricsAt"];
   const port = status?.router.port ?? numberOf(given("port")) ?? defaultPort;
   return {
     port,
-    metricsPort:
-      typeof metricsAt === "string"
-        ? (JSON.parse(metricsAt) as { port: number }).port
-        : (parseHostPort(given("metrics-addr") ?? "", defaultMetricsPort)?.port ?? defaultMetricsPort),
     overlayMtu: status?.router.mtu ?? numberOf(given("mtu")) ?? defaultMtu,
     range: parseCidr(status?.ipam.range ?? given("ipalloc-range") ?? defaultRange) ?? (parseCidr(defaultRange) as Cidr),
-    passwordFiles: [given("password-file") ?? []].flat(),
     ours: status === undefined ? [] : [status.router.pid, status.datapath.pid].filter((pid) => pid !== null),
     ways: mesh === undefined ? waysToTargets(targets, port) : waysOf(mesh.status, mesh.probes),
     seenAt: status === undefined ? [] : seenAt(status),

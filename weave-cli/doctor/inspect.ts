@@ -31,13 +31,11 @@ import { waysFindings } from "./ways.ts";
 /** The router's configuration, whether or not it runs. */
 export interface InspectOptions {
   readonly port: number;
-  readonly metricsPort: number;
   readonly overlayMtu: number;
   readonly range: Cidr;
   readonly stateDirectory: string;
   /** Why a launch would refuse the state directory, according to the router's own check. */
   readonly stateRefusals: readonly StateRefusal[];
-  readonly passwordFiles: readonly string[];
   /** Process ids of this host's router and datapath process. */
   readonly ours: readonly number[];
   /** The paths to other hosts. */
@@ -47,14 +45,14 @@ export interface InspectOptions {
 }
 
 export async function inspectHost(options: InspectOptions): Promise<readonly Finding[]> {
-  const { port, metricsPort, overlayMtu, range, ours, ways, seenAt } = options;
+  const { port, overlayMtu, range, ours, ways, seenAt } = options;
   const devices = await underlayDevices(ways.map(({ address }) => address));
   const packetBytes = Math.min(overlayMtu + tunnelBytes, ...devices.map(({ mtu }) => mtu));
   const [kernel, listeners, overlapping, resources, state, waysFound] = await Promise.all([
     kernelFacts(),
     readListeners(),
     routesOverlapping(range).catch(() => []),
-    resourceFacts(options),
+    resourceFacts(ours.length > 0),
     stateFacts(options),
     probeWays(ways, { packetBytes, seenAt }),
   ]);
@@ -63,7 +61,6 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
     ...kernelFindings(kernel),
     ...underlayFindings({
       port,
-      metricsPort,
       listeners,
       ours: [...ours, ...weaves.values()],
       bereft: weaves.size === 1 ? weaves.get(datapathProgram) : undefined,
@@ -81,17 +78,10 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
 }
 
 async function kernelFacts(): Promise<KernelFacts> {
-  const root = process.geteuid?.() === 0;
-  const requirements = await checkRequirements();
-  const programs = requirements.filter(({ name, met }) => !met && name !== "root" && !name.startsWith("/"));
-  const tun = requirements.find(({ name }) => name === "/dev/net/tun");
   return {
-    tunDevice: tun?.met ? "ok" : existsSync("/dev/net/tun") ? "denied" : "missing",
-    missingOptions: root ? await missingOptions() : undefined,
-    missingPrograms: programs.map(({ name, remedy }) => ({ name, remedy })),
-    root,
+    requirements: await checkRequirements(),
+    missingOptions: process.geteuid?.() === 0 ? await missingOptions() : undefined,
     forwards: await forwardsForContainers(),
-    settingsRemedy: requirements.find(({ name, met }) => name === "/proc/sys" && !met)?.remedy,
   };
 }
 
@@ -134,21 +124,15 @@ export function listenersIn(text: string): readonly Listener[] {
   });
 }
 
-async function resourceFacts(options: InspectOptions): Promise<ResourceFacts> {
-  const [routerPid] = options.ours;
+async function resourceFacts(running: boolean): Promise<ResourceFacts> {
   const available = /^MemAvailable:\s+(\d+) kB/m.exec(readText("/proc/meminfo") ?? "")?.[1];
-  const limits = readText(`/proc/${routerPid ?? "self"}/limits`) ?? readText("/proc/self/limits") ?? "";
-  const files = /^Max open files\s+\S+\s+(\S+)/m.exec(limits)?.[1];
   return {
-    running: routerPid !== undefined,
+    running,
     memoryAvailableBytes: available === undefined ? Number.POSITIVE_INFINITY : 1_024 * Number(available),
-    openFilesMax: files === undefined || files === "unlimited" ? Number.MAX_SAFE_INTEGER : Number(files),
     connections: {
       tracked: Number((await readSysctl("net/netfilter/nf_conntrack_count")) ?? 0),
       max: Number((await readSysctl("net/netfilter/nf_conntrack_max")) ?? 0),
     },
-    year: new Date().getUTCFullYear(),
-    passwordFiles: await Promise.all(options.passwordFiles.map(async (path) => ({ path, mode: await modeOf(path) }))),
   };
 }
 
@@ -167,11 +151,7 @@ async function stateFacts({ stateDirectory: path, stateRefusals: refusals }: Ins
     freeBytes: disk === undefined ? Number.POSITIVE_INFINITY : disk.bavail * disk.bsize,
     // Some file systems do not count inodes.
     freeFiles: disk === undefined || disk.files === 0 ? Number.POSITIVE_INFINITY : disk.ffree,
-    identityMode: await modeOf(`${path}/identity.json`),
+    identityMode: (await stat(`${path}/identity.json`).catch(() => undefined))?.mode,
     refusals,
   };
-}
-
-async function modeOf(path: string): Promise<number | undefined> {
-  return (await stat(path).catch(() => undefined))?.mode;
 }

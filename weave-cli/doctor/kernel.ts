@@ -1,23 +1,33 @@
 /** Checks the required kernel features and programs. Pure; the facts are gathered in `inspect.ts`. */
 import { type KernelOption, kernelRemedy, lackText } from "../../host/kernel/options.ts";
+import type { Requirement } from "../../host/preflight.ts";
+import type { DiagnosisCode } from "./diagnoses.ts";
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface KernelFacts {
-  /** `missing`: no /dev/net/tun. `denied`: it exists and cannot be opened. */
-  readonly tunDevice: "ok" | "missing" | "denied";
+  readonly requirements: readonly Requirement[];
   /** Undefined: only root can ask the kernel. */
   readonly missingOptions: readonly KernelOption[] | undefined;
-  /** Programs that are not installed, with Debian's package. */
-  readonly missingPrograms: readonly { readonly name: string; readonly remedy: string }[];
-  readonly root: boolean;
   /** `net.ipv4.ip_forward`; undefined: no container needs it. */
   readonly forwards: boolean | undefined;
-  /** The remedy for a read-only /proc/sys. */
-  readonly settingsRemedy: string | undefined;
 }
 
 export function kernelFindings(facts: KernelFacts): readonly Finding[] {
-  return [rights(facts), programs(facts), tun(facts), settings(facts), ...options(facts), ...forwarding(facts)];
+  return [...facts.requirements.map(requirement), ...options(facts), ...forwarding(facts)];
+}
+
+const needs: Readonly<Record<Requirement["name"], readonly [code: DiagnosisCode, why: string]>> = {
+  root: ["root", "much of this host cannot be looked at"],
+  "/dev/net/tun": ["tun", "the packet thread takes containers' frames from a TAP device"],
+  "/proc/sys": ["sysctl", "each container's interface needs settings there"],
+  nsenter: ["programs", "a router changes the host's network with it"],
+};
+
+function requirement({ name, met, remedy }: Requirement): Finding {
+  const [code, why] = needs[name];
+  if (met) return ok(code, name === "root" ? "the command runs as root" : `${name} can be used`);
+  if (name === "root") return warn(code, "the command does not run as root", why, "sudo weave doctor");
+  return fail(code, `${name} is missing, or cannot be used`, why, remedy);
 }
 
 function forwarding({ forwards }: KernelFacts): readonly Finding[] {
@@ -30,45 +40,6 @@ function forwarding({ forwards }: KernelFacts): readonly Finding[] {
       "sysctl -w net.ipv4.ip_forward=1, and the same in /etc/sysctl.d; a running router sets it again within seconds",
     ),
   ];
-}
-
-function rights({ root }: KernelFacts): Finding {
-  if (root) return ok("root", "the command runs as root");
-  return warn("root", "the command does not run as root", "much of this host cannot be looked at", "sudo weave doctor");
-}
-
-function programs({ missingPrograms }: KernelFacts): Finding {
-  if (missingPrograms.length === 0) return ok("programs", "nsenter is installed");
-  const names = missingPrograms.map(({ name }) => name).join(", ");
-  const remedies = missingPrograms.map(({ remedy }) => remedy).join("; ");
-  return fail("programs", `not installed: ${names}`, "a router changes the host's network with it", remedies);
-}
-
-function tun({ tunDevice }: KernelFacts): Finding {
-  const matters = "the packet thread takes containers' frames from a TAP device";
-  switch (tunDevice) {
-    case "ok":
-      return ok("tun", "/dev/net/tun can be opened");
-    case "missing":
-      return fail("tun", "there is no /dev/net/tun", matters, "modprobe tun; in a container, give it /dev/net/tun");
-    case "denied":
-      return fail(
-        "tun",
-        "/dev/net/tun cannot be opened",
-        matters,
-        "be root, and allow the device (--device /dev/net/tun)",
-      );
-  }
-}
-
-function settings({ settingsRemedy }: KernelFacts): Finding {
-  if (settingsRemedy === undefined) return ok("sysctl", "/proc/sys can be written");
-  return fail(
-    "sysctl",
-    "/proc/sys cannot be written",
-    "each container's interface needs settings there",
-    settingsRemedy,
-  );
 }
 
 /** An optional part is only a hint: a feature that is in use reports its own failure. */

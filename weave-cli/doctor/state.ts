@@ -1,6 +1,5 @@
 /** The state directory: whether it can be written, has room, is intact, and belongs to this host alone. Pure. */
 import { newIdentityRemedy } from "../../base/remedies.ts";
-import { permissionsText } from "../../host/secret-file.ts";
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface StateFacts {
@@ -86,7 +85,7 @@ function identityFile({ path, identityMode: mode }: StateFacts): readonly Findin
   return [
     fail(
       "identity-file",
-      `${file} is open to other users (mode ${permissionsText(mode)})`,
+      `${file} is open to other users (mode ${(mode & 0o777).toString(8)})`,
       "who reads the identity there is this host",
       `chmod 600 ${file}, and if other users may have read it: eject this host, weave reset, and join again`,
     ),

@@ -3,7 +3,6 @@ import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface UnderlayFacts {
   readonly port: number;
-  readonly metricsPort: number;
   readonly listeners: readonly Listener[];
   /** Process ids of this host's router and datapath process; none: neither runs. */
   readonly ours: readonly number[];
@@ -48,33 +47,18 @@ function routerFinding({ bereft }: UnderlayFacts): readonly Finding[] {
 }
 
 function portFindings(facts: UnderlayFacts): readonly Finding[] {
-  const { port, metricsPort } = facts;
-  const taken = facts.listeners.filter(
-    (one) => (one.port === port || (one.port === metricsPort && one.protocol === "tcp")) && !isOurs(one, facts),
-  );
-  if (taken.length === 0)
-    return [
-      ok(
-        "control-port",
-        `TCP and UDP ${port} and TCP ${metricsPort} are ${facts.ours.length > 0 ? "weave's" : "free"}`,
-      ),
-    ];
+  const { port } = facts;
+  const taken = facts.listeners.filter((one) => one.port === port && !isOurs(one, facts));
+  if (taken.length === 0) return [ok("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "weave's" : "free"}`)];
   return taken.map((one) => {
     const who = `${one.program ?? "a process of another namespace"}${one.pid === undefined ? "" : ` (process ${one.pid})`}`;
     const what = `${one.protocol.toUpperCase()} ${one.address}:${one.port} is in use by ${who}`;
-    if (one.port === port)
       return fail(
         "control-port",
         what,
         "the router cannot listen there",
         "end that program, or weave launch --port with another one, the same on all hosts",
       );
-    return warn(
-      "metrics-port",
-      what,
-      "metrics are not served",
-      "weave set metrics-addr=ADDRESS with another port, or empty",
-    );
   });
 }
 
