@@ -1,6 +1,6 @@
 /** Containers and their addresses in the API: attach, detach, expose, address management, and the CNI plugins' requests. */
 import * as v from "valibot";
-import { about, addressWithPrefix, integer, ipv4, type Json, listOf, subnet, wholeNumber, word } from "./schema.ts";
+import { about, integer, ipv4, type Json, listOf, wholeNumber, word } from "./schema.ts";
 
 const labels = v.record(v.string(), v.string());
 

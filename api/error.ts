@@ -156,12 +156,7 @@ export interface Problem {
   readonly facts: Facts;
 }
 
-export function apiError(
-  code: ApiErrorCode,
-  message: string,
-  facts: Facts = {},
-  cause?: unknown,
-): WeaveError {
+export function apiError(code: ApiErrorCode, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
   return new WeaveError(code, message, facts, cause);
 }
 

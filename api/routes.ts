@@ -6,7 +6,6 @@ import * as v from "valibot";
 import { announcedRoutes } from "./announced-routes.ts";
 import {
   AddressesView,
-  AllocateRequest,
   AttachedView,
   AttachRequest,
   CniError,

@@ -3,14 +3,13 @@
  * message of a schema completes the sentence "FIELD must be ...".
  */
 import * as v from "valibot";
-import { parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
+import { parseCidr, parseIpv4 } from "../base/address.ts";
+import type { Frozen } from "../base/fields.ts";
 
 /** The JSON type that a schema accepts. */
 export type Json<S extends v.GenericSchema> = Frozen<v.InferInput<S>>;
 /** The type that a handler receives: `Json`, with texts such as addresses parsed. */
 export type Parsed<S extends v.GenericSchema> = Frozen<v.InferOutput<S>>;
-
-type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T;
 
 /** Adds a description for `openapi.yaml`. */
 export function about<const S extends v.GenericSchema>(schema: S, description: string) {

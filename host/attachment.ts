@@ -7,68 +7,73 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import type { Cidr } from "../base/address.ts";
+import * as v from "valibot";
+import type { Frozen } from "../base/fields.ts";
 import { type Link, listLinks } from "./netlink/link.ts";
 import { networkOfBridge } from "./network-devices.ts";
-
-export interface Attachment {
-  readonly containerId: string;
-  /** The interface's name inside the container. */
-  readonly interface: string;
-  readonly hostInterface: string;
-  /** The number of its network (network-devices.ts). */
-  readonly network: number;
-  /** The MAC of the host's end; the container's is `mac`. */
-  readonly hostMac?: string | undefined;
-  readonly mac: string;
-  readonly addresses: readonly Cidr[];
-  /** `fd00::a20:1/96`. */
-  readonly ipv6: readonly string[];
-  /** Additional source addresses that it may use (`allowed-address.ts`). */
-  readonly allowed?: readonly string[] | undefined;
-  /** The tag of its CNI network or Docker endpoint (`recordTag`); undefined if no runtime's plugin made it. */
-  readonly tag?: string | undefined;
-  /** The tag of the Kubernetes pod's id; undefined for other containers and for static pods. */
-  readonly pod?: string | undefined;
-  /** Where the runtime hides the container's id, as Docker does: a tag that all interfaces of the container share. */
-  readonly sandbox?: string | undefined;
-  /** There, too: the container's short id, once it is known. */
-  readonly runtimeId?: string | undefined;
-  /** Its port is closed, because the container's labels are not known yet. */
-  readonly isPending?: boolean | undefined;
-  /** All networks of its container are Docker's `--internal` ones. */
-  readonly isInternal?: boolean | undefined;
-  /** Docker's `--gw-priority`. The container searches a separate network with a higher one first. Absent: 0. */
-  readonly priority?: number | undefined;
-  /** Counts from 0, and differs between the interfaces of a sandbox. */
-  readonly rank?: number | undefined;
-  /** Traffic that leaves the host from its subnet gets the host's address. */
-  readonly masquerade?: boolean | undefined;
-  /** Its host forwards its packets by announced routes (gateway-routes.ts). */
-  readonly usesRoutes?: boolean | undefined;
-  /** A pod's annotation: its node forwards its packets for these networks by announced routes. `0.0.0.0/0` is `default`. */
-  readonly podRoutes?: readonly string[] | undefined;
-  /** The inner end is in the host's namespace: its runtime has not taken it into the container yet, or has brought it back. */
-  readonly waits?: boolean | undefined;
-  /** The kernel refused the gate's programs on its port (gate.ts). */
-  readonly isUngated?: boolean | undefined;
-  /** The same in all attachments of a container. */
-  readonly wayOut?: WayOut | undefined;
-  /** Docker may still give the container a way out, so new ports are held. */
-  readonly awaitsWayOut?: boolean | undefined;
-}
-
-/** The interface on `wayOutBridge` that Docker gives a container of ours. */
-export interface WayOut {
-  readonly port: string;
-  readonly mac: string;
-  /** In both families, without prefix lengths. Empty until Docker has reported them. */
-  readonly addresses: readonly string[];
-}
 
 /** The prefix of the names of host-side veths. */
 export const namePrefix = "vethwepl";
 export const containerIdPattern = /^[A-Za-z0-9_.:@/+-]{1,128}$/;
+
+const [text, flag] = [v.optional(v.string()), v.optional(v.boolean())];
+
+/** The interface on `wayOutBridge` that Docker gives a container of ours. */
+export type WayOut = Frozen<v.InferOutput<typeof WayOutSchema>>;
+const WayOutSchema = v.object({
+  port: v.string(),
+  mac: v.string(),
+  /** In both families, without prefix lengths. Empty until Docker has reported them. */
+  addresses: v.array(v.string()),
+});
+
+export type Attachment = Frozen<v.InferOutput<typeof AttachmentSchema>>;
+export const AttachmentSchema = v.object({
+  containerId: v.pipe(v.string(), v.regex(containerIdPattern)),
+  /** The interface's name inside the container. */
+  interface: v.string(),
+  hostInterface: v.string(),
+  /** The number of its network (network-devices.ts). */
+  network: v.number(),
+  /** The MAC of the host's end; the container's is `mac`. */
+  hostMac: text,
+  mac: v.string(),
+  addresses: v.array(v.object({ address: v.number(), prefixLength: v.number() })),
+  /** `fd00::a20:1/96`. */
+  ipv6: v.array(v.string()),
+  /** Additional source addresses that it may use (`allowed-address.ts`). */
+  allowed: v.optional(v.array(v.string())),
+  /** The tag of its CNI network or Docker endpoint (`recordTag`); undefined if no runtime's plugin made it. */
+  tag: text,
+  /** The tag of the Kubernetes pod's id; undefined for other containers and for static pods. */
+  pod: text,
+  /** Where the runtime hides the container's id, as Docker does: a tag that all interfaces of the container share. */
+  sandbox: text,
+  /** There, too: the container's short id, once it is known. */
+  runtimeId: text,
+  /** Its port is closed, because the container's labels are not known yet. */
+  isPending: flag,
+  /** All networks of its container are Docker's `--internal` ones. */
+  isInternal: flag,
+  /** Docker's `--gw-priority`. The container searches a separate network with a higher one first. Absent: 0. */
+  priority: v.optional(v.number()),
+  /** Counts from 0, and differs between the interfaces of a sandbox. */
+  rank: v.optional(v.number()),
+  /** Traffic that leaves the host from its subnet gets the host's address. */
+  masquerade: flag,
+  /** Its host forwards its packets by announced routes (gateway-routes.ts). */
+  usesRoutes: flag,
+  /** A pod's annotation: its node forwards its packets for these networks by announced routes. `0.0.0.0/0` is `default`. */
+  podRoutes: v.optional(v.array(v.string())),
+  /** The inner end is in the host's namespace: its runtime has not taken it into the container yet, or has brought it back. */
+  waits: flag,
+  /** The kernel refused the gate's programs on its port (gate.ts). */
+  isUngated: flag,
+  /** The same in all attachments of a container. */
+  wayOut: v.optional(WayOutSchema),
+  /** Docker may still give the container a way out, so new ports are held. */
+  awaitsWayOut: flag,
+});
 
 /** The host-side veth's name for a container's interface. */
 export function hostInterfaceName(containerId: string, containerInterface: string): string {

@@ -6,37 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync
 import * as v from "valibot";
 import { jsonIn } from "../base/fields.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
-import { type Attachment, containerIdPattern, hostInterfaceName } from "./attachment.ts";
-
-const [text, flag] = [v.optional(v.string()), v.optional(v.boolean())];
-
-/** The part of a row that describes the interface. */
-export const AttachmentSchema = v.object({
-  containerId: v.pipe(v.string(), v.regex(containerIdPattern)),
-  interface: v.string(),
-  hostInterface: v.string(),
-  network: v.number(),
-  hostMac: text,
-  mac: v.string(),
-  addresses: v.array(v.object({ address: v.number(), prefixLength: v.number() })),
-  ipv6: v.array(v.string()),
-  allowed: v.optional(v.array(v.string())),
-  tag: text,
-  pod: text,
-  sandbox: text,
-  runtimeId: text,
-  isPending: flag,
-  isInternal: flag,
-  priority: v.optional(v.number()),
-  rank: v.optional(v.number()),
-  masquerade: flag,
-  usesRoutes: flag,
-  podRoutes: v.optional(v.array(v.string())),
-  waits: flag,
-  isUngated: flag,
-  wayOut: v.optional(v.object({ port: v.string(), mac: v.string(), addresses: v.array(v.string()) })),
-  awaitsWayOut: flag,
-});
+import { type Attachment, AttachmentSchema, hostInterfaceName } from "./attachment.ts";
 
 /** For programs beside the router. Without a router some of these may be gone. */
 export function listAttached(folder: string): readonly Attachment[] {

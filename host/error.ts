@@ -45,6 +45,11 @@ export const hostErrors = {
   HOST_REQUIREMENT_MISSING: "unavailable",
 } satisfies ErrorKinds;
 
-export function hostError(code: keyof typeof hostErrors, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
+export function hostError(
+  code: keyof typeof hostErrors,
+  message: string,
+  facts: Facts = {},
+  cause?: unknown,
+): WeaveError {
   return new WeaveError(code, message, facts, cause);
 }

@@ -18,7 +18,12 @@ export const kubeErrors = {
   KUBE_CONFIG_INVALID: "usage",
 } satisfies ErrorKinds;
 
-export function kubeError(code: keyof typeof kubeErrors, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
+export function kubeError(
+  code: keyof typeof kubeErrors,
+  message: string,
+  facts: Facts = {},
+  cause?: unknown,
+): WeaveError {
   return new WeaveError(code, message, facts, cause);
 }
 

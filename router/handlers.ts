@@ -7,7 +7,6 @@ import type { Handlers } from "../api/routes.ts";
 import type { FloodFilterView, StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
 import { type Endpoint, formatCidr } from "../base/address.ts";
-import { toHex } from "../base/bytes.ts";
 import { cached } from "../base/cached.ts";
 import { formatTarget } from "../base/dial-target.ts";
 import { keyBytes } from "../base/host-id.ts";

@@ -34,7 +34,12 @@ export const cliErrors = {
   NOT_ROOT: "forbidden",
 } satisfies ErrorKinds;
 
-export function cliError(code: keyof typeof cliErrors, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
+export function cliError(
+  code: keyof typeof cliErrors,
+  message: string,
+  facts: Facts = {},
+  cause?: unknown,
+): WeaveError {
   return new WeaveError(code, message, facts, cause);
 }
 

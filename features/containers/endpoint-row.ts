@@ -1,30 +1,31 @@
 /** A row of the endpoint table: one interface of a container, and all that this host knows about the container. */
 import * as v from "valibot";
-import type { Labels, NamedPort, OwnNetwork, Protocol } from "../../api/policy-types.ts";
+import type { Labels, NamedPort } from "../../api/policy-types.ts";
+import type { Parsed } from "../../api/schema.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
-import type { Attachment } from "../../host/attachment.ts";
-import { AttachmentSchema } from "../../host/endpoint-files.ts";
+import { type Attachment, AttachmentSchema } from "../../host/attachment.ts";
 import type { Description } from "./descriptions.ts";
 import { checkedAddress } from "./dns-name.ts";
 
-/** The rows of one container agree in these. */
-export interface ContainerFacts {
-  /** As users know it. */
-  readonly name: string;
-  /** Its settings, from its runtime and from `weave attach`. It counts before the stored one, which a restore may have replaced. */
-  readonly description?: Description | undefined;
-  /** Undefined: policies do not select it. */
-  readonly labelled?: Labelled | undefined;
-  /** Its health check fails, or has not passed yet. */
-  readonly isUnhealthy?: boolean | undefined;
-}
+const texts = v.array(v.string());
 
-export interface Labelled {
-  readonly namespace: string;
-  readonly labels: Labels;
-}
+export type Labelled = Parsed<typeof LabelledSchema>;
+const LabelledSchema = v.object({ namespace: v.string(), labels: v.record(v.string(), v.string()) });
+
+/** The rows of one container agree in these. */
+export type ContainerFacts = Parsed<typeof FactsSchema>;
+const FactsSchema = v.object({
+  /** As users know it. */
+  name: v.string(),
+  /** Its settings, from its runtime and from `weave attach`. It counts before the stored one, which a restore may have replaced. */
+  description: v.optional(v.custom<Description>((value) => v.is(v.object({ id: v.string() }), value))),
+  /** Undefined: policies do not select it. */
+  labelled: v.optional(LabelledSchema),
+  /** Its health check fails, or has not passed yet. */
+  isUnhealthy: v.optional(v.boolean()),
+});
 
 /** A pod as its cluster's API server has it. */
 export interface PodFacts extends Labelled {
@@ -32,91 +33,59 @@ export interface PodFacts extends Labelled {
   readonly ports: readonly NamedPort[];
 }
 
-export interface EndpointRow extends Attachment, ContainerFacts {
-  readonly names: readonly RowName[];
-  /** For the policies of hosts outside the pod's cluster. The feature `policy` writes it. */
-  readonly asPod?: PodFacts | undefined;
-  /** The interface is being made. Such a row is not in the files yet. */
-  readonly isNew?: boolean | undefined;
-  /** The interface's name in the container, if its runtime has renamed it. */
-  readonly nameInside?: string | undefined;
-  /** Docker's container sends its multicast through this interface. */
-  readonly hasMulticast?: boolean | undefined;
-  /** Docker started its container before the DNS server could be in it. A later router cannot find that out. */
-  readonly isDnsLate?: boolean | undefined;
-  /** The Service ranges that its container sends to the host (offered-routes.ts). */
-  readonly offered?: readonly string[] | undefined;
-  /** The ways back to publishing hosts that its container has, and a tag of their rules. The feature `publish` writes both. */
-  readonly waysBack?: readonly string[] | undefined;
-  readonly waysBackTag?: string | undefined;
-  /** A sentence about settings that are not in force. */
-  readonly trouble?: string | undefined;
-  /** This and the next two are as the container's runtime last reported them. */
-  readonly ownNetworks?: readonly OwnNetwork[] | undefined;
-  /** As `PodObject.resolvers`. */
-  readonly resolvers?: readonly string[] | undefined;
-  readonly published?: readonly PublishedPort[] | undefined;
-}
-
 /** Docker's `-p HOST_ADDRESS:HOST_PORT:PORT`. */
-export interface PublishedPort {
-  readonly protocol: Protocol;
+export type PublishedPort = Parsed<typeof PublishedPortSchema>;
+const PublishedPortSchema = v.object({
+  protocol: v.picklist(["TCP", "UDP", "SCTP"]),
   /** `0.0.0.0` or `::`: all addresses of that family. */
-  readonly hostAddress: string;
-  readonly hostPort: number;
-  readonly port: number;
-}
+  hostAddress: v.string(),
+  hostPort: v.number(),
+  port: v.number(),
+});
 
-export interface RowName {
+export type RowName = Parsed<typeof RowNameSchema>;
+export const RowNameSchema = v.object({
   /** A whole name (dns-name.ts). */
-  readonly name: string;
-  /** The runtime and the settings each replace their own names. Users add and remove single ones. */
-  readonly source: "runtime" | "settings" | "user";
-  /** Not the container's own name. Reverse look-ups leave it out. */
-  readonly isAlias?: boolean | undefined;
-  /** Ports by service: `_http._tcp`. */
-  readonly services?: Readonly<Record<string, number>> | undefined;
-  /** Addresses that a user gave. Absent: those of the interface. */
-  readonly given?: { readonly network: number; readonly addresses: readonly string[] } | undefined;
-}
-
-const texts = v.array(v.string());
-
-export const RowNameSchema: v.GenericSchema<unknown, RowName> = v.object({
   name: v.string(),
+  /** The runtime and the settings each replace their own names. Users add and remove single ones. */
   source: v.picklist(["runtime", "settings", "user"]),
+  /** Not the container's own name. Reverse look-ups leave it out. */
   isAlias: v.optional(v.boolean()),
+  /** Ports by service: `_http._tcp`. */
   services: v.optional(v.record(v.string(), v.number())),
+  /** Addresses that a user gave. Absent: those of the interface. */
   given: v.optional(v.object({ network: v.number(), addresses: texts })),
 });
 
-export const RowSchema: v.GenericSchema<unknown, EndpointRow> = v.object({
+export interface EndpointRow extends Parsed<typeof RowSchema> {
+  /** The interface is being made. Such a row is not in the files yet. */
+  readonly isNew?: boolean | undefined;
+}
+
+export const RowSchema = v.object({
   ...AttachmentSchema.entries,
-  name: v.string(),
-  description: v.optional(v.custom<Description>((value) => v.is(v.object({ id: v.string() }), value))),
-  labelled: v.optional(v.object({ namespace: v.string(), labels: v.record(v.string(), v.string()) })),
-  asPod: v.optional(v.custom<PodFacts>((value) => v.is(v.object({ namespace: v.string() }), value))),
-  isUnhealthy: v.optional(v.boolean()),
+  ...FactsSchema.entries,
   names: v.array(RowNameSchema),
+  /** For the policies of hosts outside the pod's cluster. The feature `policy` writes it. */
+  asPod: v.optional(v.custom<PodFacts>((value) => v.is(v.object({ namespace: v.string() }), value))),
+  /** The interface's name in the container, if its runtime has renamed it. */
   nameInside: v.optional(v.string()),
+  /** Docker's container sends its multicast through this interface. */
   hasMulticast: v.optional(v.boolean()),
+  /** Docker started its container before the DNS server could be in it. A later router cannot find that out. */
   isDnsLate: v.optional(v.boolean()),
+  /** The Service ranges that its container sends to the host (offered-routes.ts). */
   offered: v.optional(texts),
+  /** The ways back to publishing hosts that its container has, and a tag of their rules. The feature `publish` writes both. */
   waysBack: v.optional(texts),
   waysBackTag: v.optional(v.string()),
+  /** A sentence about settings that are not in force. */
   trouble: v.optional(v.string()),
+  /** This and the next two are as the container's runtime last reported them. */
   ownNetworks: v.optional(v.array(v.object({ name: v.string(), isWayOut: v.boolean() }))),
+  /** As `PodObject.resolvers`. */
   resolvers: v.optional(texts),
-  published: v.optional(
-    v.array(
-      v.object({
-        protocol: v.picklist(["TCP", "UDP", "SCTP"]),
-        hostAddress: v.string(),
-        hostPort: v.number(),
-        port: v.number(),
-      }),
-    ),
-  ),
+  published: v.optional(v.array(PublishedPortSchema)),
 });
 
 export function factsOf({ name, description, labelled, isUnhealthy }: ContainerFacts): ContainerFacts {

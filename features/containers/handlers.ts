@@ -1,16 +1,7 @@
 /** The API's handlers for containers, for this host's addresses on the mesh, and for addresses without an interface. */
 
 import { changing } from "../../api/changes.ts";
-import type {
-  AddressesView,
-  AllocateRequest,
-  AttachRequest,
-  ExposedView,
-  ExposeRequest,
-  ExposureView,
-  HideRequest,
-  OwnerRequest,
-} from "../../api/containers.ts";
+import type { AttachRequest, ExposedView, ExposeRequest, ExposureView, HideRequest } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import type { AnswerOf, Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";

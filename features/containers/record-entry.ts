@@ -4,8 +4,8 @@
  */
 
 import * as v from "valibot";
-import type { Labels, OwnNetwork } from "../../api/policy-types.ts";
-import { wholeNumber } from "../../api/schema.ts";
+import type { Labels } from "../../api/policy-types.ts";
+import { type Parsed, wholeNumber } from "../../api/schema.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { parseIp } from "../../base/ip.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
@@ -15,47 +15,9 @@ import { unicastMac } from "../../host/allowed-address.ts";
 import { containerIdPattern } from "../../host/attachment.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { isService, nameOf } from "./dns-name.ts";
-import {
-  addressesOn,
-  type EndpointRow,
-  floatingOn,
-  idOf,
-  type Labelled,
-  type PodFacts,
-  type RowName,
-} from "./endpoint-row.ts";
+import { addressesOn, type EndpointRow, floatingOn, idOf, type RowName } from "./endpoint-row.ts";
 
-export interface RecordEntry {
-  /**
-   * `container`: one interface of a container. `host`: addresses of the host itself. `name`: a name for addresses that a user gave; it
-   * does not say whose they are. `stopped`: the names of a container that does not run, without addresses.
-   */
-  readonly kind: "container" | "host" | "name" | "stopped";
-  /** The container's id; `weave:expose` for the host itself, and `weave:extern` for anything else. */
-  readonly id: string;
-  /** The container's name, as users know it. */
-  readonly name?: string | undefined;
-  /** The network's number. Only containers on this network find the names. */
-  readonly network: number;
-  /** As `Attachment.priority`. */
-  readonly priority?: number | undefined;
-  /** IPv4 and IPv6, without prefix lengths. */
-  readonly addresses: readonly string[];
-  /** The MACs that the container may send from, except the one that follows from its address. LAN ports refuse them. */
-  readonly macs?: readonly string[] | undefined;
-  readonly names: readonly Pick<RowName, "name" | "isAlias" | "services">[];
-  readonly labelled?: Labelled | undefined;
-  /** In place of `labelled`, from the node of a cluster. */
-  readonly asPod?: PodFacts | undefined;
-  readonly isUnhealthy?: boolean | undefined;
-  /** The ports that it answers through a publishing host, as `wayBackId` of features/publish names them. */
-  readonly waysBack?: readonly string[] | undefined;
-  /** This and the next two let other hosts explain a container's policies. No rule of theirs depends on them. */
-  readonly floating?: readonly string[] | undefined;
-  readonly ownNetworks?: readonly OwnNetwork[] | undefined;
-  readonly resolvers?: readonly string[] | undefined;
-  /** Containers may connect to the host. Readers then give the addresses the host's signed name. */
-  readonly isExposed?: boolean | undefined;
+export interface RecordEntry extends Parsed<typeof Entry> {
   /** The container's labels are not known yet. Other hosts would take it for one without labels, so they do not get the entry. */
   readonly isWithheld?: boolean | undefined;
 }
@@ -89,24 +51,38 @@ const Port = v.object({
   port: wholeNumber(1, 65_535),
 });
 const Entry = v.object({
+  /**
+   * `container`: one interface of a container. `host`: addresses of the host itself. `name`: a name for addresses that a user gave; it
+   * does not say whose they are. `stopped`: the names of a container that does not run, without addresses.
+   */
   kind: v.picklist(["container", "host", "name", "stopped"]),
+  /** The container's id; `weave:expose` for the host itself, and `weave:extern` for anything else. */
   id: v.pipe(v.string(), v.regex(containerIdPattern)),
+  /** The container's name, as users know it. */
   name: v.optional(PrintableName),
+  /** The network's number. Only containers on this network find the names. */
   network: wholeNumber(0, 0xffff),
+  /** As `Attachment.priority`. */
   priority: v.optional(v.number()),
+  /** IPv4 and IPv6, without prefix lengths. */
   addresses: v.pipe(v.array(Address), v.maxLength(addressesMax)),
+  /** The MACs that the container may send from, except the one that follows from its address. LAN ports refuse them. */
   macs: v.optional(v.pipe(v.array(v.pipe(v.string(), v.regex(unicastMac))), v.maxLength(macsMax))),
   // An invalid name must not cost a container its labels.
   names: validItems(Name, itemsMax),
   labelled: v.optional(LabelledSchema),
+  /** In place of `labelled`, from the node of a cluster. */
   asPod: v.optional(
     v.object({ ...LabelledSchema.entries, namespaceLabels: LabelsSchema, ports: validItems(Port, itemsMax) }),
   ),
   isUnhealthy: v.optional(v.boolean()),
+  /** The ports that it answers through a publishing host, as `wayBackId` of features/publish names them. */
   waysBack: v.optional(validItems(PrintableName, waysBackMax)),
+  /** This and the next two let other hosts explain a container's policies. No rule of theirs depends on them. */
   floating: v.optional(validItems(Address, addressesMax)),
   ownNetworks: v.optional(validItems(v.object({ name: PrintableName, isWayOut: v.boolean() }), addressesMax)),
   resolvers: v.optional(validItems(Address, addressesMax)),
+  /** Containers may connect to the host. Readers then give the addresses the host's signed name. */
   isExposed: v.optional(v.boolean()),
 });
 

@@ -1,7 +1,7 @@
 /** Published ports as users write them, and the approvals that let a host publish them. Pure. */
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
-import { wholeNumber } from "../../api/schema.ts";
+import { type Parsed, wholeNumber } from "../../api/schema.ts";
 import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
@@ -13,29 +13,15 @@ export const protocolNumbers = { tcp: 6, udp: 17 } as const;
 const portMax = 65_534;
 
 /** Both ends belong to the range. */
-export interface Ports {
-  readonly protocol: keyof typeof protocolNumbers;
-  readonly first: number;
-  readonly last: number;
-}
+export type Ports = Parsed<typeof PortsSchema>;
 
 /** Ports of the containers with one name. */
-export interface Service {
-  readonly network: string;
-  /** Without the mesh's domain. */
-  readonly name: string;
-  readonly ports: Ports;
-}
+export type Service = Pick<Publication, "network" | "name" | "ports">;
 
 /** `host` may publish the service with its clients' addresses. */
 export type Approval = Service & { readonly host: PeerKey };
 
-export interface Publication extends Service {
-  readonly hostPorts: Ports;
-  readonly masquerade: boolean;
-  /** The address of the container that gets the connections. */
-  readonly target?: string | undefined;
-}
+export type Publication = Parsed<typeof PublicationSchema>;
 
 export const isIpv4 = (text: string) => parseIpv4(text) !== undefined;
 
@@ -44,12 +30,14 @@ const PortsSchema = v.object({
   first: wholeNumber(1, portMax),
   last: wholeNumber(1, portMax),
 });
-export const PublicationSchema: v.GenericSchema<unknown, Publication> = v.object({
+export const PublicationSchema = v.object({
   network: v.string(),
+  /** Without the mesh's domain. */
   name: v.string(),
   hostPorts: PortsSchema,
   ports: PortsSchema,
   masquerade: v.boolean(),
+  /** The address of the container that gets the connections. */
   target: v.optional(v.pipe(v.string(), v.check(isIpv4))),
 });
 

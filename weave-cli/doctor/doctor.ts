@@ -7,19 +7,13 @@ import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { parseConfigFile } from "../../api/config-file.ts";
-import {
-  defaultMetricsPort,
-  defaultMtu,
-  defaultPort,
-  defaultRange,
-  defaultStateDirectory,
-} from "../../api/defaults.ts";
+import { defaultMtu, defaultPort, defaultRange, defaultStateDirectory } from "../../api/defaults.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
 import { configFile } from "../../api/launch-options.ts";
 import type { ReportView } from "../../api/report.ts";
 import type { StatusView } from "../../api/status.ts";
 import { version } from "../../api/version.ts";
-import { type Cidr, parseCidr, parseHostPort } from "../../base/address.ts";
+import { type Cidr, parseCidr } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { routerProgram } from "../../host/program.ts";
 import { run } from "../../host/run.ts";

@@ -49,16 +49,17 @@ function routerFinding({ bereft }: UnderlayFacts): readonly Finding[] {
 function portFindings(facts: UnderlayFacts): readonly Finding[] {
   const { port } = facts;
   const taken = facts.listeners.filter((one) => one.port === port && !isOurs(one, facts));
-  if (taken.length === 0) return [ok("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "weave's" : "free"}`)];
+  if (taken.length === 0)
+    return [ok("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "weave's" : "free"}`)];
   return taken.map((one) => {
     const who = `${one.program ?? "a process of another namespace"}${one.pid === undefined ? "" : ` (process ${one.pid})`}`;
     const what = `${one.protocol.toUpperCase()} ${one.address}:${one.port} is in use by ${who}`;
-      return fail(
-        "control-port",
-        what,
-        "the router cannot listen there",
-        "end that program, or weave launch --port with another one, the same on all hosts",
-      );
+    return fail(
+      "control-port",
+      what,
+      "the router cannot listen there",
+      "end that program, or weave launch --port with another one, the same on all hosts",
+    );
   });
 }
 
