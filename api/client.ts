@@ -3,9 +3,11 @@
  * with the code and the message of the router if it answered.
  */
 
+import type { IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { WeaveError } from "../base/error.ts";
 import { parseJson } from "../base/fields.ts";
+import { wholeText } from "../base/streams.ts";
 import { apiError, isProblem, unreachableError } from "./error.ts";
 import type { EventView } from "./mesh-map.ts";
 import { runPaths } from "./paths.ts";
@@ -81,32 +83,19 @@ function callOf(name: RouteName, fields: object, timeoutMs: number): Call {
 }
 
 /** Calls `take` with each event. Returns when the router ends. @throws API_UNREACHABLE, API_FORBIDDEN, API_ANSWER_INVALID */
-export function watchEvents(take: (event: EventView) => void): Promise<void> {
-  const socketPath = runPaths(process.env).socket;
-  return new Promise((resolve, reject) => {
-    const options = { socketPath, path: "/v1/events", headers: { host: "weave", accept: "text/event-stream" } };
-    const sent = request(options, (response) => {
-      if (response.statusCode !== 200) {
-        response.resume();
-        const text = "the router sends no events. Check that command and router have the same version: weave version";
-        reject(apiError("API_ANSWER_INVALID", text));
-        return;
-      }
-      let rest = "";
-      response.setEncoding("utf8").on("data", (text: string) => {
-        const blocks = (rest + text).split("\n\n");
-        rest = blocks.pop() ?? "";
-        for (const block of blocks) {
-          const data = block.split("\n").find((line) => line.startsWith("data: "));
-          if (data !== undefined) take(JSON.parse(data.slice(6)) as EventView);
-        }
-      });
-      response.on("error", () => resolve());
-      response.on("end", () => resolve());
-    });
-    sent.on("error", (cause) => reject(unreachableError(socketPath, cause)));
-    sent.end();
-  });
+export async function watchEvents(take: (event: EventView) => void): Promise<void> {
+  const { socket } = runPaths(process.env);
+  const response = await send(socket, { method: "GET", path: "/v1/events", body: undefined }).catch((cause: Error) =>
+    Promise.reject(unreachableError(socket, cause)),
+  );
+  if (response.statusCode !== 200) {
+    response.resume();
+    const text = "the router sends no events. Check that command and router have the same version: weave version";
+    throw apiError("API_ANSWER_INVALID", text);
+  }
+  const lines = process.getBuiltinModule("node:readline").createInterface({ input: response });
+  lines.on("line", (line) => line.startsWith("data: ") && take(JSON.parse(line.slice(6)) as EventView));
+  await new Promise((ended) => lines.on("close", ended).on("error", ended));
 }
 
 interface Call {
@@ -116,39 +105,25 @@ interface Call {
   readonly timeoutMs: number;
 }
 
-function exchange(socketPath: string, call: Call): Promise<{ readonly status: number; readonly text: string }> {
-  const { method, path, body, timeoutMs } = call;
-  return new Promise((resolve, reject) => {
-    const payload = body === undefined ? undefined : JSON.stringify(body);
-    const headers: Record<string, string | number> = { host: "weave", accept: "application/json" };
-    if (payload !== undefined) {
-      headers["content-type"] = "application/json";
-      headers["content-length"] = Buffer.byteLength(payload);
-    }
+async function exchange(socket: string, call: Call): Promise<{ readonly status: number; readonly text: string }> {
+  const { method, path, timeoutMs } = call;
+  const signal = AbortSignal.timeout(Math.ceil(timeoutMs));
+  try {
+    const response = await send(socket, call, signal);
+    return { status: response.statusCode ?? 0, text: await wholeText(response, answerBytesMax) };
+  } catch (error) {
+    if (!signal.aborted) throw unreachableError(socket, error as Error);
+    const text = `the router did not answer ${method} ${path} within ${timeoutMs / 1000} s`;
+    throw apiError("API_TIMEOUT", text, { method, path, timeoutMs });
+  }
+}
+
+function send(socket: string, { method, path, body }: Omit<Call, "timeoutMs">, signal?: AbortSignal) {
+  return new Promise<IncomingMessage>((resolve, reject) => {
+    const headers = { host: "weave", ...(body !== undefined && { "content-type": "application/json" }) };
     // Without an agent, which takes milliseconds to find that the host's name is not an IPv6 address.
-    const sent = request(
-      { createConnection: () => connect({ path: socketPath }), method, path, headers },
-      (response) => {
-        const chunks: Buffer[] = [];
-        let bytes = 0;
-        response.on("data", (chunk: Buffer) => {
-          bytes += chunk.length;
-          if (bytes > answerBytesMax) sent.destroy(new Error("the answer is too long"));
-          else chunks.push(chunk);
-        });
-        response.on("error", (error) => reject(unreachableError(socketPath, error)));
-        response.on("end", () =>
-          resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString("utf8") }),
-        );
-      },
-    );
-    const deadline = setTimeout(() => {
-      const text = `the router did not answer ${method} ${path} within ${timeoutMs / 1000} s`;
-      reject(apiError("API_TIMEOUT", text, { method, path, timeoutMs }));
-      sent.destroy();
-    }, timeoutMs);
-    sent.on("error", (error) => reject(unreachableError(socketPath, error)));
-    sent.on("close", () => clearTimeout(deadline));
-    sent.end(payload);
+    const options = { createConnection: () => connect({ path: socket }), method, path, headers, signal };
+    const sent = request(options, (response) => resolve(response.setEncoding("utf8")));
+    sent.on("error", reject).end(JSON.stringify(body));
   });
 }

@@ -1,6 +1,8 @@
 /** Docker's own API on its socket, so that no docker program is needed. */
 import { existsSync, readFileSync, readlinkSync } from "node:fs";
+import type { IncomingMessage, RequestOptions } from "node:http";
 import { type Fields, isFields, parseJson } from "../base/fields.ts";
+import { wholeText } from "../base/streams.ts";
 import { netnsOfProcess } from "./netns.ts";
 
 // Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
@@ -25,23 +27,20 @@ export interface DockerQuestion {
 
 /** Undefined when there is no Docker here, or none that answers in time. */
 export async function askDocker(path: string, question: DockerQuestion = {}): Promise<DockerAnswer | undefined> {
-  if (!existsSync(dockerSocket)) return undefined;
   const { method = "GET", body, timeoutMs: timeout = 5_000 } = question;
+  const headers = body === undefined ? {} : { "content-type": "application/json" };
+  const response = await open({ path, method, headers, timeout }, body);
+  const text = response && (await wholeText(response, answerBytesMax).catch(() => undefined));
+  return text === undefined ? undefined : { status: response?.statusCode ?? 0, text };
+}
+
+async function open(options: RequestOptions, body?: object): Promise<IncomingMessage | undefined> {
+  if (!existsSync(dockerSocket)) return undefined;
   return new Promise((resolve) => {
-    const headers = body === undefined ? {} : { "content-type": "application/json" };
-    const asked = request({ socketPath: dockerSocket, path, method, headers, timeout }, (response) => {
-      let text = "";
-      response.setEncoding("utf8");
-      response.on("data", (chunk: string) => {
-        text += chunk;
-        if (text.length > answerBytesMax) asked.destroy();
-      });
-      response.on("end", () => resolve({ status: response.statusCode ?? 0, text }));
-      response.on("close", () => resolve(undefined));
-    });
+    const asked = request({ socketPath: dockerSocket, ...options }, (response) => resolve(response.setEncoding("utf8")));
     asked.on("timeout", () => asked.destroy());
     asked.on("error", () => resolve(undefined));
-    asked.end(body === undefined ? undefined : JSON.stringify(body));
+    asked.end(body && JSON.stringify(body));
   });
 }
 
@@ -81,25 +80,16 @@ export interface Subscription {
 }
 
 /** Passes Docker's events to `take`, from the moment at which it returns. Undefined: Docker does not answer. */
-export function watchDocker(filters: object, take: (event: Fields) => void): Promise<Subscription | undefined> {
-  const path = `/events?filters=${encodeURIComponent(JSON.stringify(filters))}`;
-  return new Promise((resolve) => {
-    const asked = request({ socketPath: dockerSocket, path, agent: false }, (response) => {
-      const end = () => void asked.destroy();
-      if (response.statusCode !== 200) return end();
-      let rest = "";
-      response.setEncoding("utf8");
-      response.on("data", (chunk: string) => {
-        const lines = (rest + chunk).split("\n");
-        rest = lines.pop() ?? "";
-        if (rest.length > answerBytesMax) end();
-        for (const event of lines.map(parseJson).filter(isFields)) take(event);
-      });
-      response.on("error", end);
-      resolve({ ended: new Promise((ended) => response.once("close", ended)), end });
-    });
-    asked.on("error", () => resolve(undefined));
-    asked.on("close", () => resolve(undefined));
-    asked.end();
+export async function watchDocker(filters: object, take: (event: Fields) => void): Promise<Subscription | undefined> {
+  const response = await open({ path: `/events?filters=${encodeURIComponent(JSON.stringify(filters))}`, agent: false });
+  const end = () => void response?.destroy();
+  if (response?.statusCode !== 200) return void end();
+  let rest = "";
+  response.on("error", end).on("data", (chunk: string) => {
+    const lines = (rest + chunk).split("\n");
+    rest = lines.pop() ?? "";
+    if (rest.length > answerBytesMax) end();
+    for (const event of lines.map(parseJson).filter(isFields)) take(event);
   });
+  return { ended: new Promise((ended) => response.once("close", ended)), end };
 }

@@ -12,7 +12,9 @@ import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import type { Server, Socket } from "node:net";
 import { constants } from "node:os";
+import type { Readable } from "node:stream";
 import { ignoreError } from "../base/ignored-errors.ts";
+import { wholeText } from "../base/streams.ts";
 import { hostError } from "./error.ts";
 import { installCommand } from "./packages.ts";
 
@@ -50,12 +52,27 @@ export async function run(command: string, args: readonly string[], options: Run
     stdio: ["pipe", "pipe", "pipe"],
     env: { ...process.env, LC_ALL: "C", ...options.environment },
   });
-  const outcome = await outcomeOf(child, options.input ?? "", options.timeoutMs ?? timeoutMsDefault);
-  const accepted = options.acceptStatus ?? [0];
-  if (outcome.kind === "ended" && accepted.includes(outcome.status)) {
-    return { status: outcome.status, stdout: outcome.stdout, stderr: outcome.stderr };
-  }
-  throw failureOf([command, ...args].join(" "), program, outcome);
+  await started(child, program);
+  const { timeoutMs = timeoutMsDefault, acceptStatus = [0] } = options;
+  let stopped: string | undefined;
+  const stop = (why: string) => {
+    stopped ??= why;
+    child.kill("SIGKILL");
+    return "";
+  };
+  const deadline = setTimeout(() => stop(`took longer than ${timeoutMs} ms`), timeoutMs);
+  const read = (stream: Readable) =>
+    wholeText(stream.setEncoding("utf8"), outputBytesMax).catch((error: Error) => stop(`printed ${error.message}`));
+  // A program that ends without reading its input is judged by its status, not by the broken pipe.
+  child.stdin.on("error", () => ignoreError("exit-status-reports-closed-stdin")).end(options.input ?? "");
+  const [[status, signal], stdout, stderr] = await Promise.all([once(child, "close"), read(child.stdout), read(child.stderr)]);
+  clearTimeout(deadline);
+  if (status === null) stopped ??= `ended by ${signal}`;
+  if (stopped === undefined && acceptStatus.includes(status)) return { status, stdout, stderr };
+  const said = stderr.trim().slice(0, stderrCharactersShown);
+  const facts = { command: [command, ...args].join(" "), status: stopped ? undefined : status, stderr: said };
+  const how = stopped ?? `exit status ${status}`;
+  throw hostError("HOST_COMMAND_FAILED", `${facts.command}: ${how}${said === "" ? "" : `: ${said}`}`, facts);
 }
 
 /** Whether a program can be started at all. */
@@ -92,7 +109,7 @@ export async function runInBackground(
       cwd: options.workingDirectory,
       env: { ...process.env, ...options.environment },
     });
-    await once(child, "spawn").catch((error: Error) => Promise.reject(missing(program, error)));
+    await started(child, program);
     if (options.server !== undefined) await handOver(child, options.server);
     child.unref();
     return child.pid as number;
@@ -169,69 +186,21 @@ export async function runInForeground(
   for (const signal of passed) process.on(signal, pass);
   try {
     child = spawn(command, args, { stdio: "inherit", env: { ...process.env, ...environment } });
-    const [status, signal] = await once(child, "exit").catch((error: Error) => Promise.reject(missing(command, error)));
+    await started(child, command);
+    const [status, signal] = await once(child, "exit");
     return status ?? 128 + constants.signals[signal as NodeJS.Signals];
   } finally {
     for (const signal of passed) process.off(signal, pass);
   }
 }
 
-type Outcome =
-  | { readonly kind: "ended"; readonly status: number; readonly stdout: string; readonly stderr: string }
-  | { readonly kind: "not-started"; readonly error: Error }
-  | { readonly kind: "stopped"; readonly why: string; readonly stderr: string };
-
-function outcomeOf(child: ChildProcess, input: string, timeoutMs: number): Promise<Outcome> {
-  return new Promise((resolve) => {
-    const output = { stdout: [] as Buffer[], stderr: [] as Buffer[] };
-    let bytes = 0;
-    let stopped: string | undefined;
-    const stop = (why: string) => {
-      stopped ??= why;
-      child.kill("SIGKILL");
-    };
-    const deadline = setTimeout(() => stop(`took longer than ${timeoutMs} ms`), timeoutMs);
-    for (const stream of ["stdout", "stderr"] as const) {
-      child[stream]?.on("data", (chunk: Buffer) => {
-        bytes += chunk.length;
-        if (bytes > outputBytesMax) stop(`printed more than ${outputBytesMax} bytes`);
-        else output[stream].push(chunk);
-      });
-    }
-    const textOf = (stream: "stdout" | "stderr") => Buffer.concat(output[stream]).toString("utf8");
-    child.once("error", (error) => {
-      clearTimeout(deadline);
-      resolve({ kind: "not-started", error });
-    });
-    child.once("close", (status, signal) => {
-      clearTimeout(deadline);
-      if (stopped === undefined && status !== null) {
-        resolve({ kind: "ended", status, stdout: textOf("stdout"), stderr: textOf("stderr") });
-      } else resolve({ kind: "stopped", why: stopped ?? `ended by ${signal}`, stderr: textOf("stderr") });
-    });
-    // A program that ends without reading its input is judged by its status, not by the broken pipe.
-    child.stdin?.on("error", () => ignoreError("exit-status-reports-closed-stdin"));
-    child.stdin?.end(input);
+/** @throws HOST_COMMAND_MISSING */
+async function started(child: ChildProcess, command: string): Promise<void> {
+  await once(child, "spawn").catch((error: Error) => {
+    const install = installCommand(command);
+    const hint = install === undefined ? "" : `. Install it with: ${install}`;
+    throw hostError("HOST_COMMAND_MISSING", `cannot start ${command}: ${error.message}${hint}`, { command }, error);
   });
-}
-
-function failureOf(command: string, program: string, outcome: Outcome): Error {
-  if (outcome.kind === "not-started") return missing(program, outcome.error);
-  const stderr = outcome.stderr.trim().slice(0, stderrCharactersShown);
-  const how = outcome.kind === "ended" ? `exit status ${outcome.status}` : outcome.why;
-  const facts = { command, status: outcome.kind === "ended" ? outcome.status : undefined, stderr };
-  return hostError("HOST_COMMAND_FAILED", `${command}: ${how}${stderr === "" ? "" : `: ${stderr}`}`, facts);
-}
-
-function missing(program: string, error: Error): Error {
-  const install = installCommand(program);
-  const hint = install === undefined ? "" : `. Install it with: ${install}`;
-  return hostError(
-    "HOST_COMMAND_MISSING",
-    `cannot start ${program}: ${error.message}${hint}`,
-    { command: program },
-    error,
-  );
 }
 
 function inNamespace(netns: string | undefined, command: string, args: readonly string[]): [string, ...string[]] {

@@ -7,6 +7,7 @@ import type { IncomingMessage } from "node:http";
 import type { SecureContext } from "node:tls";
 import { WeaveError } from "../base/error.ts";
 import { messageIn } from "../base/fields.ts";
+import { wholeText } from "../base/streams.ts";
 import { kubeError, refusal } from "./error.ts";
 
 /** How to reach the API server. */
@@ -42,12 +43,8 @@ export class ApiServer {
   /** A `PATCH` of a node merges its conditions by type, others merge as JSON does: `null` removes a key. */
   async call<T>(method: Method, path: string, body?: object): Promise<T> {
     const signal = AbortSignal.timeout(this.#callMs);
-    let text = "";
-    for await (const chunk of this.#read({ method, path, body, signal })) {
-      text += chunk;
-      if (text.length > answerCharactersMax) throw kubeError("KUBE_ANSWER_INVALID", "the answer is too long", { path });
-    }
-    return parsed<T>(text, path);
+    const tooLong = () => kubeError("KUBE_ANSWER_INVALID", "the answer is too long", { path });
+    return parsed<T>(await wholeText(this.#read({ method, path, body, signal }), answerCharactersMax, tooLong), path);
   }
 
   /** Yields each line of the answer, parsed, until the server ends it or `signal` aborts. */

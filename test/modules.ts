@@ -26,6 +26,7 @@ export const modules: Readonly<Record<string, Module>> = {
     shells: {
       "store.ts": ["node:sqlite", "node:fs", "node:path"],
       "store-reserve.ts": ["node:sqlite", "node:fs", "node:path"],
+      "streams.ts": [],
       "unix-socket.ts": ["node:net"],
     },
   },

@@ -1,5 +1,6 @@
 /** UPnP's Internet Gateway Device, versions 1 and 2. Requests go only to the gateway's own address, and follow no redirect. */
 import { type IncomingMessage, request } from "node:http";
+import { wholeText } from "../../base/streams.ts";
 import { ask, type Gateway, leaseSeconds, type Transport, type Way } from "./gateway.ts";
 
 const ssdp = { host: "239.255.255.250", port: 1900 };
@@ -90,8 +91,6 @@ function urlOn({ gateway }: Way, text = "", base?: string): URL {
 }
 
 async function fetchText(url: URL, post?: { readonly action: string; readonly body: string }) {
-  const chunks: Buffer[] = [];
-  let length = 0;
   try {
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = { method: post ? "POST" : "GET", agent: false, signal: AbortSignal.timeout(timeoutMs) };
@@ -99,12 +98,7 @@ async function fetchText(url: URL, post?: { readonly action: string; readonly bo
       if (post) sent.setHeader("Content-Type", 'text/xml; charset="utf-8"').setHeader("SOAPAction", post.action);
       sent.end(post?.body);
     });
-    for await (const chunk of answer as AsyncIterable<Buffer>) {
-      length += chunk.length;
-      if (length > answerBytesMax) throw new Error(`more than ${answerBytesMax} bytes`);
-      chunks.push(chunk);
-    }
-    return { status: answer.statusCode || 500, text: Buffer.concat(chunks).toString() };
+    return { status: answer.statusCode || 500, text: await wholeText(answer.setEncoding("utf8"), answerBytesMax) };
   } catch (cause) {
     throw new Error(`sent no valid HTTP answer (${(cause as Error).message})`, { cause });
   }
