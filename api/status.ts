@@ -85,7 +85,6 @@ export const TrafficView = v.object({
   relayed: about(integer, "Datagrams that this host relayed to the peer."),
   relayedBytes: integer,
   relayedForBytes: about(integer, "Bytes that this host relayed for the peer."),
-  relayedForBytesPerSecond: about(integer, "In the last second."),
   probes: about(integer, "Heartbeats that probed the direct path."),
   probesLost: about(integer, "Probes without an answer when the next one was due."),
   drops: about(counters, "Dropped packets from or to the peer, by reason."),

@@ -81,7 +81,6 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
     relayed: counters?.relayed ?? 0,
     relayedBytes: counters?.relayedBytes ?? 0,
     relayedFor: counters?.relayedFor ?? 0,
-    relayedForRate: counters?.relayedForRate ?? 0,
     probes: counters?.probes ?? 0,
     probesLost: counters?.probesLost ?? 0,
     fast: sources.fastPath.probesOf(peer.key),

@@ -195,9 +195,8 @@ export interface DatapathPeerStatus {
   readonly relayed: number;
   /** Bytes of their datagrams. */
   readonly relayedBytes: number;
-  /** Bytes that it handed to us for others, and that we passed on; a second, in the last one. */
+  /** Bytes that it handed to us for others, and that we passed on. */
   readonly relayedFor: number;
-  readonly relayedForRate: number;
   /** Heartbeats sent to probe the direct path, and those lost. */
   readonly probes: number;
   readonly probesLost: number;

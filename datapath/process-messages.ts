@@ -217,10 +217,9 @@ const peerCounters = v.object({
   framesIn: count,
   bytesIn: count,
   relayed: count,
-  /** Bytes of other hosts' datagrams that we relayed to the peer, and for the peer, and of the latter in the last second. */
+  /** Bytes of other hosts' datagrams that we relayed to the peer, and for the peer. */
   relayedBytes: count,
   relayedFor: count,
-  relayedForRate: count,
   /** The relays that were probed, in the order of the routes. */
   relays: listOf(relayCounters, 64),
   /** The hop in use now (short id), 0 when none works. */

@@ -37,7 +37,9 @@ export async function askDocker(path: string, question: DockerQuestion = {}): Pr
 async function open(options: RequestOptions, body?: object): Promise<IncomingMessage | undefined> {
   if (!existsSync(dockerSocket)) return undefined;
   return new Promise((resolve) => {
-    const asked = request({ socketPath: dockerSocket, ...options }, (response) => resolve(response.setEncoding("utf8")));
+    const asked = request({ socketPath: dockerSocket, ...options }, (response) =>
+      resolve(response.setEncoding("utf8")),
+    );
     asked.on("timeout", () => asked.destroy());
     asked.on("error", () => resolve(undefined));
     asked.end(body && JSON.stringify(body));

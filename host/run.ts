@@ -65,7 +65,11 @@ export async function run(command: string, args: readonly string[], options: Run
     wholeText(stream.setEncoding("utf8"), outputBytesMax).catch((error: Error) => stop(`printed ${error.message}`));
   // A program that ends without reading its input is judged by its status, not by the broken pipe.
   child.stdin.on("error", () => ignoreError("exit-status-reports-closed-stdin")).end(options.input ?? "");
-  const [[status, signal], stdout, stderr] = await Promise.all([once(child, "close"), read(child.stdout), read(child.stderr)]);
+  const [[status, signal], stdout, stderr] = await Promise.all([
+    once(child, "close"),
+    read(child.stdout),
+    read(child.stderr),
+  ]);
   clearTimeout(deadline);
   if (status === null) stopped ??= `ended by ${signal}`;
   if (stopped === undefined && acceptStatus.includes(status)) return { status, stdout, stderr };

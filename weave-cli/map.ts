@@ -1,10 +1,10 @@
-/** `weave map`: a link to the page that shows the whole mesh, opened where there is a desktop. */
-import { existsSync, fchownSync, openSync, rmSync, writeFileSync } from "node:fs";
+/** `weave map`: a link to the page that shows the whole mesh. */
+import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { WeaveClient } from "../api/client.ts";
 import type { MapLinkView } from "../api/mesh-map.ts";
 import { installation } from "../host/program.ts";
-import { isInstalled, runInBackground, runInForeground } from "../host/run.ts";
+import { runInForeground } from "../host/run.ts";
 import { cliError } from "./error.ts";
 import { print } from "./output.ts";
 
@@ -13,7 +13,6 @@ export async function map({ json = false }: { readonly json?: boolean }): Promis
   await buildMap();
   const link = await new WeaveClient().call("POST /v1/map/link");
   print({ json }, link, () => `${linkText(link)}\n${tunnelText(link)}`);
-  if (!json) await openBrowser(link.url);
 }
 
 export function linkText({ url, seconds }: MapLinkView): string {
@@ -32,22 +31,4 @@ export async function buildMap(): Promise<void> {
   if (!existsSync(script)) return;
   if ((await runInForeground("sh", [script, process.execPath, "", "map"])) === 0) return;
   throw cliError("MAP_NOT_BUILT", "cannot build the map's page; see the messages above");
-}
-
-/**
- * Under sudo the desktop belongs to the user who ran it, not to root. The link is passed in a file of that user,
- * because all users of the host can read command lines.
- */
-async function openBrowser(url: string): Promise<void> {
-  const { DISPLAY, WAYLAND_DISPLAY, SUDO_UID, SUDO_USER } = process.env;
-  const user = Number(SUDO_UID ?? process.getuid?.());
-  const folder = `/run/user/${user}`;
-  if ((DISPLAY ?? WAYLAND_DISPLAY) === undefined || !existsSync(folder) || !(await isInstalled("xdg-open"))) return;
-  const file = `${folder}/weave-map.html`;
-  rmSync(file, { force: true });
-  const descriptor = openSync(file, "wx", 0o600);
-  fchownSync(descriptor, user, -1);
-  writeFileSync(descriptor, `<!doctype html><meta http-equiv="refresh" content="0;url=${url}">`);
-  if (SUDO_USER === undefined) await runInBackground("xdg-open", [file]);
-  else await runInBackground("sudo", [`--user=${SUDO_USER}`, `XDG_RUNTIME_DIR=${folder}`, "xdg-open", file]);
 }

@@ -13,13 +13,13 @@ import type {
 import { type DropReason, dropReasons } from "../base/drop-reasons.ts";
 import { dropPrefix } from "../base/metric.ts";
 import { agoText, areBehindNats, hasDatagramLink, isBeyondTunnel, isReachable } from "./connection-troubles.ts";
-import { relayingText } from "./relay-text.ts";
-import { bytes, duration, labelled, roundTrip, table } from "./render.ts";
+import { bytes, duration, labelled, rate, roundTrip, table } from "./render.ts";
 import { carrierNames } from "./routes-text.ts";
 
 const width = 14;
 
 function datapathSummary(datapath: DatapathView): string {
+  const kbits = datapath.relayKbits;
   return labelled(
     [
       [
@@ -28,7 +28,7 @@ function datapathSummary(datapath: DatapathView): string {
           ? `running, process ${datapath.pid}`
           : "not running: containers cannot reach other hosts; weave logs shows the reason",
       ],
-      ["Relaying", relayingText(datapath)],
+      ["Relaying", kbits === null ? undefined : kbits === 0 ? "off" : `at most ${rate(kbits * 125)}`],
       ["Ciphers", datapath.suites.join(", ")],
       ["Crypto", datapath.cryptoLibrary ?? undefined],
       ["MACs", datapath.running ? String(datapath.macs) : undefined],
@@ -231,7 +231,7 @@ export function datapathText({ datapath }: StatusView): string {
     roundTrip(pathTo(one).rttMicros),
     bytes(one.bytesIn),
     bytes(one.bytesOut),
-    bytes(one.relayedBytes ?? 0),
+    bytes(one.relayedBytes),
     bytes(one.relayedForBytes),
     one.why,
   ]);

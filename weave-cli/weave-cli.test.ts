@@ -10,7 +10,6 @@ import { targetsOf } from "./connect.ts";
 import { exitStatusOf } from "./exit-code.ts";
 import { closing } from "./lab-demo.ts";
 import { assertOneWayIn, flagsOf } from "./launch.ts";
-import { relayingText } from "./relay-text.ts";
 import { duration, labelled, table } from "./render.ts";
 import { directRoutesText } from "./routes-text.ts";
 import { unitTexts } from "./systemd.ts";
@@ -82,20 +81,6 @@ test("shows which peers are reached by plain routes, and why the others are not"
   expect(textOf("unavailable", "in-use", "down")).toBe("1 of 3 hosts directly; not h0: h0 is far; not h2: h2 is far");
   expect(textOf("down", "down", "down", "down", "down")).toMatch(/^0 of 5 .*; nor 2 more, see weave status datapath$/);
   expect([textOf(), textOf("idle"), textOf("")]).toEqual([undefined, undefined, undefined]);
-});
-
-test("shows which hosts relay for which, the busiest first", () => {
-  const peer = (name: string, rest: object) => ({ id: "02:", name, path: "sleeve", via: null, ...rest });
-  const served = (name: string, relayedForBytes: number, relayedForBytesPerSecond: number) =>
-    peer(name, { relayedForBytes, relayedForBytesPerSecond });
-  const view = (relayKbits: number | null, ...peers: readonly object[]) => ({ relayKbits, peers }) as never;
-  const busy = [served("h1", 2_048, 0), served("h2", 1_024, 125_000), served("h3", 0, 0)];
-  expect(relayingText(view(null, ...busy))).toBe("for h2 1.0K, 1.0 Mbit/s now; for h1 2.0K, 0 kbit/s now");
-  expect([relayingText(view(null)), relayingText(view(0)), relayingText(view(100_000))]).toEqual([
-    undefined,
-    "off",
-    "at most 100.0 Mbit/s",
-  ]);
 });
 
 test("addresses come before the container", () => {

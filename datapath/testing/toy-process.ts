@@ -16,7 +16,6 @@ import {
 export const nothingElse = {
   relayedBytes: 0,
   relayedFor: 0,
-  relayedForRate: 0,
   relays: [],
   echoMs: -1,
   mtu: 1_500,

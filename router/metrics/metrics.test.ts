@@ -32,7 +32,6 @@ const peerView = (number: number): DatapathPeerView => ({
   relayed: 0,
   relayedBytes: 0,
   relayedForBytes: 0,
-  relayedForBytesPerSecond: 0,
   probes: 10,
   probesLost: 1,
   drops: { dropBadTag: 3 },

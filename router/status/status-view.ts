@@ -400,10 +400,9 @@ function refusalOf({ session, refusal }: DatapathPeerStatus): DatapathPeerView["
 
 function trafficOf(peer: DatapathPeerStatus, facts: Pick<ShellFacts, "mtu" | "fastPath">): TrafficView {
   const { framesIn, framesOut, bytesIn, bytesOut, relayed, relayedBytes, probes, probesLost, drops } = peer;
-  const relayedFor = { relayedForBytes: peer.relayedFor, relayedForBytesPerSecond: peer.relayedForRate };
   const fast = peer.fast === undefined ? null : fastTrafficOf(peer.fast, facts);
   const frames = { framesIn, framesOut, bytesIn, bytesOut };
-  return { ...frames, relayed, relayedBytes, ...relayedFor, probes, probesLost, drops, fast };
+  return { ...frames, relayed, relayedBytes, relayedForBytes: peer.relayedFor, probes, probesLost, drops, fast };
 }
 
 function fastTrafficOf(
