@@ -1503,14 +1503,7 @@ paths:
         "200":
           description: Success
           content:
-            application/json:
-              schema:
-                type: object
-                properties:
-                  state: {type: string}
-                  range: {anyOf: [{type: string}, {type: "null"}]}
-                  meshId: {anyOf: [{type: string}, {type: "null"}]}
-                required: [state, range, meshId]
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1531,24 +1524,6 @@ paths:
           description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/addresses/{container}/{interface}:
-    get:
-      summary: List the addresses of an interface
-      parameters:
-        - name: container
-          in: path
-          required: true
-          schema: {type: string, minLength: 1, maxLength: 4096}
-        - name: interface
-          in: path
-          required: true
-          schema: {type: string, minLength: 1, maxLength: 4096}
-      responses:
-        "200":
-          description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/AddressesView"}}}
-        default:
-          description: Failure
-          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     put:
       summary: Allocate an address for an interface. Repeating the request returns the same address
       parameters:
@@ -1562,14 +1537,7 @@ paths:
           schema: {type: string, minLength: 1, maxLength: 4096}
       requestBody:
         required: false
-        content:
-          application/json:
-            schema:
-              type: object
-              required: []
-              properties:
-                subnet: {type: string, minLength: 1, maxLength: 4096}
-                address: {type: string, minLength: 1, maxLength: 4096}
+        content: {application/json: {schema: {type: object, required: [], properties: {}}}}
       responses:
         "200":
           description: Success
@@ -2019,14 +1987,6 @@ components:
         interface: {type: string}
         addresses: {type: array, items: {type: string}}
       required: [container, interface, addresses]
-    AllocateRequest:
-      type: object
-      properties:
-        container: {type: string, minLength: 1, maxLength: 4096}
-        interface: {type: string, minLength: 1, maxLength: 4096}
-        subnet: {type: string, minLength: 1, maxLength: 4096}
-        address: {type: string, minLength: 1, maxLength: 4096}
-      required: [container, interface]
     AttachRequest:
       type: object
       properties:
@@ -2235,7 +2195,6 @@ components:
         relayed: {type: integer, description: Datagrams that this host relayed to the peer.}
         relayedBytes: {type: integer}
         relayedForBytes: {type: integer, description: Bytes that this host relayed for the peer.}
-        relayedForBytesPerSecond: {type: integer, description: In the last second.}
         probes: {type: integer, description: Heartbeats that probed the direct path.}
         probesLost: {type: integer, description: Probes without an answer when the next one was due.}
         drops:
@@ -2284,7 +2243,6 @@ components:
           relayed,
           relayedBytes,
           relayedForBytes,
-          relayedForBytesPerSecond,
           probes,
           probesLost,
           drops,
@@ -3829,7 +3787,6 @@ components:
         relayed: {type: integer, description: Datagrams that this host relayed to the peer.}
         relayedBytes: {type: integer}
         relayedForBytes: {type: integer, description: Bytes that this host relayed for the peer.}
-        relayedForBytesPerSecond: {type: integer, description: In the last second.}
         probes: {type: integer, description: Heartbeats that probed the direct path.}
         probesLost: {type: integer, description: Probes without an answer when the next one was due.}
         drops:
@@ -3849,7 +3806,6 @@ components:
           relayed,
           relayedBytes,
           relayedForBytes,
-          relayedForBytesPerSecond,
           probes,
           probesLost,
           drops,

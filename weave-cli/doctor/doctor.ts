@@ -217,12 +217,10 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
   const listing = client.call("GET /v1/hosts").catch(() => undefined);
   const probes = (await Promise.all(names.map(probeOf))).flat();
   const hosts = await listing;
-  const [ready, router] = await Promise.all([client.call("GET /v1/ready"), client.call("GET /v1/version")]);
   return {
     status: await client.call("GET /v1/status"),
     hosts,
-    ready,
-    router,
+    ready: await client.call("GET /v1/ready"),
     version,
     probes: probes.toSorted((a, b) => (a.to.name < b.to.name ? -1 : 1)),
     unprobed: connected.length - Math.min(connected.length, probedMax),

@@ -32,7 +32,15 @@ const connection = (rest: object) => ({
 function facts(rest: object = {}, status: object = {}): MeshFacts {
   return {
     status: {
-      router: { warnings: [], uptimeMs: 1, fenced: null, excluded: null, port: 6783, admission: "invitation" },
+      router: {
+        version: "1.0.0",
+        warnings: [],
+        uptimeMs: 1,
+        fenced: null,
+        excluded: null,
+        port: 6783,
+        admission: "invitation",
+      },
       targets: [],
       ipam: { owners: [] },
       connections: [],
@@ -41,7 +49,6 @@ function facts(rest: object = {}, status: object = {}): MeshFacts {
       ...status,
     },
     ready: { ready: true, checks: [] },
-    router: { version: "1.0.0" },
     version: "1.0.0",
     probes: [probe("h2", {})],
     unprobed: 0,
@@ -127,7 +134,7 @@ test.each<[string, MeshFacts, RegExp[]]>([
     "a clone of this host, and not that it gives no addresses besides",
     facts(
       { ready: { ready: false, checks: [{ name: "addresses", ok: false, detail: "fenced" }] } },
-      { router: { warnings: [], excluded: null, fenced: "seen at a and b" } },
+      { router: { version: "1.0.0", warnings: [], excluded: null, fenced: "seen at a and b" } },
     ),
     [/^fail identity/],
   ],

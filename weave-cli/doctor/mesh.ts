@@ -5,7 +5,7 @@
 import type { TraceView } from "../../api/diagnosis.ts";
 import { hostArgument, hostLabel } from "../../api/host-label.ts";
 import type { HostView } from "../../api/hosts.ts";
-import type { ConnectionView, ReadyView, StatusView, VersionView } from "../../api/status.ts";
+import type { ConnectionView, ReadyView, StatusView } from "../../api/status.ts";
 import { newIdentityRemedy } from "../../base/remedies.ts";
 import {
   areBehindNats,
@@ -27,7 +27,6 @@ import { type Finding, fail, ok, warn } from "./finding.ts";
 export interface MeshFacts {
   readonly status: StatusView;
   readonly ready: ReadyView;
-  readonly router: VersionView;
   /** The command's own. */
   readonly version: string;
   /** One for each probed host. */
@@ -92,7 +91,7 @@ function hasBridge({ ready }: MeshFacts): boolean {
   return ready.checks.every(({ name, ok: holds }) => name !== "bridge" || holds);
 }
 
-function versions({ router, version }: MeshFacts): Finding {
+function versions({ status: { router }, version }: MeshFacts): Finding {
   if (router.version === version) return ok("version", `command and router have version ${version}`);
   return warn(
     "version",
