@@ -47,7 +47,6 @@ const AddressExplainView = v.object({
     "The container of this host that has it.",
   ),
   saidUsedBy: about(v.array(v.object(host)), "Hosts that report a container with the address."),
-  restsMs: about(v.nullable(v.number()), "Until a released address can be allocated again."),
   claims: v.array(ClaimView),
 });
 
@@ -73,7 +72,6 @@ const PeerExplainView = v.object({
 export type ExplainView = Json<typeof ExplainView>;
 /** Either `address` or `peer` is null. */
 export const ExplainView = v.object({
-  about: about(v.string(), "As in the request."),
   sentence: about(v.string(), "The answer in a sentence."),
   attention: about(v.boolean(), "An operator should act."),
   todo: about(v.array(v.string()), "What to do, a sentence each."),

@@ -2266,8 +2266,6 @@ components:
       properties:
         running: {type: boolean}
         pid: {anyOf: [{type: integer}, {type: "null"}]}
-        tap: {anyOf: [{type: string}, {type: "null"}]}
-        port: {anyOf: [{type: integer}, {type: "null"}]}
         answeredMs:
           anyOf: [{type: number}, {type: "null"}]
           description: Since the packet thread last answered. It answers every second.
@@ -2308,8 +2306,6 @@ components:
         [
           running,
           pid,
-          tap,
-          port,
           answeredMs,
           starts,
           macs,
@@ -2366,7 +2362,6 @@ components:
     ExplainView:
       type: object
       properties:
-        about: {type: string, description: As in the request.}
         sentence: {type: string, description: The answer in a sentence.}
         attention: {type: boolean, description: An operator should act.}
         todo: {type: array, items: {type: string}, description: "What to do, a sentence each."}
@@ -2392,9 +2387,6 @@ components:
                     properties: {id: {type: string}, name: {type: string}}
                     required: [id, name]
                   description: Hosts that report a container with the address.
-                restsMs:
-                  anyOf: [{type: number}, {type: "null"}]
-                  description: Until a released address can be allocated again.
                 claims:
                   type: array
                   items:
@@ -2406,7 +2398,7 @@ components:
                       range: {type: string, description: "`10.32.0.0-10.35.255.255`."}
                       origin: {type: string, description: "How the host got it, as a sentence."}
                     required: [id, name, self, range, origin]
-              required: [address, inRange, disputed, holding, container, saidUsedBy, restsMs, claims]
+              required: [address, inRange, disputed, holding, container, saidUsedBy, claims]
             - {type: "null"}
         peer:
           anyOf:
@@ -2467,7 +2459,7 @@ components:
                   quarantined
                 ]
             - {type: "null"}
-      required: [about, sentence, attention, todo, address, peer]
+      required: [sentence, attention, todo, address, peer]
     ExposeRequest:
       type: object
       properties:
@@ -3031,8 +3023,7 @@ components:
           anyOf: [{type: number}, {type: "null"}]
           description: "Of a relay: the round trip to the peer."
         silent: {type: boolean, description: "Of a relay: the peer does not answer through it."}
-        load: {anyOf: [{type: number}, {type: "null"}], description: "Of a relay: 0 to 1, of its capacity."}
-      required: [path, via, state, why, blocked, rttMicros, load]
+      required: [path, via, state, why, blocked, rttMicros]
     PeerView:
       type: object
       properties:
@@ -3628,7 +3619,6 @@ components:
           enum: [invitation, password, open]
           type: string
           description: "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member."
-        discovery: {type: boolean}
         connectionLimit: {type: integer, description: "The maximum number of control connections; 0: no limit."}
         sparse:
           type: boolean
@@ -3668,7 +3658,6 @@ components:
           longestStallMs,
           encryption,
           admission,
-          discovery,
           connectionLimit,
           sparse,
           port,

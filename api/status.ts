@@ -31,7 +31,6 @@ export const RouterView = v.object({
   longestStallMs: about(v.number(), "The longest time within the last ten minutes in which the router did not run."),
   encryption: v.boolean(),
   admission: MembersView.entries.admission,
-  discovery: v.boolean(),
   connectionLimit: about(integer, "The maximum number of control connections; 0: no limit."),
   sparse: about(v.boolean(), "The mesh has more hosts than the limit, so not every host is connected to every other."),
   port: integer,
@@ -244,7 +243,6 @@ export const PathView = v.object({
   blocked: about(v.nullable(v.picklist(["out", "in", "both"])), "The direction in which UDP does not arrive."),
   rttMicros: about(v.nullable(v.number()), "Of a relay: the round trip to the peer."),
   silent: about(v.optional(v.boolean()), "Of a relay: the peer does not answer through it."),
-  load: about(v.nullable(v.number()), "Of a relay: 0 to 1, of its capacity."),
 });
 
 export type DatapathPeerView = Json<typeof DatapathPeerView>;
@@ -281,8 +279,6 @@ export type DatapathView = Json<typeof DatapathView>;
 export const DatapathView = v.object({
   running: v.boolean(),
   pid: v.nullable(integer),
-  tap: v.nullable(v.string()),
-  port: v.nullable(integer),
   answeredMs: about(v.nullable(v.number()), "Since the packet thread last answered. It answers every second."),
   starts: about(integer, "How often this router started the process."),
   macs: integer,

@@ -35,7 +35,6 @@ export function controlStatus(sources: StatusSources): DatapathStatus {
     asOf: now,
     process: facts && {
       pid: facts.pid,
-      tap: facts.tap,
       port: facts.port,
       underlayMtu: facts.underlayMtu,
       cryptoLibrary: facts.cryptoLibrary,

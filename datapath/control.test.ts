@@ -327,7 +327,7 @@ describe("whose datapath answers", () => {
     mesh.run(5_000);
     const status = a.router!.status();
     expect(status).toMatchObject({
-      process: { pid: 42, tap: "weave-tap", port: 6783 },
+      process: { pid: 42, port: 6783 },
       shortId: a.shortId,
       encrypted: true,
       macs: 3,

@@ -145,7 +145,6 @@ export interface DatapathStatus {
 
 export interface DatapathProcessStatus {
   readonly pid: number;
-  readonly tap: string;
   readonly port: number;
   /** Bytes of the largest datagram that it sends, with IP header. */
   readonly underlayMtu: number;
@@ -259,8 +258,6 @@ export interface PathCandidate {
   readonly blocked?: BlockedUdp | undefined;
   /** For a relay: the round trip to the peer through it; undefined: not measured. */
   readonly rttMicros?: number | undefined;
-  /** For a measured relay: the load that it reports, 0 to 1. */
-  readonly load?: number | undefined;
   /** For a relay: the peer does not answer through it. It stays in use while no other path works. */
   readonly isSilent?: boolean;
 }

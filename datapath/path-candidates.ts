@@ -68,7 +68,7 @@ function relayInUse(measured: RelayCounters | undefined): string {
 const relayUnproven = "the direct path does not work; the relays answer, but the peer answers through none of them";
 const relayNext = "the direct path does not work; the relay answers and a session is agreed, nothing was sent yet";
 
-type Reasoned = Pick<PathCandidate, "state" | "why" | "blocked" | "rttMicros" | "load" | "isSilent">;
+type Reasoned = Pick<PathCandidate, "state" | "why" | "blocked" | "rttMicros" | "isSilent">;
 
 function direct(
   sources: CandidateSources,
@@ -167,7 +167,7 @@ function relay(sources: CandidateSources, control: ControlPeer, via: PeerKey): R
   // Measurements from before a failure are out of date.
   const measured = way?.state === "alive" ? way : undefined;
   const isCut = way?.state === "dead";
-  const numbers = isCut ? { isSilent: true } : measured && { rttMicros: measured.rttMicros, load: measured.load / 255 };
+  const numbers = isCut ? { isSilent: true } : measured && { rttMicros: measured.rttMicros };
   if (counters?.hop === hop.peer.shortId)
     return { state: "in-use", why: isCut ? relayUnproven : relayInUse(measured), ...numbers };
   // The peer may be unreachable through all relays.

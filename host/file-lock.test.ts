@@ -15,7 +15,6 @@ test("a lock has one holder, and is root's alone to take", () => {
   expect(first).toBeDefined();
   expect(statSync(file).mode & 0o777).toBe(0o600);
   expect(takeFileLock(file)).toBeUndefined();
-  expect(takeFileLock(file, 50)).toBeUndefined();
   first?.[Symbol.dispose]();
   const second = takeFileLock(file);
   expect(second).toBeDefined();

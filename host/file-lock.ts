@@ -9,15 +9,12 @@ import { DatabaseSync } from "node:sqlite";
 /** SQLITE_BUSY. */
 const busy = 5;
 
-/**
- * Undefined if another process still holds it after `waitMs`, which blocks this process. Throws the error of SQLite or
- * the file system if the file cannot be used.
- */
-export function takeFileLock(file: string, waitMs = 0): Disposable | undefined {
+/** Undefined if another process holds it. Throws the error of SQLite or the file system if the file cannot be used. */
+export function takeFileLock(file: string): Disposable | undefined {
   // SQLite would create the file readable for all users, and a reader's lock would block ours. An existing file is not
   // opened: a process that closes any descriptor of a file loses all its locks on it (fcntl_locking(2)).
   if (!existsSync(file)) closeSync(openSync(file, "a", 0o600));
-  const database = new DatabaseSync(file, { timeout: waitMs });
+  const database = new DatabaseSync(file);
   try {
     // A journal file could not be written on a full disk.
     database.exec("PRAGMA journal_mode = MEMORY; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE;");

@@ -225,7 +225,6 @@ export interface MeshStatus {
   readonly port: number;
   readonly protocolMin: number;
   readonly protocolMax: number;
-  readonly discovery: boolean;
   /** 0: none. */
   readonly connectionLimit: number;
   /** More hosts are known than the connection limit allows. */

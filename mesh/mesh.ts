@@ -198,13 +198,12 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   }
 
   status(): MeshStatus {
-    const { identity, port, discovery, connectionLimit } = this.#options;
+    const { identity, port, connectionLimit } = this.#options;
     const { meshId } = this.#admission;
     return {
       id: identity.id,
       key: identity.key,
       port,
-      discovery,
       connectionLimit,
       protocolMin: protocolVersion,
       protocolMax: protocolVersion,

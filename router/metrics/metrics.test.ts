@@ -45,7 +45,7 @@ const peerView = (number: number): DatapathPeerView => ({
     mtu: 1_426,
     rttMicros: 80,
   },
-  candidates: [{ path: "sleeve", via: null, state: "in-use", why: "", blocked: null, rttMicros: 250, load: null }],
+  candidates: [{ path: "sleeve", via: null, state: "in-use", why: "", blocked: null, rttMicros: 250 }],
 });
 
 function reading(peers: readonly DatapathPeerView[]): Reading {

@@ -21,12 +21,10 @@ type Shown = (key: PeerKey) => string;
 /** `about` is an address, with or without a prefix length, or a peer. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
 export function explainView(status: RouterStatus, about: string): ExplainView {
   const address = parseAsIpv4(status.ipam.ipv6Prefix, ipOf(about));
-  return address === undefined
-    ? peerAnswer(status, about, peerKeyOf(status, about))
-    : addressAnswer(status, about, address);
+  return address === undefined ? peerAnswer(status, peerKeyOf(status, about)) : addressAnswer(status, address);
 }
 
-function addressAnswer(status: RouterStatus, about: string, address: Ipv4): ExplainView {
+function addressAnswer(status: RouterStatus, address: Ipv4): ExplainView {
   const found = status.ipam.explainAddress(address);
   const name = labelsIn(status);
   const owners = [...new Set(found.claims.map(({ owner }) => owner))];
@@ -34,7 +32,6 @@ function addressAnswer(status: RouterStatus, about: string, address: Ipv4): Expl
   const { holding } = found;
   const todo = addressTodo(found, status, name);
   return {
-    about,
     sentence: addressSentence(found, status, name),
     attention: todo.length > 0,
     todo,
@@ -45,7 +42,6 @@ function addressAnswer(status: RouterStatus, about: string, address: Ipv4): Expl
       holding: holding.kind,
       container: holding.kind === "here" ? { id: holding.owner.container, interface: holding.owner.interface } : null,
       saidUsedBy: holding.kind === "elsewhere" ? holding.peers.map(namesIn(status)) : [],
-      restsMs: holding.kind === "resting" ? Math.round(holding.leftMs) : null,
       claims: found.claims.map((claim) => claimView(claim, status)),
     },
     peer: null,
@@ -155,7 +151,7 @@ function originText(origin: Origin, name: Shown): string {
   }
 }
 
-function peerAnswer(status: RouterStatus, about: string, key: PeerKey): ExplainView {
+function peerAnswer(status: RouterStatus, key: PeerKey): ExplainView {
   const found = status.ipam.explainPeer(key);
   const name = labelsIn(status);
   const foreign = status.ipam.foreignPeers.find((one) => one.key === key);
@@ -180,7 +176,7 @@ function peerAnswer(status: RouterStatus, about: string, key: PeerKey): ExplainV
     quarantined: quarantinedOf(found, status),
   };
   const sentence = peerSentence(peer, name(key), percent);
-  return { about, sentence, attention: todo.length > 0, todo, address: null, peer };
+  return { sentence, attention: todo.length > 0, todo, address: null, peer };
 }
 
 /** Invalid records and messages from the peer, on any channel. */

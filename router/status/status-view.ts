@@ -136,7 +136,6 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     longestStallMs: Math.round(facts.longestStallMs),
     encryption: status.datapath.encrypted,
     admission: status.members.admission,
-    discovery: mesh.discovery,
     connectionLimit: mesh.connectionLimit,
     sparse: mesh.sparse,
     port: mesh.port,
@@ -339,8 +338,6 @@ function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key
   return {
     running: datapath.process !== undefined,
     pid: datapath.process?.pid ?? null,
-    tap: datapath.process?.tap ?? null,
-    port: datapath.process?.port ?? null,
     answeredMs: agedMs(datapath.process?.answeredMs, sinceStep),
     starts: facts.datapathStarts,
     macs: datapath.macs,
@@ -375,7 +372,7 @@ export function datapathPeerView(
     heardMs: agedMs(peer.heardMs, sinceStep),
     echoMs: agedMs(peer.echoMs, sinceStep),
     ...trafficOf(peer, facts),
-    candidates: peer.candidates.map(({ kind, via, state, carrier, why, blocked, rttMicros, load, isSilent }) => ({
+    candidates: peer.candidates.map(({ kind, via, state, carrier, why, blocked, rttMicros, isSilent }) => ({
       path: kind,
       via: via === undefined ? null : hostLabel(named(via)),
       state,
@@ -384,7 +381,6 @@ export function datapathPeerView(
       blocked: blocked ?? null,
       rttMicros: rttMicros ?? null,
       ...(isSilent && { silent: true }),
-      load: load ?? null,
     })),
   };
 }
