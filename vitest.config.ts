@@ -21,18 +21,19 @@ const unitSlow = [
   "ipam-crdt/crowded-ring.test.ts",
   "mesh/connections/mixed-limits.test.ts",
   "mesh/connections/sparse.test.ts",
-  "test/kube/controller.test.ts",
   "test/map/page.test.ts",
-  "test/scale/new-space.test.ts",
 ];
-/** `./test/run --quick`: the tests of pure modules. They need neither root nor the native parts. */
+/** `./test/run --quick`: the tests of pure modules, and the simulator. They need neither root nor the native parts. */
 const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/**"] }).filter((file) => {
+  if (/^test\/(simulation|fuzz)\//.test(file)) return true;
   const names = Object.keys(modules).filter((name) => file.startsWith(`${name}/`));
   const innermost = names.toSorted().at(-1) ?? "";
   return modules[innermost]?.shells !== undefined;
 });
 // The limits end a test that hangs. A busy machine may take ten times as long as an idle one.
 const unit = { setupFiles: ["test/fast-check.ts"], testTimeout: 120_000, hookTimeout: 120_000, maxWorkers: 2 };
+// A process for each file would cost more than most of these tests, and Vite's modules make each call of an import slower.
+const computing = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } };
 // The reports have no diffs, so an assertion's message must have room for what a command printed.
 const lab = { testTimeout: 300_000, hookTimeout: 300_000, chaiConfig: { truncateThreshold: 800 } };
 
@@ -40,17 +41,18 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
-      // A process for each file would cost more than most of these tests.
-      { test: { ...unit, name: "pure", include: pure, exclude: unitSlow, isolate: false } },
+      { test: { ...unit, ...computing, name: "pure", include: pure, exclude: unitSlow } },
       {
         test: {
           ...unit,
           name: "unit",
+          // Most of their time passes in waiting for the kernel, a program or a timer.
+          maxWorkers: 4,
           include: ["**/*.test.ts"],
           exclude: [...exclude, ...pure, ...unitSlow, allLabs, cluster, conformance, packages],
         },
       },
-      { test: { ...unit, name: "unit-slow", include: unitSlow } },
+      { test: { ...unit, ...computing, name: "unit-slow", include: unitSlow } },
       // Real namespaces and processes, which mostly wait for each other: three files at a time.
       { test: { ...lab, name: "lab", include: [allLabs], exclude: [labsSlow, labsAlone, labsNightly], maxWorkers: 3 } },
       { test: { ...lab, name: "lab-slow", include: isFull ? [labsSlow, labsNightly] : [labsSlow], maxWorkers: 3 } },

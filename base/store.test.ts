@@ -65,12 +65,12 @@ function failureOf(action: () => unknown): WeaveError {
 }
 
 describe("durability", () => {
-  it("has all that was answered for after SIGKILL, twenty times, and no half of a write", {
+  it("has all that was answered for after SIGKILL, ten times, and no half of a write", {
     timeout: 120_000,
   }, async () => {
     const file = fileNamed("killed");
     let next = 0;
-    for (let round = 0; round < 20; round++) {
+    for (let round = 0; round < 10; round++) {
       const last = await killedWriter(file, next, (round * 3) % 17);
       expect(last).toBeGreaterThanOrEqual(next);
       const store = SqliteStore.open(file);

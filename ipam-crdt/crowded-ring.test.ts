@@ -1,12 +1,8 @@
 /** A member that moves single addresses: it neither fills the ring nor makes other members' gifts wait. */
 import { expect, test } from "vitest";
-import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
-import { RecordSet } from "../gossip/record-set.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
-import { newGenesis } from "./genesis.ts";
-import { crowdedRecords, encodeContent, ringKind, ringKindName } from "./record.ts";
-import { Roles } from "./testing/roles.ts";
+import { crowdedRecords, encodeContent, ringKindName } from "./record.ts";
 import { range } from "./testing/started-world.ts";
 import { World } from "./testing/world.ts";
 import { encodeMessage } from "./wire.ts";
@@ -84,26 +80,3 @@ test("in a crowded ring a member gets no tokens for small blocks, and large bloc
     largeRequest: tokensAfter(() => ask(adminsPart, 14)),
   }).toEqual({ smallGift: 0, smallRequest: 0, smallDispute: 0, largeGift: 1, largeRequest: 1 });
 }, 180_000);
-
-test("members that fill the ring with high epochs displace no token of an admin", () => {
-  const [founder, ...members] = [1, 2, 3].map((seed) => identityOf(crypto, new Uint8Array(32).fill(seed)));
-  const authority = new Roles();
-  authority.appointed.add(founder!.key);
-  for (const { key } of [founder!, ...members]) authority.admitted.add(key);
-  const genesis = newGenesis(crypto, range, founder!.key);
-  const kind = ringKind(genesis, authority);
-  // A small total, because 262,144 records take too long.
-  const total = { ...kind.total!, records: 10, bytes: 10_240 };
-  const durable = { get: () => undefined, keys: () => [] };
-  const set = new RecordSet({ ...kind, total }, { crypto, identity: founder!, durable });
-  for (const [at, author] of [founder!, ...members].entries()) {
-    const records = Array.from({ length: 6 }, (_, i) => {
-      const prefix = { address: range.address + 10 * at + i, prefixLength: 32 };
-      const content = encodeContent({ kind: author === founder ? "token" : "gift", prefix, owner: author.key });
-      const domain = { kind: ringKindName, context: new Uint8Array(0) };
-      return signRecord(crypto, author, domain, { epoch: 100 * at, version: 16, content });
-    });
-    set.merge(encodeRecords(records));
-  }
-  expect(["admins", ...members.map(({ key }) => key)].map((group) => set.usage(group).records)).toEqual([6, 2, 2]);
-});

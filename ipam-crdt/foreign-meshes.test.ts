@@ -1,8 +1,9 @@
 /** Two separately founded meshes whose hosts are connected: this is reported, they stay apart, and both work. */
+
 import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
-import type { IpamReply } from "./ipam-types.ts";
+import { allocated } from "./testing/started-world.ts";
 import { World } from "./testing/world.ts";
 
 const ranges = ["10.8.0.0/24", "10.9.0.0/24"].map((text) => parseCidr(text) as Cidr);
@@ -19,15 +20,6 @@ function joinedMeshes(): World {
   world.partition([0, 0, 0, 0]);
   world.runFor(5_000);
   return world;
-}
-
-function allocate(world: World, node: number, container: string): IpamReply | undefined {
-  let answer: IpamReply | undefined;
-  world.allocate(world.node(node), container, undefined, (reply) => {
-    answer = reply;
-  });
-  world.runFor(2_000);
-  return answer;
 }
 
 describe("two meshes that were joined", () => {
@@ -49,7 +41,7 @@ describe("two meshes that were joined", () => {
 
   it("go on giving out addresses, hand space to their own only, and take nothing of the other", () => {
     const world = joinedMeshes();
-    for (let i = 0; i < 40; i++) expect(allocate(world, i % 4, `c${i}`)).toMatchObject({ ok: true });
+    for (let i = 0; i < 40; i++) expect(allocated(world, i % 4, `c${i}`, undefined, 2_000)).toMatchObject({ ok: true });
     expect(world.violations).toEqual([]);
     const owners = (node: number) =>
       world
@@ -84,7 +76,7 @@ describe("two meshes that were joined", () => {
     world.runFor(20_000);
     expect(world.node(0).ipam?.status().foreignPeers).toEqual([]);
     expect(world.agrees()).toBe(true);
-    expect(allocate(world, 3, "new")).toMatchObject({ ok: true });
+    expect(allocated(world, 3, "new")).toMatchObject({ ok: true });
   });
 });
 

@@ -1,4 +1,5 @@
 /** Records that a member signs to stop routers or to take addresses. */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { networkOf, parseAddressWithPrefix } from "../base/address.ts";
@@ -8,13 +9,15 @@ import type { DurableState } from "../base/machine.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
-import { encodeRecords } from "../gossip/signed-record.ts";
+import { RecordSet } from "../gossip/record-set.ts";
+import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { decodeGenesis, type Genesis, newGenesis } from "./genesis.ts";
 import { type Claim, ownershipOf } from "./ownership.ts";
 import type { RingContent, RingRecord } from "./record.ts";
+import { encodeContent, ringKind, ringKindName } from "./record.ts";
 import { genesisKey } from "./replica.ts";
 import { Ring } from "./ring.ts";
-import { allAdmins } from "./testing/roles.ts";
+import { allAdmins, Roles } from "./testing/roles.ts";
 import { addressIn, allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
 import { MemoryDisk, type World, type WorldNode } from "./testing/world.ts";
 import { encodeRingDelta } from "./wire.ts";
@@ -271,4 +274,27 @@ test("a host that joins later gets those tokens of a dismissed admin that no oth
   world.runFor(20_000);
   expect([late.ipam?.status().ownerOf(small.address), world.agrees()]).toEqual([late.identity.key, true]);
   expect(allocated(world, 0, "member")).toMatchObject({ ok: true });
+});
+
+test("members that fill the ring with high epochs displace no token of an admin", () => {
+  const [founder, ...members] = [1, 2, 3].map((seed) => identityOf(crypto, new Uint8Array(32).fill(seed)));
+  const authority = new Roles();
+  authority.appointed.add(founder!.key);
+  for (const { key } of [founder!, ...members]) authority.admitted.add(key);
+  const genesis = newGenesis(crypto, range, founder!.key);
+  const kind = ringKind(genesis, authority);
+  // A small total, because 262,144 records take too long.
+  const total = { ...kind.total!, records: 10, bytes: 10_240 };
+  const durable = { get: () => undefined, keys: () => [] };
+  const set = new RecordSet({ ...kind, total }, { crypto, identity: founder!, durable });
+  for (const [at, author] of [founder!, ...members].entries()) {
+    const records = Array.from({ length: 6 }, (_, i) => {
+      const prefix = { address: range.address + 10 * at + i, prefixLength: 32 };
+      const content = encodeContent({ kind: author === founder ? "token" : "gift", prefix, owner: author.key });
+      const domain = { kind: ringKindName, context: new Uint8Array(0) };
+      return signRecord(crypto, author, domain, { epoch: 100 * at, version: 16, content });
+    });
+    set.merge(encodeRecords(records));
+  }
+  expect(["admins", ...members.map(({ key }) => key)].map((group) => set.usage(group).records)).toEqual([6, 2, 2]);
 });

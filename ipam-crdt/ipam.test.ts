@@ -151,28 +151,6 @@ describe("claims", () => {
     expect(given).not.toContain(address.address);
     expect(claims).toEqual(inVain ? [] : [{ ok: true, addresses: [address] }]);
   });
-
-  it("take an address of another owner, unless it is in use", () => {
-    const world = divided(2);
-    world.runFor(5_000);
-    const owner = { container: "x", interface: "eth0" };
-    const replies: IpamReply[] = [];
-    const claim = (node: number, text: string) => {
-      const address = { address: (parseCidr(`${text}/32`) as Cidr).address, prefixLength: 12 };
-      world.request(world.node(node), { kind: "claim", owner, address }, (reply) => replies.push(reply));
-      world.runFor(3_000);
-    };
-    claim(0, "10.47.1.2");
-    claim(1, "10.47.1.2");
-    claim(0, "192.168.1.1");
-    claim(0, "10.32.0.0");
-    expect(replies.map((reply) => (reply.ok ? "ok" : reply.code))).toEqual([
-      "ok",
-      "IPAM_ADDRESS_IN_USE",
-      "ok",
-      "IPAM_ADDRESS_RESERVED",
-    ]);
-  });
 });
 
 describe("removal and leaving", () => {

@@ -3,16 +3,11 @@ import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { IpamStatus } from "./ipam-types.ts";
-import { addressIn, allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
+import { addressIn, allocated, divided, ownedBy, range, small, started, takeOver } from "./testing/started-world.ts";
 import { World } from "./testing/world.ts";
 
 function statusOf(world: World, index: number): IpamStatus {
   return world.node(index).ipam?.status() as IpamStatus;
-}
-
-/** How many addresses node `of` owns, as node `by` knows. */
-function owned(world: World, by: number, of: number): number {
-  return statusOf(world, by).owners.find(({ key }) => key === world.keyOf(of))?.addresses ?? 0;
 }
 
 /** Crashes a host and starts it with the disk that it had at the beginning of `meanwhile`. */
@@ -115,13 +110,13 @@ describe("an old copy of the store", () => {
     world.crash(world.node(2));
     world.runFor(60_000);
     takeOver(world, 0, 2);
-    expect(owned(world, 1, 2)).toBe(0);
+    expect(ownedBy(world, 2, 1)).toBe(0);
     const [heir, other] = [0, 1];
-    const before = owned(world, other, heir);
+    const before = ownedBy(world, heir, other);
     restore(world, heir, () => {
       for (let i = 0; i < 150; i++) world.allocate(world.node(other), `new${i}`);
       world.runFor(5_000);
-      expect(owned(world, other, heir)).toBeLessThan(before);
+      expect(ownedBy(world, heir, other)).toBeLessThan(before);
     });
     world.runFor(20_000);
     for (const index of [heir, other]) expect(statusOf(world, index)).toMatchObject({ disputed: [], state: "ready" });
@@ -163,7 +158,7 @@ describe("an old copy of the store, while the only host that knows better is off
     ({ seed, off }) => {
       const world = forgetful(seed, undefined, off);
       for (let i = 0; i < 20; i++) addressIn(allocated(world, 3 - off, `new${i}`, undefined, 200));
-      expect(owned(world, 0, 3 - off)).toBe(256);
+      expect(ownedBy(world, 3 - off, 0)).toBe(256);
       world.partition([0, 0, 0]);
       world.runFor(20_000);
       expect(world.violations).toEqual([]);
@@ -193,7 +188,7 @@ describe("an old copy of the store, while the only host that knows better is off
     world.roles.admitted.delete(world.keyOf(1));
     world.step(world.node(0), { kind: "members-changed" });
     addressIn(allocated(world, 2, "new"));
-    expect(owned(world, 0, 2)).toBe(2 ** 19);
+    expect(ownedBy(world, 2, 0)).toBe(2 ** 19);
   });
 });
 
@@ -214,7 +209,7 @@ it("a founder that has forgotten all other members gives a small block to a new 
   });
   launch(2);
   addressIn(allocated(world, 2, "new"));
-  expect(owned(world, 0, 2)).toBe(256);
+  expect(ownedBy(world, 2, 0)).toBe(256);
   expect(world.violations).toEqual([]);
 });
 

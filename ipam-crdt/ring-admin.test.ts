@@ -1,14 +1,9 @@
 /** The ring and its admins: the founder, gifts with and without an admin, and ejected hosts. */
 import { expect, test } from "vitest";
 import { sizeOf } from "./range.ts";
-import { addressIn, allocated, small, started } from "./testing/started-world.ts";
+import { addressIn, allocated, ownedBy, small, started } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
 import { encodeMessage } from "./wire.ts";
-
-function ownedBy(world: World, index: number, by = 0): number {
-  const owners = world.node(by).ipam?.status().owners ?? [];
-  return owners.find(({ key }) => key === world.keyOf(index))?.addresses ?? 0;
-}
 
 /** All running hosts agree, each address has one owner, and no container has the address of another. */
 function checkWhole(world: World): void {

@@ -3,8 +3,14 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 const long = [
   "test/simulation/simulation",
-  "test/scale/largest",
-  "test/scale/new-space",
+  "test/simulation/large-mesh",
+  "ipam-crdt/ipam.faults",
+  "ipam-crdt/hostile-member",
+  "host/spoof",
+  "datapath/flood-filter/flood-filter",
+  "datapath/native/aead",
+  "test/kube/controller",
+  "test/map/page",
   "mesh/connections/sparse",
   "test/simulation/mutants",
   "datapath/native/fuzz/fuzz",

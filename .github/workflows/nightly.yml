@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        tests: ["--full --fuzz-seconds 300", "--kernels"]
+        tests: ["--full --fuzz-seconds 300", "--kernels", "--new-seeds"]
     container:
       # Debian 12 with git and npm.
       image: node:24-bookworm
@@ -31,3 +31,5 @@ jobs:
           fetch-depth: 0
       - run: ./weave --install boringssl
       - run: ./test/run ${{ matrix.tests }}
+        # New seeds find old faults by chance. They fail the nightly run, but not a release, which the push of a tag starts.
+        continue-on-error: ${{ matrix.tests == '--new-seeds' && github.event_name == 'push' }}

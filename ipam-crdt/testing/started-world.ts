@@ -25,9 +25,9 @@ export function divided(...args: Parameters<typeof started>): World {
 /** Each node but the first gets the upper half of the largest part. Of two nodes the first keeps the lower half. */
 export function divide(world: World): World {
   world.runFor(4_000);
-  const ownedBy = ({ ipam }: WorldNode) => sizeOf(ipam?.status().owned ?? []);
+  const spaceOf = ({ ipam }: WorldNode) => sizeOf(ipam?.status().owned ?? []);
   for (const node of world.nodes.slice(1)) {
-    const [giver = node] = world.nodes.toSorted((a, b) => ownedBy(b) - ownedBy(a));
+    const [giver = node] = world.nodes.toSorted((a, b) => spaceOf(b) - spaceOf(a));
     const payload = encodeMessage(undefined, { kind: "space-request", number: 0, ...node.options.range });
     world.step(giver, { kind: "unicast", source: node.identity.key, payload });
     world.runFor(200);
@@ -55,4 +55,10 @@ export function allocated(world: World, node: number, container: string, subnet?
 export function addressIn(reply: IpamReply): string {
   if (!reply.ok || !("addresses" in reply)) throw new Error(JSON.stringify(reply));
   return reply.addresses.map(({ address, prefixLength }) => `${formatIpv4(address)}/${prefixLength}`).join();
+}
+
+/** How many addresses node `of` owns, as node `by` knows. */
+export function ownedBy(world: World, of: number, by = 0): number {
+  const owners = world.node(by).ipam?.status().owners ?? [];
+  return owners.find(({ key }) => key === world.keyOf(of))?.addresses ?? 0;
 }

@@ -166,28 +166,4 @@ describe("a mesh beyond its limit of connections", () => {
     },
     patienceMs,
   );
-
-  it(
-    "grows from a full mesh by one connection a host at a time, and back",
-    () => {
-      const { world, hosts } = launch(9, 11, 10);
-      world.run(20_000);
-      expect(new Set(degrees(hosts))).toEqual(new Set([10]));
-      const more = [1, 2, 3].map((i) =>
-        world.launch({ host: addressOf(200 + i), identitySeed: 200 + i, connectionLimit: 10, targets: [addressOf(1)] }),
-      );
-      world.run(30_000);
-      expectWhole([...hosts, ...more]);
-      expect(Math.max(...degrees([...hosts, ...more]))).toBeLessThanOrEqual(10);
-      for (const host of hosts) expect(host.mesh.status().sparse).toBe(true);
-      for (const host of [...more, ...hosts.slice(0, 3)]) world.kill(host);
-      // Until the records of those that left are collected.
-      world.run(300_000);
-      const rest = hosts.slice(3);
-      expectWhole(rest);
-      expect(new Set(degrees(rest))).toEqual(new Set([7]));
-      for (const host of rest) expect(host.mesh.status().sparse).toBe(false);
-    },
-    patienceMs,
-  );
 });

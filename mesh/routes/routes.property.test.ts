@@ -138,30 +138,10 @@ describe("routes", () => {
       expect(hops.filter((hop) => !before[i]?.includes(hop)).length).toBeLessThanOrEqual(1);
   });
 
-  it("carry a broadcast once over each tree edge, and once to every peer in reach", () => {
-    fc.assert(
-      fc.property(someClaims, fc.nat(peers - 1), (claims, source) => {
-        const graph = graphOf(claims);
-        const reached: number[] = [source];
-        for (const peer of reached)
-          reached.push(
-            ...routesOf(graph, peer)
-              .broadcastHops(keyOf(source))
-              .map((key) => number.get(key) as number),
-          );
-        const inReach = (distancesOf(claims)[source] as number[]).flatMap((far, peer) =>
-          far < Infinity ? [peer] : [],
-        );
-        expect(reached.sort((a, b) => a - b)).toEqual(inReach);
-      }),
-      { numRuns: 200 },
-    );
-  });
-
   it("lead over peers that prefer not to relay only without another path, and still to every peer once", () => {
     const someStubs = fc.uniqueArray(fc.nat(peers - 1));
     fc.assert(
-      fc.property(someLinks, fc.nat(peers - 1), someStubs, (claims, source, stubs) => {
+      fc.property(fc.oneof(someLinks, someClaims), fc.nat(peers - 1), someStubs, (claims, source, stubs) => {
         const graph = graphOf(claims, stubs);
         const parents = new Map([[source, source]]);
         for (const peer of parents.keys())

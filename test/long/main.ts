@@ -8,7 +8,6 @@ import { buildPackage } from "../package/built.ts";
 import { machineFiles } from "../package/machine.ts";
 import { Mesh } from "./mesh.ts";
 import { drawPlan, eventKinds, hostCount, week } from "./plan.ts";
-import { plotOf } from "./plot.ts";
 import { type RunRecord, readRecords } from "./records.ts";
 import { failuresOf, tablesOf } from "./report.ts";
 import { playPlan } from "./run.ts";
@@ -22,9 +21,9 @@ Needs root, Debian and about 2 GB of memory.
 
   --hours N        how long to run; every kind of event happens at least once
   --seed S         the order of events and their hosts (default: from the clock)
-  --out DIR        folder for samples.jsonl, plot.svg and the hosts' logs (default: build/long-run)
+  --out DIR        folder for samples.jsonl and the hosts' logs (default: build/long-run)
   --package FILE   use this Debian package (default: build one from this clone)
-  --report DIR     print the tables and draw the plot again from DIR/samples.jsonl, also during a run
+  --report DIR     print the tables again from DIR/samples.jsonl, also during a run
 
 Examples:
   ./test/long-run --hours 2
@@ -95,9 +94,8 @@ function report(from: string): number {
   const file = join(from, "samples.jsonl");
   if (!existsSync(file)) refuse(`${file} does not exist`);
   const records = readRecords(file);
-  writeFileSync(join(from, "plot.svg"), plotOf(records));
   const failures = failuresOf(records);
-  console.log(`${tablesOf(records)}\n\nPlot: ${join(from, "plot.svg")}`);
+  console.log(tablesOf(records));
   console.log(failures.length === 0 ? "Passed." : failures.map((failure) => `FAILED: ${failure}`).join("\n"));
   return failures.length === 0 ? 0 : 1;
 }

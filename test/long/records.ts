@@ -1,4 +1,4 @@
-/** The file `samples.jsonl` of a long run: one record a line, written as the run goes. Table, verdict and plot come from it alone. */
+/** The file `samples.jsonl` of a long run: one record a line, written as the run goes. Tables and verdict come from it alone. */
 import { readFileSync } from "node:fs";
 import type { EventKind } from "./plan.ts";
 

@@ -2,7 +2,7 @@
 import { eventKinds, steadyPlace } from "./plan.ts";
 import type { Cause, Records, Sample, Usage } from "./records.ts";
 
-export interface Resource {
+interface Resource {
   readonly title: string;
   readonly of: (usage: Usage) => number;
   /** No host may ever use more. */
@@ -11,7 +11,7 @@ export interface Resource {
   readonly rise: number;
 }
 
-export const resources: readonly Resource[] = [
+const resources: readonly Resource[] = [
   { title: "router memory, MB", of: ({ routerKb }) => routerKb / 1_024, limit: 250, rise: 8 },
   { title: "datapath memory, MB", of: ({ datapathKb }) => datapathKb / 1_024, limit: 32, rise: 4 },
   { title: "state on disk, MB", of: ({ stateKb }) => stateKb / 1_024, limit: 16, rise: 0.5 },
@@ -90,6 +90,6 @@ function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 }
 
-export function shown(value: number): string {
+function shown(value: number): string {
   return Number.isNaN(value) ? "-" : value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 2 : 1 });
 }

@@ -21,8 +21,6 @@ const restMs: Millis = 58_000;
 const toldWithinMs: Millis = 500;
 
 export class AddressLedger {
-  /** Answers that gave an address. */
-  given = 0;
   /** More than one holder only after a rule was broken. */
   readonly #holders = new Map<Ipv4, readonly Holder[]>();
   readonly #held = new Map<string, Ipv4>();
@@ -92,7 +90,6 @@ export class AddressLedger {
 
   /** An answer gave `address` to `holder`; gives the rule that this breaks, if any. `chosen`: the caller named it. */
   give(now: Millis, holder: Holder, address: Ipv4, range: Cidr, chosen: boolean): string | undefined {
-    this.given++;
     const name = nameOf(holder);
     // A container may claim an address whose owner the store forgot: the store cannot know that it was another one.
     const isSame = (other: Holder) =>

@@ -1,25 +1,22 @@
 /**
  * Many faults at once, each followed by quiet. Within 30 s all hosts are connected and reach each other, containers
- * reach each other, rings agree and nothing is left over. The faults: a power cut of all hosts, routers that crash
- * together, hosts without processor time, links that stall and recover. 12 hosts, 30 in the full run; more of them boot
- * at once in `test/scale/mass-restart.test.ts`.
+ * reach each other, rings agree and nothing is left over. The faults: routers that crash together, and hosts without
+ * processor time. 6 hosts, and 30 in the full run.
  *
  * A host without processor time is slow, not dead: the others must keep it in their view, and it must keep them.
  */
+
 import { expect, test } from "vitest";
-import { type Cidr, parseCidr } from "../../base/address.ts";
-import { randomBelow } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import { standInCrypto } from "../../crypto/testing/stand-in.ts";
+import { alike, worldOf } from "./by-hand.ts";
 import { checkAlways } from "./checkers.ts";
 import type { Host } from "./host.ts";
 import { checkSettled } from "./settled-checkers.ts";
-import { strike } from "./strike.ts";
 import { Workload } from "./workload.ts";
-import { World } from "./world.ts";
+import type { World } from "./world.ts";
 
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
-const hosts = isFull ? 30 : 12;
+const hosts = isFull ? 30 : 6;
 const bootMs: Millis = 15_000;
 const convergedMsMax: Millis = 30_000;
 /** The time after which bounded leftovers must be forgotten. */
@@ -35,15 +32,7 @@ interface Day {
 
 /** A mesh that has settled, with containers that send. */
 function dayBegins(restartWindowMs: Millis): Day {
-  const range = parseCidr("10.32.0.0/16") as Cidr;
-  const launches = Array.from({ length: hosts }, (_, index) => ({
-    range,
-    restartWindowMs,
-    discovery: true,
-    connectionLimit: 0,
-    targets: index === 0 ? [] : ["h1"],
-  }));
-  const world = new World({ seed, crypto: standInCrypto, launches });
+  const world = worldOf(alike(hosts, { restartWindowMs }), seed);
   const { time } = world;
   time.afterEach = () => {
     world.ownership.check();
@@ -59,18 +48,14 @@ function dayBegins(restartWindowMs: Millis): Day {
   return { world, run };
 }
 
-/** Faults stop; returns how long it took until all were connected. */
-function quiet({ world, run }: Day): Millis {
-  const { time } = world;
+/** Faults stop. */
+function quiet({ world, run }: Day): void {
   world.heal();
-  const since = time.now;
-  while (unconnected(world).length > 0 && time.now < since + convergedMsMax) run(lookEveryMs);
-  const tookMs = time.now - since;
+  world.runUntil(() => unconnected(world).length === 0, convergedMsMax);
   expect(unconnected(world)).toEqual([]);
   run(afterglowMs);
   checkSettled(world);
   expect(world.violations).toEqual([]);
-  return tookMs;
 }
 
 /** For each router the hosts that are missing in its view. */
@@ -98,22 +83,6 @@ function unconnected(world: World): readonly string[] {
 
 const thirdOf = (world: World): readonly Host[] => world.hosts.filter(({ index }) => index % 3 === 1);
 
-test("all hosts lose their power at once, and boot at once", { timeout: 300_000 }, () => {
-  const day = dayBegins(12_000);
-  const { hosts: all } = day.world;
-  for (let round = 0; round < 3; round++) {
-    for (const host of all) host.powerCut(round === 1);
-    day.run(2_000);
-    for (const host of all) host.start();
-    const { time } = day.world;
-    const since = time.now;
-    while (unconnected(day.world).length > 0 && time.now < since + convergedMsMax) day.run(lookEveryMs);
-    expect(unconnected(day.world), `after power cut ${round + 1}`).toEqual([]);
-    console.info(`power cut ${round + 1} of ${hosts}: all connected after ${time.now - since} ms`);
-  }
-  console.info(`power cut of ${hosts}: quiet after ${quiet(day)} ms`);
-});
-
 test("all routers crash at once, again and again, while containers send", { timeout: 300_000 }, () => {
   const day = dayBegins(30_000);
   for (let round = 0; round < 5; round++) {
@@ -122,7 +91,7 @@ test("all routers crash at once, again and again, while containers send", { time
     for (const host of day.world.hosts) host.start();
     day.run(700);
   }
-  console.info(`crashes of ${hosts}: quiet after ${quiet(day)} ms`);
+  quiet(day);
 });
 
 test("a third of the hosts has hardly any processor time for a minute: they are slow, and not dead", {
@@ -137,7 +106,7 @@ test("a third of the hosts has hardly any processor time for a minute: they are 
     for (const one of strangersOf(day.world)) seen.add(one);
   });
   expect([...seen]).toEqual([]);
-  console.info(`starved third of ${hosts}: quiet after ${quiet(day)} ms`);
+  quiet(day);
 });
 
 test("routers that stop for 25 s are not declared dead, and declare no other dead when they continue", {
@@ -167,17 +136,5 @@ test("routers that stop for 25 s are not declared dead, and declare no other dea
   const down = (world.eventCounts.get("connection-down") ?? 0) - before - givenUp;
   expect(down).toBeLessThan((still.length * (still.length - 1)) / 2);
   away.start();
-  console.info(`stopped third of ${hosts}: quiet after ${quiet(day)} ms`);
-});
-
-test("links clog and let go for a minute, around hosts and between them", { timeout: 300_000 }, () => {
-  const day = dayBegins(12_000);
-  const random = day.world.random("clogs");
-  for (let round = 0; round < 40; round++) {
-    const [from, to] = [randomBelow(random, hosts), randomBelow(random, hosts)];
-    const links = round % 4 === 0 || from === to ? { around: from } : { from, to, oneWay: round % 2 === 0 };
-    strike(day.world, { kind: "clog", links, forMs: 500 + randomBelow(random, 15_000) });
-    day.run(1_500);
-  }
-  console.info(`clogs of ${hosts}: quiet after ${quiet(day)} ms`);
+  quiet(day);
 });

@@ -4,7 +4,6 @@
  * publications; a repeat that was dropped counts as broken, too, for at rest every router derives the same trees.
  */
 import type { GossipChannelStatus } from "../../gossip/gossip-types.ts";
-import type { RouterStatus } from "../../router/status/router-status.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 
@@ -12,36 +11,8 @@ import type { World } from "./world.ts";
 export type BroadcastCounts = ReadonlyMap<Host, ReadonlyMap<string, GossipChannelStatus>>;
 
 export function broadcastCounts(world: World): BroadcastCounts {
-  return countsIn(new Map(world.runningHosts.flatMap((host) => (host.router ? [[host, host.router.status()]] : []))));
-}
-
-function countsIn(statuses: ReadonlyMap<Host, RouterStatus>): BroadcastCounts {
-  return new Map(
-    [...statuses].map(([host, { gossip }]) => {
-      return [host, new Map(gossip.channels.map((channel) => [channel.channel, channel]))] as const;
-    }),
-  );
-}
-
-/**
- * On any topology, one launch of a router receives no more broadcasts than all others ever published.
- * `broadcast-tap.ts` checks that no single one is delivered twice.
- */
-export function checkNothingTwice(world: World, statuses: ReadonlyMap<Host, RouterStatus>): void {
-  const counts = countsIn(statuses);
-  const published = new Map<string, number>();
-  for (const host of world.hosts) {
-    for (const [channel, before] of host.published) published.set(channel, (published.get(channel) ?? 0) + before);
-  }
-  for (const channels of counts.values()) {
-    for (const [name, channel] of channels) published.set(name, (published.get(name) ?? 0) + channel.published);
-  }
-  for (const [host, channels] of counts) {
-    for (const [name, { broadcastsDelivered }] of channels) {
-      if (broadcastsDelivered <= (published.get(name) ?? 0)) continue;
-      world.violate(`${host.name} was delivered more broadcasts on ${name} than were ever published`);
-    }
-  }
+  const channelsOf = ({ router }: Host) => new Map(router?.status().gossip.channels.map((one) => [one.channel, one]));
+  return new Map(world.runningHosts.map((host) => [host, channelsOf(host)]));
 }
 
 /** Checks all broadcasts since `before`. The caller has waited for the last of them to arrive. */

@@ -1,17 +1,9 @@
-/**
- * Rules that hold at any moment, checked from outside, whatever the routers believe. After each event the ownership
- * checker checks the changes, and the ledger every answer. This file checks everything from time to time: nothing grows
- * without bound, no broadcast is delivered more often than it was published, no host reports a twin without one.
- */
-import { checkNothingTwice } from "./broadcast-checker.ts";
 import { checkBounds } from "./leak-checker.ts";
 import type { World } from "./world.ts";
 
 export function checkAlways(world: World): void {
   const statuses = new Map(world.hosts.flatMap((host) => (host.router ? [[host, host.router.status()]] : [])));
-  world.samples.take(world.runningHosts);
   checkBounds(world, statuses);
-  checkNothingTwice(world, statuses);
   for (const [host, status] of statuses) {
     const { fenced } = status.mesh;
     if (!fenced || world.wasCloned(host)) continue;

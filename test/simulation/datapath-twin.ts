@@ -21,7 +21,6 @@ import { processProtocol } from "../../datapath/process-messages.ts";
 import { nothingElse } from "../../datapath/testing/toy-process.ts";
 import { datagramCopies } from "./link.ts";
 import { addressOf, type Network, routerPort } from "./network.ts";
-import { usersIn } from "./ownership-table.ts";
 
 const tickMs: Millis = 1000;
 /** Heartbeats in one tick; a path lives as long as one of them is answered in time. */
@@ -178,7 +177,9 @@ export class DatapathTwin {
 
   /** The keys of the hosts from which it accepts frames with this source, and to which it sends frames for it. */
   usersOf(address: number): readonly string[] {
-    return usersIn(this.#ownership, address);
+    const table = this.#ownership;
+    const block = table?.blocks.find(([first = 0, last = 0]) => first <= address && address <= last);
+    return block?.slice(2).flatMap((index) => table?.hosts[index] ?? []) ?? [];
   }
 
   /** Sends a frame to the peer with this short id along the tables' hops. Returns whether it arrives now. */

@@ -1,36 +1,31 @@
 /** Two separated admins take the addresses of one removed host and assign them. Afterwards the status names each duplicate. */
+
 import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { RouterRequest } from "../../router/core-types.ts";
 import { duplicateWarnings } from "../../router/status/duplicate-warnings.ts";
 import { labelsIn } from "../../router/status/status-view.ts";
+import { alike, runningFor } from "./by-hand.ts";
 import type { Host } from "./host.ts";
-import { World } from "./world.ts";
 
-const range = parseCidr("10.32.0.0/16") as Cidr;
 const ownerOf = (container: string) => ({ container, interface: "eth0" });
 
 /** h1 and h2 are admins. h4 and h5 each own a subnet, and have a container there. */
 function meshOf() {
-  const launch = { range, restartWindowMs: 6_000, discovery: true, connectionLimit: 0, targets: [] };
-  const world = new World({ seed: 1, crypto: standInCrypto, launches: Array.from({ length: 5 }, () => launch) });
-  const run = (forMs: number) => world.time.runUntil(world.time.now + forMs);
+  const world = runningFor(5_000, alike(5));
   const ask = (host: Host, request: RouterRequest) => {
     const replies: unknown[] = [];
     host.request(request, (reply) => replies.push(reply));
-    run(4_000);
+    world.run(4_000);
     expect(replies).toMatchObject([{ ok: true }]);
   };
   const attach = (host: Host, container: string, subnet: string) =>
     ask(host, { kind: "allocate", owner: ownerOf(container), subnet: parseCidr(subnet) });
   const hosts = world.hosts as readonly [Host, Host, Host, Host, Host];
-  for (const host of hosts) world.launch(host);
-  run(5_000);
   world.operator.start({ kind: "recover", host: 1, dismisses: false });
   attach(hosts[3], "old", "10.32.4.0/24");
   attach(hosts[4], "old", "10.32.5.0/24");
-  return { world, run, ask, attach, hosts };
+  return { world, ask, attach, hosts };
 }
 
 function warningsOn({ router }: Host): readonly string[] {
@@ -42,7 +37,7 @@ function warningsOn({ router }: Host): readonly string[] {
 it.each([false, true])(
   "all hosts name each duplicate until it is gone; h1 removed another host first: %s",
   (isAhead) => {
-    const { world, run, ask, attach, hosts } = meshOf();
+    const { world, ask, attach, hosts } = meshOf();
     const [h1, h2, h3, h4, h5] = hosts;
     for (const other of [0, 2, 3, 4]) {
       world.cut(1, other);
@@ -55,13 +50,13 @@ it.each([false, true])(
     };
     if (isAhead) remove(h1, h5);
     for (const admin of [h1, h2]) remove(admin, h4);
-    run(70_000);
+    world.run(70_000);
     for (const admin of [h1, h2]) for (const container of ["a", "b"]) attach(admin, container, "10.32.4.128/25");
     attach(h2, "only-here", "10.32.4.128/25");
     expect([h1, h2, h3].flatMap(warningsOn)).toEqual([]);
 
     world.heal();
-    run(60_000);
+    world.run(60_000);
     const about = (address: string) => expect.stringContaining(`on h1 and h2 have the same address ${address}. Run`);
     for (const host of [h1, h2, h3]) expect(warningsOn(host)).toEqual([about("10.32.4.129"), about("10.32.4.130")]);
 
@@ -77,11 +72,11 @@ it.each([false, true])(
 );
 
 it("the last record of a removed host makes no duplicate of an address that is assigned again", () => {
-  const { run, ask, hosts } = meshOf();
+  const { world, ask, hosts } = meshOf();
   const [h1, , h3, h4] = hosts;
   const [address] = h4.ipam!.allocations.flatMap(({ addresses }) => addresses) as [Cidr];
   ask(h1, { kind: "eject", peer: h4.identity.key, name: h4.name, releaseSeconds: 0 });
-  run(5_000);
+  world.run(5_000);
   ask(h1, { kind: "claim", owner: ownerOf("new"), address });
   expect(h3.ipam!.usedAddresses().filter((used) => used === address.address)).toHaveLength(2);
   expect(warningsOn(h3)).toEqual([]);

@@ -13,9 +13,7 @@ import type { Millis } from "../../base/time.ts";
 export class Disk implements DurableState {
   #synced = new Map<string, Uint8Array>();
   #pending: (readonly DurableWrite[])[] = [];
-  /** Batches that a crash took. */
-  lostBatches = 0;
-  /** Maps a write to the object that is stored, so that thousands of disks can share one copy. */
+  /** Sees each write that becomes durable, and returns it. */
   keep: (write: DurableWrite) => DurableWrite = (write) => write;
 
   get(key: string): Uint8Array | undefined {
@@ -40,7 +38,6 @@ export class Disk implements DurableState {
   crash(random: Random | undefined): void {
     const surviving = random ? randomBelow(random, this.#pending.length + 1) : 0;
     for (const batch of this.#pending.slice(0, surviving)) this.#apply(batch);
-    this.lostBatches += this.#pending.length - surviving;
     this.#pending = [];
   }
 

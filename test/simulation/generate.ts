@@ -7,7 +7,6 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import { type Random, randomBelow, randomFraction, seededRandom, shuffled } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import { pairsOfKinds } from "./coverage.ts";
 import { between, chance, pick } from "./draw.ts";
 import { drawFault } from "./draw-fault.ts";
 import { withMembers } from "./draw-members.ts";
@@ -47,6 +46,9 @@ const sizes: readonly (readonly [share: number, from: number, to: number])[] = [
   [3, 15, 26],
   [1, 27, hostsMax],
 ];
+
+/** Every two different kinds, once. */
+const pairsOfKinds = faultKinds.flatMap((kind, at) => faultKinds.slice(at + 1).map((other) => [kind, other] as const));
 
 export interface Wished {
   readonly hosts?: number | undefined;

@@ -1,13 +1,14 @@
 /** A simulated host's launch options, and its interface to the world. */
+
 import type { Cidr, Ipv4 } from "../../base/address.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
-import type { createRouterCore, RouterCore } from "../../router/core.ts";
+import type { RouterCore } from "../../router/core.ts";
 import type { RouterOptions, RouterOutput } from "../../router/core-types.ts";
+import type { DatapathTwin } from "./datapath-twin.ts";
 import type { NatKind } from "./nat.ts";
 import type { Network } from "./network.ts";
 import type { Trace } from "./trace.ts";
@@ -27,18 +28,6 @@ export interface LaunchOptions {
   readonly spare?: true;
 }
 
-/** The interface of a model of the datapath process. */
-export interface DatapathProcess {
-  readonly running: boolean;
-  /** Its host is suspended. */
-  asleep: boolean;
-  start(): void;
-  stop(): void;
-  /** A router connects to the process's socket, or is gone. */
-  attach(router: ((message: FromProcess) => void) | undefined): void;
-  take(message: ToProcess): void;
-}
-
 /** The part of a host above the router's core: its features (`features/site.ts`). */
 export interface HostObserver {
   /** Before the core reads the disk. */
@@ -48,14 +37,13 @@ export interface HostObserver {
   ended(hasPower: boolean): void;
 }
 
-export interface HostDeps<Process extends DatapathProcess> {
+export interface HostDeps {
   readonly time: EventQueue;
   readonly network: Network;
-  readonly twin: Process;
+  readonly twin: DatapathTwin;
   readonly crypto: Crypto;
   readonly random: Random;
   readonly trace: Trace;
-  readonly createRouter: typeof createRouterCore;
   onEvent(event: EventOutput): void;
   /** The addresses of its containers. */
   holdings(): readonly (readonly [Ipv4, { readonly container: string }])[];

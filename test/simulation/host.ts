@@ -10,13 +10,14 @@ import { type Identity, identityOf } from "../../crypto/identity.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { IpamReply, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
-import type { RouterCore } from "../../router/core.ts";
+import { createRouterCore, type RouterCore } from "../../router/core.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "../../router/core-types.ts";
+import { isWithinNetworks, validateValue } from "../../router/shared-values.ts";
 import { Alarm } from "./alarm.ts";
 import { HostClock } from "./clock.ts";
 import type { DatapathTwin } from "./datapath-twin.ts";
 import { Disk, OutputGate } from "./durable.ts";
-import type { DatapathProcess, HostDeps, HostObserver, LaunchOptions } from "./host-deps.ts";
+import type { HostDeps, HostObserver, LaunchOptions } from "./host-deps.ts";
 import { membershipOptions, suitesOf, tellTimeEveryMs, unixStartMs } from "./host-options.ts";
 import { touchesMembers, touchesSpace } from "./host-outputs.ts";
 import { Inlet } from "./inlet.ts";
@@ -32,7 +33,7 @@ const requestTimeoutMs: Millis = 60_000;
 /** The same for claims of addresses found on containers (features/containers/adoption.ts). */
 const claimTimeoutMs: Millis = 3_600_000;
 
-export class Host<Process extends DatapathProcess = DatapathTwin> {
+export class Host {
   router: RouterCore | undefined;
   observer: HostObserver | undefined;
   launch: LaunchOptions;
@@ -52,8 +53,8 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   readonly index: number;
   readonly name: string;
   readonly disk = new Disk();
-  readonly twin: Process;
-  readonly #deps: HostDeps<Process>;
+  readonly twin: DatapathTwin;
+  readonly #deps: HostDeps;
   readonly #answers = new Map<number, Answer>();
   readonly #clock: HostClock;
   readonly #alarm: Alarm;
@@ -68,10 +69,8 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   waitingMost = 0;
   /** Event lines of all its lives. */
   events = 0;
-  /** Broadcasts that its earlier lives published, by channel. */
-  readonly published = new Map<string, number>();
 
-  constructor(index: number, deps: HostDeps<Process>, launch: LaunchOptions) {
+  constructor(index: number, deps: HostDeps, launch: LaunchOptions) {
     this.index = index;
     this.name = `h${index + 1}`;
     this.#deps = deps;
@@ -125,8 +124,8 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     const { launch, disk } = this;
     assert(launch.membership, "a host founds a mesh or joins one");
     this.observer?.launching();
-    const router = this.#deps.createRouter(
-      { crypto, random: seededRandom(random.uint32()), durable: disk },
+    const router = createRouterCore(
+      { crypto, random: seededRandom(random.uint32()), durable: disk, validateValue, isWithinNetworks },
       {
         ...launch,
         ...membershipOptions(launch.membership, disk, unixStartMs + time.now),
@@ -274,11 +273,6 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.#inlet.take(work);
   }
 
-  /** A user opens the map of the mesh. */
-  look(): void {
-    this.#inlet.take({ kind: "look" });
-  }
-
   feed(input: RouterInput): void {
     this.#inlet.take(input);
   }
@@ -302,9 +296,6 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.resume();
     this.#inlet.slow(0);
     if (this.router) {
-      for (const { channel, published } of this.router.status().gossip.channels) {
-        this.published.set(channel, (this.published.get(channel) ?? 0) + published);
-      }
       this.router = undefined;
       this.#members = undefined;
       this.#alarm.drop();

@@ -1,23 +1,19 @@
-/**
- * A thread that runs seeds as `seed-worker.ts` does, with one line of the product changed while its file is loaded. The
- * change is visible only in this thread. A file that does not have the line exactly once is an error.
- */
+/** A thread that plays a mutant's story, with its line changed while the file is loaded. Posts the violations. */
 import { registerHooks } from "node:module";
-import path from "node:path";
-import { fileURLToPath } from "node:url";
-import { workerData } from "node:worker_threads";
+import { parentPort, workerData } from "node:worker_threads";
 import { type Mutant, mutated } from "./mutants.ts";
 
 const mutant = workerData as Mutant;
-const file = path.resolve(import.meta.dirname, "../..", mutant.file);
+const file = new URL(`../../${mutant.file}`, import.meta.url).href;
 
 registerHooks({
   load(url, context, nextLoad) {
     const loaded = nextLoad(url, context);
-    if (!url.startsWith("file:") || fileURLToPath(url) !== file) return loaded;
-    const text = new TextDecoder().decode(loaded.source as Uint8Array);
-    return { ...loaded, source: mutated(mutant, text) };
+    if (url !== file) return loaded;
+    return { ...loaded, source: mutated(mutant, new TextDecoder().decode(loaded.source as Uint8Array)) };
   },
 });
 
-await import("./seed-worker.ts");
+const { played } = await import("./by-hand.ts");
+const { stories } = await import("./stories.ts");
+parentPort?.postMessage((await played(stories[mutant.story])).violations);

@@ -1,58 +1,22 @@
-/**
- * Tests the simulator: each mutant of the product breaks a rule within 200 seeds. The lines that mutants change are
- * looked up each time; the seeds are played in `--full`.
- */
+/** The product passes each story. In `--full`, each mutant of it must fail one, which shows that the rules can fail. */
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { availableParallelism } from "node:os";
-import path from "node:path";
-import { describe, expect, it } from "vitest";
-import { type Mutant, mutants, mutated } from "./mutants.ts";
-import type { SeedJob, SeedReport } from "./seed-worker.ts";
-import { playSeeds } from "./seeds.ts";
+import { Worker } from "node:worker_threads";
+import { expect, test } from "vitest";
+import { played } from "./by-hand.ts";
+import { mutants, mutated } from "./mutants.ts";
+import { stories } from "./stories.ts";
 
-const full = process.env["WEAVE_TEST_FULL"] !== undefined;
-const seedsMax = 200;
+test.each(Object.entries(stories))("the mesh keeps every rule through %s", async (_, story) => {
+  expect((await played(story)).violations).toEqual([]);
+});
 
-/** The mutant's seed first, then all; none is begun after one was found. */
-async function firstFailure(mutant: Mutant): Promise<SeedReport | undefined> {
-  const failed: SeedReport[] = [];
-  const play = (seeds: Iterable<number>) => {
-    const jobs = function* () {
-      for (const seed of seeds) if (failed.length === 0) yield jobOf(mutant, seed);
-    };
-    const take = (report: SeedReport) => void (report.violations.length > 0 && failed.push(report));
-    return playSeeds(jobs(), availableParallelism(), take, mutant);
-  };
-  await play([mutant.seed]);
-  await play(Array.from({ length: seedsMax }, (_, index) => index + 1));
-  return failed[0];
-}
+test("each mutant has its line in the product", () => {
+  for (const mutant of mutants) mutated(mutant, readFileSync(new URL(`../../${mutant.file}`, import.meta.url), "utf8"));
+});
 
-function jobOf({ connectionLimit, hosts = 4, faults, features, nats }: Mutant, seed: number): SeedJob {
-  return {
-    seed,
-    hosts,
-    connectionLimit,
-    faults,
-    features: features ?? false,
-    nats: nats ?? false,
-    crypto: "stand-in",
-  };
-}
-
-describe("a mutant", () => {
-  it.each(mutants)("has its line in the product: $name", (mutant) => {
-    const text = readFileSync(path.resolve(import.meta.dirname, "../..", mutant.file), "utf8");
-    expect(mutated(mutant, text)).not.toBe(text);
-  });
-
-  it.runIf(full).each(mutants)(`is caught within ${seedsMax} seeds: $name`, { timeout: 600_000 }, async (mutant) => {
-    const found = await firstFailure(mutant);
-    console.log(`${mutant.name}: seed ${found?.seed}: ${found?.violations[0]}`);
-    expect(found?.violations).not.toBeUndefined();
-    // The same seed passes without the mutant.
-    const reports: SeedReport[] = [];
-    await playSeeds([jobOf(mutant, found?.seed ?? 0)], 1, (report) => reports.push(report));
-    expect(reports.flatMap(({ violations }) => violations)).toEqual([]);
-  });
+test.runIf(process.env["WEAVE_TEST_FULL"] === "1").each(mutants)("a rule notices that $name", async (mutant) => {
+  const worker = new Worker(new URL("mutant-worker.ts", import.meta.url), { workerData: mutant });
+  const [violations] = (await once(worker, "message")) as [string[]];
+  expect(violations.join("\n")).toContain(mutant.violation);
 });

@@ -27,8 +27,6 @@ interface OwnershipDeps {
 const nothing: Owned = { mesh: undefined, ranges: [], assigns: false };
 
 export class OwnershipChecker {
-  /** How often one host's ranges were compared with all others. */
-  looks = 0;
   readonly #deps: OwnershipDeps;
   readonly #owned = new Map<Host, Owned>();
   readonly #changed = new Set<Host>();
@@ -72,7 +70,6 @@ export class OwnershipChecker {
   #compare(host: Host): void {
     const own = this.#owned.get(host) ?? nothing;
     if (own.mesh === undefined) return;
-    this.looks++;
     for (const [other, theirs] of this.#owned) {
       if (other === host || theirs.mesh === undefined) continue;
       const pair = `${host.name} and ${other.name}`;

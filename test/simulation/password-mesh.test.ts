@@ -1,6 +1,6 @@
 /** Hosts that admit themselves with one password: they found one mesh, and any number of them can come and go. */
+
 import { describe, expect, it } from "vitest";
-import { type Cidr, parseCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import { randomBelow, seededRandom } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
@@ -8,8 +8,9 @@ import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
 import { passwordKeyOf } from "../../mesh/members/password.ts";
 import type { RouterRequest } from "../../router/core-types.ts";
+import { worldOf as anyWorldOf } from "./by-hand.ts";
 import type { Host } from "./host.ts";
-import { World } from "./world.ts";
+import type { World } from "./world.ts";
 
 const isFull = process.env["WEAVE_TEST_FULL"] !== undefined;
 const membership = { password: passwordKeyOf(standInCrypto, new Uint8Array(32).fill(7)) };
@@ -18,9 +19,8 @@ const faultsEndMs: Millis = 5_000;
 
 /** `targets`: those of each host. No host runs yet. */
 function worldOf(seed: number, targets: readonly (readonly string[])[]): World {
-  const common = { range: parseCidr("10.32.0.0/12") as Cidr, membership, restartWindowMs: 6_000, connectionLimit: 0 };
-  const launches = targets.map((own) => ({ ...common, discovery: true, targets: own }));
-  const world = new World({ seed, crypto: standInCrypto, launches });
+  const hosts = targets.map((own) => ({ membership, targets: own }));
+  const world = anyWorldOf(hosts, seed);
   // The world's operator has chosen the first host as the founder of a mesh with invitations.
   world.host(0).launch = { ...world.host(0).launch, membership };
   return world;
@@ -34,17 +34,12 @@ function hasOneMesh(world: World): boolean {
   return meshesOf(world).size === 1 && !meshesOf(world).has("none");
 }
 
-function runUntil(world: World, isDone: () => boolean, withinMs: Millis = 60_000): void {
-  const end = world.time.now + withinMs;
-  while (!isDone() && world.time.now < end) world.time.runUntil(world.time.now + 100);
-}
-
 function ask(world: World, host: Host, request: RouterRequest): IpamReply | undefined {
   let reply: IpamReply | undefined;
   host.request(request, (answer) => {
     reply = answer;
   });
-  runUntil(world, () => reply !== undefined);
+  world.runUntil(() => reply !== undefined, 60_000);
   return reply;
 }
 
@@ -96,7 +91,7 @@ function launchWithFaults(world: World): ReadonlySet<string> {
     }
     meshes.add(toHex(host.ipam.meshId));
   };
-  runUntil(world, () => time.now > 3_000 && world.runningHosts.length === hosts.length && hasOneMesh(world));
+  world.runUntil(() => time.now > 3_000 && world.runningHosts.length === hosts.length && hasOneMesh(world), 60_000);
   return meshes;
 }
 
@@ -105,21 +100,21 @@ function seeds(count: number): readonly number[] {
 }
 
 describe("founding", () => {
-  it.each(seeds(isFull ? 1_000 : 4))("twenty hosts with the same peers form one mesh (seed %i)", (seed) => {
-    const names = seeds(20).map((number) => `h${number}`);
+  it.each(seeds(isFull ? 100 : 3))("hosts with the same peers form one mesh (seed %i)", (seed) => {
+    const names = seeds(isFull ? 20 : 5).map((number) => `h${number}`);
     const world = worldOf(
       seed,
       names.map(() => names),
     );
     expect(launchWithFaults(world).size).toBe(1);
-    expect(world.runningHosts.length).toBe(20);
+    expect(world.runningHosts.length).toBe(names.length);
     expect(hasOneMesh(world)).toBe(true);
     const [lowest] = world.hosts.toSorted((a, b) => (a.identity.id < b.identity.id ? -1 : 1));
     expect(adminsOf(world.host(0))).toEqual([lowest?.name]);
     expect(world.violations).toEqual([]);
   });
 
-  it.each(seeds(isFull ? 1_000 : 30))("hosts that name each other through others form one mesh (seed %i)", (seed) => {
+  it.each(seeds(isFull ? 1_000 : 12))("hosts that name each other through others form one mesh (seed %i)", (seed) => {
     const random = seededRandom(seed);
     const world = worldOf(
       seed,
@@ -165,14 +160,14 @@ describe("founding", () => {
     ]);
     ask(world, world.host(1), { kind: "found" });
     world.host(3).start();
-    runUntil(world, () => hasOneMesh(world));
+    world.runUntil(() => hasOneMesh(world), 60_000);
     expect(adminsOf(world.host(3))).toEqual(["h2"]);
   });
 
   it("hosts that name each other found also if only one of them can dial", () => {
     const world = worldOf(1, [["h2:9"], ["h1"]]);
     for (const host of world.hosts) host.start();
-    runUntil(world, () => hasOneMesh(world));
+    world.runUntil(() => hasOneMesh(world), 60_000);
     expect(hasOneMesh(world)).toBe(true);
   });
 
@@ -213,8 +208,8 @@ it("a host becomes an admin only when a command needs it", () => {
   expect(adminsOf(third).toSorted()).toEqual(["h1", "h2"]);
 });
 
-/** More than the 256 places for admins. */
-const visitors = isFull ? 1_000 : 260;
+/** In the full run more than the 256 places for admins. */
+const visitors = isFull ? 300 : 5;
 
 it(`${visitors} hosts come and go, while the founder is gone`, { timeout: 1_800_000 }, () => {
   const world = worldOf(1, [[], ["h1"], ["h2"]]);

@@ -1,35 +1,12 @@
-/** Short scenarios for faults that random seeds once found. A seed would go stale with each change of the product. */
+/** Short scenarios for faults that random seeds once found, or seldom draw. A seed would go stale with each change of the product. */
 import { expect, it } from "vitest";
-import { type Cidr, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/testing/stand-in.ts";
+import { alike, attaches, played, range, runningFor, scenarioOf, tinyRange } from "./by-hand.ts";
 import { portNames } from "./features/machine.ts";
 import type { Host } from "./host.ts";
-import type { LaunchOptions } from "./host-deps.ts";
 import { shownOn } from "./operator.ts";
-import { inOwnTask } from "./promises.ts";
-import { type Outcome, play, type Step } from "./scenario.ts";
-import { World } from "./world.ts";
+import type { Outcome, Step } from "./scenario.ts";
 
-interface Mesh {
-  /** For each host, its differences from a public host that dials h1. */
-  readonly hosts: readonly Partial<LaunchOptions>[];
-  readonly features?: boolean;
-  readonly healAt: number;
-}
-
-const range = parseCidr("10.32.0.0/16") as Cidr;
-
-function launchesOf(hosts: Mesh["hosts"]): readonly LaunchOptions[] {
-  const usual = { range, restartWindowMs: 6_000, discovery: true, connectionLimit: 0 };
-  return hosts.map((host, index) => ({ ...usual, targets: index === 0 ? [] : ["h1"], ...host }));
-}
-
-function outcomeOf({ hosts, features = false, healAt }: Mesh, steps: readonly Step[]): Promise<Outcome> {
-  const launches = launchesOf(hosts);
-  const start = launches.flatMap(({ spare }, launch): Step[] => (spare ? [] : [{ at: 100 * launch, launch }]));
-  const scenario = { seed: 1, launches, features, steps: [...start, ...steps], healAt, settledAt: healAt + 30_000 };
-  return inOwnTask(() => play(scenario, { crypto: standInCrypto }));
-}
+const outcomeOf = (...described: Parameters<typeof scenarioOf>) => played(scenarioOf(...described));
 
 it("a restored host uses the LAN settings that the mesh returns to it", async () => {
   const outcome = await outcomeOf({ hosts: [{}, {}], features: true, healAt: 12_000 }, [
@@ -66,15 +43,12 @@ it("a connection is shown that a dial to an ejected host made to its successor",
 });
 
 it("a value that a restored host shares is not displaced by one that it forgot", () => {
-  const world = new World({ seed: 1, crypto: standInCrypto, launches: launchesOf([{}, {}]) });
+  const world = runningFor(5_000, alike(2));
   const [admin, other] = world.hosts as readonly [Host, Host];
-  const run = (forMs: number) => world.time.runUntil(world.time.now + forMs);
   const share = (value: number) => {
     admin.request({ kind: "share", name: "common/0", value: Uint8Array.of(value) }, () => undefined);
-    run(1_000);
+    world.run(1_000);
   };
-  for (const host of world.hosts) world.launch(host);
-  run(5_000);
   const backup = admin.disk.copy();
   for (const value of [1, 2]) share(value);
   for (const host of world.hosts) host.kill();
@@ -82,7 +56,7 @@ it("a value that a restored host shares is not displaced by one that it forgot",
   admin.start();
   share(3);
   other.start();
-  run(20_000);
+  world.run(20_000);
   for (const { router } of world.hosts) expect(router?.values.get("common/0")).toEqual(Uint8Array.of(3));
 });
 
@@ -118,26 +92,100 @@ it("a mesh that has lost every copy of its ring can found another", async () => 
 });
 
 it("an admin without a ring does not found another while a member is away, and does not wait for a lost admin", () => {
-  const world = new World({ seed: 1, crypto: standInCrypto, launches: launchesOf([{}, {}, {}]) });
+  const world = runningFor(8_000, alike(3));
   const [founder, heir, member] = world.hosts as readonly [Host, Host, Host];
-  const run = (forMs: number) => world.time.runUntil(world.time.now + forMs);
   const foundOn = (host: Host) => {
     host.request({ kind: "found" }, () => undefined);
-    run(1_000);
+    world.run(1_000);
     return host.ipam?.range !== undefined;
   };
-  for (const host of world.hosts) world.launch(host);
-  run(8_000);
   world.operator.start({ kind: "recover", host: heir.index, dismisses: false });
-  run(2_000);
+  world.run(2_000);
   for (const host of world.hosts) host.kill();
   heir.disk.restore(new Map([...heir.disk.copy()].filter(([key]) => !key.startsWith("ipam/"))));
   heir.start();
-  run(1_000);
+  world.run(1_000);
   expect(heir.router?.status().founding).toMatchObject({ isLost: true, missing: [member.name] });
   expect(foundOn(heir)).toBe(false);
   heir.request({ kind: "eject", peer: member.identity.key, name: member.name, releaseSeconds: 0 }, () => undefined);
-  run(1_000);
+  world.run(1_000);
   expect(shownOn(heir, founder.identity.key)?.state).toBe("admin");
   expect(foundOn(heir)).toBe(true);
+});
+
+/** Two hosts with 15 usable addresses each, of which h2 uses one, and a spare machine. */
+function inTinyRange(steps: readonly Step[]): Promise<Outcome> {
+  const host = { range: tinyRange, restartWindowMs: 3_000, targets: ["h1", "h2"] };
+  const hosts = [host, host, { ...host, spare: true } as const];
+  return outcomeOf({ hosts, healAt: 30_000 }, [...attaches(1_000, 1, 1), ...steps]);
+}
+
+// h1 receives the same with and without the clone, and must assign addresses without it. So no protocol can do better.
+it("a host that is cloned while it checks its store owns what the clone gave away, until it is connected again", async () => {
+  const outcome = await inTinyRange([
+    { at: 5_000, fault: { kind: "partition", groups: [[0], [1, 2]], forMs: 20_000 } },
+    { at: 5_000, fault: { kind: "kill", host: 0, forMs: 1_000 } },
+    { at: 7_000, fault: { kind: "clone", host: 0, onto: 2, forMs: 7_000 } },
+    ...attaches(12_000, 1, 16),
+  ]);
+  expect(outcome).toMatchObject({ violations: [], answered: 17 });
+  expect(outcome.eventsByName).toMatchObject({ "space-donated": 2, "store-unconfirmed": 1, "own-space-lost": 1 });
+});
+
+it("a host that is restored while it checks its store lets its own addresses rest, and no others", async () => {
+  const restored: readonly Step[] = [
+    { at: 5_000, fault: { kind: "snapshot", host: 0, containers: "gone", afterMs: 3_000, forMs: 1_000 } },
+    ...attaches(6_000, 0, 1),
+    { at: 7_000, fault: { kind: "kill", host: 0, forMs: 999 } },
+  ];
+  expect(await inTinyRange([...restored, ...attaches(20_000, 0, 2)])).toMatchObject({ violations: [], refused: 0 });
+  expect(await inTinyRange([...restored, ...attaches(20_000, 0, 15)])).toMatchObject({ violations: [], refused: 1 });
+});
+
+it("a restored host gives no address again while the host that has it is out of reach", async () => {
+  const outcome = await outcomeOf({ hosts: alike(3), healAt: 36_000 }, [
+    ...attaches(1_000, 0, 1),
+    { at: 3_000, fault: { kind: "snapshot", host: 0, containers: "found", afterMs: 4_000, forMs: 500 } },
+    ...attaches(4_000, 1, 1),
+    { at: 6_000, fault: { kind: "partition", groups: [[1], [0, 2]], forMs: 30_000 } },
+    { at: 9_000, launch: 2 },
+    ...attaches(25_000, 2, 1),
+  ]);
+  expect(outcome).toMatchObject({ violations: [], answered: 3 });
+  expect(Object.keys(outcome.excused)).toEqual(["restore: two owners"]);
+});
+
+/** Five hosts, each with a container. All rules apply, without an excuse. */
+async function ofFiveHosts(steps: readonly Step[]): Promise<Outcome> {
+  const containers = [0, 1, 2, 3, 4].flatMap((host) => attaches(5_000, host, 1));
+  const outcome = await outcomeOf({ hosts: alike(5), healAt: 60_000 }, [...containers, ...steps]);
+  expect([outcome.violations, outcome.excused]).toEqual([[], {}]);
+  return outcome;
+}
+
+it("a host that was ejected while it was down gives no address to a container that asks at its launch", async () => {
+  const outcome = await ofFiveHosts([
+    { at: 9_000, fault: { kind: "partition", groups: [[0, 1, 2, 3], [4]], forMs: 2_000 } },
+    { at: 9_999, work: { kind: "eject", host: 4, releaseSeconds: 86_400 } },
+    { at: 10_000, fault: { kind: "kill", host: 4, forMs: 10_000 } },
+    { at: 20_001, work: { kind: "attach", host: 4, container: "c1" } },
+  ]);
+  expect(outcome).toMatchObject({ answered: 5, refused: 1 });
+});
+
+it("the addresses of three lost hosts return to the two that are left", async () => {
+  const steps = [2, 3, 4].flatMap((host): Step[] => [
+    { at: 10_000, fault: { kind: "kill", host, forMs: 50_000 } },
+    { at: 9_999, work: { kind: "eject", host, releaseSeconds: 0 } },
+  ]);
+  expect((await ofFiveHosts(steps)).eventsByName["space-taken-over"]).toBe(3);
+});
+
+it("only one of two separated admins takes the addresses of an ejected host", async () => {
+  const outcome = await ofFiveHosts([
+    { at: 8_000, work: { kind: "recover", host: 1, dismisses: false } },
+    { at: 10_000, work: { kind: "eject", host: 4, releaseSeconds: 35 } },
+    { at: 12_000, fault: { kind: "partition", groups: [[0], [1, 2, 3]], forMs: 48_000 } },
+  ]);
+  expect(outcome.eventsByName["space-taken-over"]).toBe(1);
 });

@@ -1,7 +1,7 @@
 /**
  * `./test/simulate`: plays seeds and reports violations. One line a seed that fails, with the command that plays it
- * again, and one line in the end; `--json` prints one object a seed instead. A soak goes on for as many seeds as are
- * wanted, prints its progress, and keeps counts only. Exit status 1 on a violation, 64 on a wrong call.
+ * again, and one line in the end; `--json` prints one object a seed instead. Exit
+ * status 1 on a violation, 64 on a wrong call.
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
@@ -16,11 +16,11 @@ const usage = `usage: ./test/simulate [--seeds FROM..TO | --soak N [--from S] | 
 Plays random scenarios on the real router core under virtual time: delay, jitter, loss, reorder, duplication, bandwidth,
 cuts, one-way cuts, partitions, clogs, kills, power cuts with torn and lost writes, clocks that skew and step, suspended
 and starved hosts, clones, restored snapshots, hosts that are gone for good. Also invitations,
-ejections, and admins that are lost or dismissed. Some scenarios also run the real features against a model of the
+ejections, and admins that are lost or dismissed. Small scenarios also run the real features against a model of the
 kernel: networks, names, policies, routes and LAN ports. Some have homes behind NATs, which lose every public host.
   --seeds FROM..TO   which seeds to play, both ends included (default 1..20)
   --seed S           play one seed; with --log every event of every router is printed as it happens
-  --soak N           play N seeds however many fail, with a line of progress each minute; an interrupt ends it early
+  --soak N           play N seeds. Each minute a line shows the progress, and an interrupt ends the run early
   --from S           with --soak: the first one (default 1)
   --hosts N          hosts in each scenario (default: ${hostsMin} to ${hostsMax}, drawn from the seed)
   --conn-limit N     connections of each host at most, 0 for no limit (default: drawn from the seed)
@@ -53,7 +53,6 @@ interface Call {
   readonly threads: number;
   readonly shrink: boolean;
   readonly show: boolean;
-  readonly soak: boolean;
 }
 
 const hostsLimit = 1000;
@@ -84,20 +83,18 @@ async function main(args: readonly string[]): Promise<number> {
     if (call.shrink && report.violations.length > 0) failing.push(report);
     print(report, call.json);
   };
-  if (call.soak) await soak(call, summary, take);
-  else if (call.count === 1) take(await playSeed(only, call.log ? lines : undefined));
-  else await playSeeds(jobsOf(call), call.threads, take);
+  if (call.count === 1) take(await playSeed(only, call.log ? lines : undefined));
+  else await playMany(call, summary, take);
   for (const { seed } of failing) lines(await shrunk({ ...call.settings, seed }));
-  if (!call.json) lines(`${summary.text()}\n${summary.coverage.text()}\n${summary.excusesText()}`);
+  if (!call.json) lines(summary.text());
   return summary.failed > 0 ? 1 : 0;
 }
 
-function* jobsOf({ first, count, settings }: Call, isOver = () => false): Iterable<SeedJob> {
+function* jobsOf({ first, count, settings }: Call, isOver: () => boolean): Iterable<SeedJob> {
   for (let seed = first; seed < first + count && !isOver(); seed++) yield { ...settings, seed };
 }
 
-async function soak(call: Call, summary: Summary, take: (report: SeedReport) => void): Promise<void> {
-  const began = performance.now();
+async function playMany(call: Call, summary: Summary, take: (report: SeedReport) => void): Promise<void> {
   const tell = () => process.stderr.write(`${summary.seeds} of ${call.count} seeds, ${summary.failed} failed\n`);
   const progress = setInterval(tell, progressEveryMs);
   let interrupted = false;
@@ -110,9 +107,6 @@ async function soak(call: Call, summary: Summary, take: (report: SeedReport) => 
     take,
   );
   clearInterval(progress);
-  if (call.json) return;
-  for (const replay of summary.failing) process.stdout.write(`again: ${replay}\n`);
-  process.stdout.write(`${summary.soakText(performance.now() - began)}\n`);
 }
 
 function parseCall(args: readonly string[]): Call | string | undefined {
@@ -166,7 +160,7 @@ function parseCall(args: readonly string[]): Call | string | undefined {
       crypto,
       keep,
     } as const;
-    return { ...range, settings, json, log, threads, shrink, show, soak: values.soak !== undefined };
+    return { ...range, settings, json, log, threads, shrink, show };
   } catch (cause) {
     return cause instanceof Error ? cause.message : String(cause);
   }

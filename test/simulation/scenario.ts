@@ -47,14 +47,8 @@ export interface Outcome {
   readonly violations: readonly string[];
   /** Equal for two runs of one scenario. */
   readonly trace: string;
-  readonly virtualMs: Millis;
-  readonly events: number;
-  readonly bytes: number;
-  /** How often a host's changed space was compared with all others. */
-  readonly looks: number;
   /** How often each excuse hid a broken rule (`excuses.ts`). */
   readonly excused: Readonly<Record<string, number>>;
-  readonly addressesGiven: number;
   readonly answered: number;
   readonly refused: number;
   readonly faults: Readonly<Record<string, number>>;
@@ -91,12 +85,7 @@ export function play(scenario: Scenario, deps: PlayDeps): Outcome {
     hosts: hostsOf(scenario),
     violations: world.violations,
     trace: world.trace.digest,
-    virtualMs: world.time.now,
-    events: world.time.ran,
-    bytes: world.network.bytesWritten,
-    looks: world.ownership.looks,
     excused: Object.fromEntries(world.excuses.counts),
-    addressesGiven: world.ledger.given,
     answered: workload.answered,
     refused: workload.refused,
     faults: Object.fromEntries(world.faultCounts),

@@ -1,10 +1,9 @@
-/** Plays one seed: in a worker thread for each message, or called directly. Measures from outside of the isolation. */
+/** Plays one seed: in a worker thread for each message, or called directly. */
 import { parentPort } from "node:worker_threads";
 import { realCrypto } from "../../crypto/primitives.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { FaultKind } from "./faults.ts";
 import { generate } from "./generate.ts";
-import { isolated } from "./isolation.ts";
 import { inOwnTask } from "./promises.ts";
 import { type Outcome, play, type Scenario } from "./scenario.ts";
 import { formatSteps, type Kept, keepSteps, parseSteps, ruleOf, shrink } from "./shrink.ts";
@@ -43,7 +42,7 @@ function playNow(job: SeedJob, log?: (line: string) => void): SeedReport {
   const began = performance.now();
   const scenario = scenarioOf(job);
   const crypto = job.crypto === "real" ? realCrypto : standInCrypto;
-  const outcome = isolated(() => play(scenario, { crypto, log }));
+  const outcome = play(scenario, { crypto, log });
   return { ...outcome, milliseconds: Math.round(performance.now() - began), replay: replayOf(job) };
 }
 

@@ -5,7 +5,6 @@
  * place.
  */
 import { Worker } from "node:worker_threads";
-import type { Mutant } from "./mutants.ts";
 import { replayOf, type SeedJob, type SeedReport } from "./seed-worker.ts";
 
 /** Minutes more than the largest scenario takes on a busy machine. */
@@ -13,21 +12,16 @@ const seedMaxMs = 15 * 60_000;
 /** Room for young objects: with less the collector takes a tenth of the time. */
 const resourceLimits = { maxYoungGenerationSizeMb: 96 };
 
-/**
- * Reports come in the order in which seeds end. With a `mutant` the threads load the product with that line wrong.
- * `jobs` is asked for the next one when a thread has time.
- */
+/** Reports come in the order in which seeds end. `jobs` is asked for the next one when a thread has time. */
 export async function playSeeds(
   jobs: Iterable<SeedJob>,
   threads: number,
-  onReport: (report: SeedReport) => void,
-  mutant?: Mutant,
+  onReport: (report: SeedReport, job: SeedJob) => void,
 ): Promise<void> {
   const waiting = jobs[Symbol.iterator]();
-  const file = mutant ? "./mutant-worker.ts" : "./seed-worker.ts";
   const runThread = (): Promise<void> =>
     new Promise<void>((resolve, reject) => {
-      const worker = new Worker(new URL(file, import.meta.url), { resourceLimits, workerData: mutant });
+      const worker = new Worker(new URL("./seed-worker.ts", import.meta.url), { resourceLimits });
       let job: SeedJob | undefined;
       let deadline: NodeJS.Timeout | undefined;
       const feed = () => {
@@ -40,12 +34,12 @@ export async function playSeeds(
       const replace = (cause: unknown) => {
         clearTimeout(deadline);
         worker.removeAllListeners();
-        if (job) onReport(deathOf(job, cause));
+        if (job) onReport(deathOf(job, cause), job);
         void worker.terminate().then(runThread).then(resolve, reject);
       };
       worker.on("message", (report: SeedReport) => {
         clearTimeout(deadline);
-        onReport(report);
+        if (job) onReport(report, job);
         feed();
       });
       worker.on("error", (cause) => (job ? replace(cause) : reject(cause)));
@@ -57,16 +51,7 @@ export async function playSeeds(
 /** The thread crashed while playing its seed, for example out of memory. */
 function deathOf(job: SeedJob, cause: unknown): SeedReport {
   const rule = `the thread died: ${cause instanceof Error ? (cause.stack ?? cause.message) : String(cause)}`;
-  const none = {
-    virtualMs: 0,
-    events: 0,
-    bytes: 0,
-    looks: 0,
-    addressesGiven: 0,
-    answered: 0,
-    refused: 0,
-    excused: {},
-  };
+  const none = { answered: 0, refused: 0, excused: {} };
   const { seed, hosts = 0 } = job;
   const outcome = { seed, hosts, violations: [rule], trace: "", faults: {}, eventsByName: {} };
   return { ...none, ...outcome, milliseconds: 0, replay: replayOf(job) };

@@ -1,30 +1,17 @@
 /** Three homes behind NATs whose server loses power, for longer and with more data than in random scenarios (decision 0122). */
+
 import { expect, test } from "vitest";
-import { type Cidr, parseCidr } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
-import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { sessionLifetimeMs } from "../../datapath/session.ts";
+import { alike, runningFor } from "./by-hand.ts";
 import type { Host } from "./host.ts";
-import type { LaunchOptions } from "./host-deps.ts";
 import { checkReach } from "./settled-checkers.ts";
-import { World } from "./world.ts";
 
 function withoutServer() {
-  const launches = [0, 1, 2, 3].map(
-    (index): LaunchOptions => ({
-      range: parseCidr("10.32.0.0/16") as Cidr,
-      restartWindowMs: 120_000,
-      discovery: true,
-      connectionLimit: 0,
-      targets: index === 0 ? [] : ["h1"],
-      nat: index === 0 ? undefined : "restricted",
-    }),
-  );
-  const world = new World({ seed: 1, crypto: standInCrypto, launches });
+  const host = { restartWindowMs: 120_000 };
+  const world = runningFor(60_000, [host, ...alike(3, { ...host, nat: "restricted" })]);
   const [server, a, b, c] = world.hosts as [Host, Host, Host, Host];
-  for (const host of world.hosts) world.launch(host);
-  world.time.runUntil(60_000);
   server.powerCut(false);
   /** Returns the times at which a frame between two homes did not arrive. */
   const run = (forMs: Millis, everyMs = 50) => {

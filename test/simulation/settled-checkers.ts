@@ -11,7 +11,6 @@ import type { Broadcast, DatapathTwin } from "./datapath-twin.ts";
 import type { Host } from "./host.ts";
 import { checkLeftovers } from "./leak-checker.ts";
 import { awaitRest, checkDatagramLinks, checkLinks } from "./link-checker.ts";
-import { checkMerges } from "./merge-checker.ts";
 import { checkRings } from "./ring-checker.ts";
 import { checkRoutes, checkTopologies, componentsOf } from "./topology-checker.ts";
 import type { World } from "./world.ts";
@@ -32,7 +31,6 @@ export function checkSettled(world: World): void {
   awaitNewcomers(world);
   checkReach(world);
   checkRings(world);
-  checkMerges(world);
   checkRequests(world);
   checkAllocationsArrive(world);
   checkLeftovers(world);

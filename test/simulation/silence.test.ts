@@ -1,25 +1,17 @@
 /** An idle mesh is quiet, notices a dead host in time, and does not take a slow link for a dead one (decision 0089). */
+
 import { describe, expect, test } from "vitest";
-import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
-import { standInCrypto } from "../../crypto/testing/stand-in.ts";
+import { alike, worldOf } from "./by-hand.ts";
 import type { Host } from "./host.ts";
 import type { Affliction } from "./link.ts";
-import { World } from "./world.ts";
 
 const restMs: Millis = 130_000;
 
 /** `star`: hosts connect only to h1. */
 function meshOf(hosts: number, shape: "full" | "star") {
-  const launches = Array.from({ length: hosts }, (_, index) => ({
-    range: parseCidr("10.32.0.0/16") as Cidr,
-    restartWindowMs: 60_000,
-    discovery: shape === "full",
-    connectionLimit: 0,
-    targets: index === 0 ? [] : ["h1"],
-  }));
-  const world = new World({ seed: 5, crypto: standInCrypto, launches });
-  const run = (forMs: Millis) => world.time.runUntil(world.time.now + forMs);
+  const world = worldOf(alike(hosts, { restartWindowMs: 60_000, discovery: shape === "full" }), 5);
+  const run = (forMs: Millis) => world.run(forMs);
   return { world, run, hosts: world.hosts as readonly [Host, Host, Host, Host] };
 }
 
@@ -124,7 +116,7 @@ test("false alarms soon stop disturbing other hosts, and a dead host is still no
 
 test.each<[string, Affliction]>([
   ["a round trip of 1.5 s", { delayMs: 750 }],
-  // The simulated listener accepts one round trip earlier than a kernel. test/lab/odd-links.nightly.test.ts has 5 s.
+  // The simulated listener accepts one round trip earlier than a kernel. test/lab/slow-control.nightly.test.ts has 5 s.
   ["a round trip of 4.8 s", { delayMs: 2_400 }],
   ["queues of up to 3 s", { jitterMs: 3_000 }],
   ["15 % loss", { loss: 0.15 }],

@@ -11,8 +11,6 @@ import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
-import { createRouterCore } from "../../router/core.ts";
-import { isWithinNetworks, validateValue } from "../../router/shared-values.ts";
 import { AddressLedger, type Holder } from "./address-ledger.ts";
 import { DatapathTwin } from "./datapath-twin.ts";
 import { Excuses, singles } from "./excuses.ts";
@@ -22,7 +20,6 @@ import type { LaunchOptions } from "./host-deps.ts";
 import { Network } from "./network.ts";
 import { Operator, ownedOnDisk } from "./operator.ts";
 import { OwnershipChecker } from "./ownership-checker.ts";
-import { RecordSamples } from "./record-samples.ts";
 import { Trace } from "./trace.ts";
 
 export interface WorldOptions {
@@ -40,20 +37,6 @@ const violationsMax = 20;
 const fenceLiftsMs: Millis = 90_000;
 const fencedWithinMs: Millis = 4_000;
 
-const createRouter: typeof createRouterCore = (deps, options) =>
-  createRouterCore({ ...deps, validateValue, isWithinNetworks }, options);
-
-interface Clone {
-  readonly original: Host;
-  /** The original's, when the copy came up. */
-  readonly launches: number;
-  readonly at: Millis;
-  /** All hosts could communicate at that time. */
-  readonly isHeard: boolean;
-  /** The ranges that it gave to other hosts. It may receive one and pass it on in one step, unseen by the ownership checker. */
-  readonly given: Range[];
-}
-
 export class World {
   readonly seed: number;
   readonly crypto: Crypto;
@@ -62,7 +45,6 @@ export class World {
   readonly hosts: readonly Host[];
   readonly ledger = new AddressLedger();
   readonly excuses = new Excuses();
-  readonly samples = new RecordSamples();
   /** Identities whose space an admin takes over. */
   readonly takenOver = new Set<PeerKey>();
   /** Hosts that are gone for good, and that the operator does not remove. */
@@ -115,7 +97,6 @@ export class World {
         crypto,
         random,
         trace,
-        createRouter,
         onEvent,
         onRing,
         holdings,
@@ -133,6 +114,17 @@ export class World {
     else host.start();
     // A store that knows no other host is not checked.
     if (this.#catchingUp.has(host) && host.ipam?.state === "ready") this.#excuseForgotten(host);
+  }
+
+  run(forMs: Millis): void {
+    this.time.runUntil(this.time.now + forMs);
+  }
+
+  /** Asks `isDone` ten times a second. Returns whether it held in time. */
+  runUntil(isDone: () => boolean, withinMs: Millis): boolean {
+    const end = this.time.now + withinMs;
+    while (!isDone() && this.time.now < end) this.run(100);
+    return isDone();
   }
 
   host(index: number): Host {

@@ -1,4 +1,4 @@
-/** Turns on the features in a part of the scenarios, and draws what their users do. */
+/** Turns on the features in the small scenarios, and draws what their users do. */
 import { type Random, seededRandom } from "../../../base/random.ts";
 import type { Millis } from "../../../base/time.ts";
 import { defaultNetworkName } from "../../../features/networks/network.ts";
@@ -10,8 +10,7 @@ import { containerNames, destinations, type FeatureWork, networkNames, policyNam
 const apps = ["front", "back"];
 const containerIds = ["f1", "f2", "f3"];
 
-/** The share of the small scenarios. Features triple the time of a seed. */
-const share = 0.5;
+/** Features triple the time of a seed. */
 const hostsMax = 5;
 const worksPerHost = 16;
 /** The first hosts have met by then. */
@@ -24,8 +23,7 @@ export function withFeatures(scenario: Scenario, wished: boolean | undefined): S
   const random = seededRandom(Math.imul(scenario.seed, 0x2545f491) ^ hosts);
   // The ledger of a tight range must know every address.
   const hasRoom = scenario.launches.every(({ range }) => range.prefixLength <= 24);
-  const drawn = chance(random, share) && hosts <= hostsMax;
-  if (!hasRoom || !(wished ?? drawn)) return scenario;
+  if (!hasRoom || !(wished ?? hosts <= hostsMax)) return scenario;
   const steps = Array.from({ length: worksPerHost * hosts }, (): Step => {
     const at = between(random, workFromMs, scenario.healAt + afterHealingMs);
     return { at, use: drawWork(random, hosts) };
