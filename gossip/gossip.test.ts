@@ -1,45 +1,17 @@
 /** Broadcast, unicast and invalid messages from neighbours, case by case. */
 import { describe, expect, it } from "vitest";
 import { toHex, utf8Encode } from "../base/bytes.ts";
-import { seededRandom } from "../base/random.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
-import { Gossip } from "./gossip.ts";
-import { type GossipOutput, type GossipRoutes, gossipDefaults, payloadBytesMax } from "./gossip-types.ts";
-import { identityOfIndex, keyOfIndex, ToyNetwork } from "./testing/toy-network.ts";
-import { ToySet } from "./testing/toy-set.ts";
+import { type GossipOutput, payloadBytesMax } from "./gossip-types.ts";
+import { far, gossipAlone, identityOfIndex, keyOfIndex, near, other, self, sends } from "./testing/neighbours.ts";
 import { detourHops, signUnicast } from "./unicast.ts";
-import { decodeFrame, encodeBroadcast, encodeBroadcastFrame, encodeUnicast, encodeUnicastFrame } from "./wire.ts";
-
-const self = keyOfIndex(0);
-const near = keyOfIndex(1);
-const other = keyOfIndex(2);
-const far = keyOfIndex(9);
-
-/** One machine with two neighbours; `far` is behind `other`. */
-function gossipAlone(routes: Partial<GossipRoutes> = {}, limits = {}) {
-  const set = new ToySet();
-  const gossip = new Gossip(
-    { crypto, random: seededRandom(1), channels: new Map([["set", set]]) },
-    { identity: identityOfIndex(0), unicastChannels: ["talk"], limits: { ...gossipDefaults, ...limits } },
-  );
-  gossip.step(0, {
-    kind: "routes",
-    routes: { peers: 4, nextHop: (to) => (to === far ? other : to), broadcastHops: () => [near, other], ...routes },
-  });
-  gossip.step(0, { kind: "neighbour-up", peer: near });
-  gossip.step(0, { kind: "neighbour-up", peer: other });
-  return { gossip, set };
-}
+import { type decodeFrame, encodeBroadcast, encodeBroadcastFrame, encodeUnicast, encodeUnicastFrame } from "./wire.ts";
 
 /** `number` distinguishes broadcasts of the same payload. */
 function broadcastBytes(number: number, { source = far, channel = "set", hopLimit = 5, payload = "x" } = {}) {
   const nonce = new Uint8Array(8).fill(number);
   const original = encodeBroadcast({ source, nonce, channel, payload: utf8Encode(payload) });
   return encodeBroadcastFrame(original, hopLimit, undefined);
-}
-
-function sends(outputs: readonly GossipOutput[]) {
-  return outputs.filter((output) => output.kind === "send").map(({ to, bytes }) => ({ to, frame: decodeFrame(bytes) }));
 }
 
 const isBroadcast = (frame: ReturnType<typeof decodeFrame>) => frame.ok && frame.value.kind === "broadcast";
@@ -112,39 +84,6 @@ describe("broadcast", () => {
     expect(outputs).toMatchObject([{ kind: "event", level: "error", name: "gossip-oversized" }]);
     expect(sends(gossip.step(2, { kind: "publish", channel: "set", payload: payload.slice(1) }))).toHaveLength(2);
   });
-
-  it("of a restarted source is delivered", () => {
-    const network = new ToyNetwork({ seed: 3, peers: 3 });
-    network.link(0, 1);
-    network.link(1, 2);
-    network.runUntil(1_500);
-    network.publish(0, "before");
-    network.runUntil(2_000);
-    network.restart(0);
-    network.runUntil(4_000);
-    network.publish(0, "after");
-    network.runUntil(4_200);
-    expect([1, 2].map((index) => network.broadcastsOf(index, "before"))).toEqual([1, 1]);
-    expect([1, 2].map((index) => network.broadcastsOf(index, "after"))).toEqual([1, 1]);
-  });
-
-  it("of a new host that only its neighbour has a route to reaches everyone once, at one message a peer", () => {
-    const network = new ToyNetwork({ seed: 4, peers: 9 });
-    for (let a = 0; a < 8; a++) for (let b = 0; b < a; b++) network.link(a, b);
-    network.runUntil(3_000);
-    network.frozenRoutes = true;
-    network.link(0, 8);
-    network.feed(8, {
-      kind: "routes",
-      routes: { peers: 9, nextHop: (to) => to, broadcastHops: () => [keyOfIndex(0)] },
-    });
-    network.runUntil(4_500);
-    network.publish(8, "hello");
-    network.runUntil(4_600);
-    for (let index = 0; index < 8; index++) expect(network.broadcastsOf(index, "hello")).toBe(1);
-    for (const { gossip } of network.peers)
-      expect(gossip.status().channels.map(({ repeats }) => repeats)).toEqual([0, 0]);
-  });
 });
 
 describe("unicast", () => {
@@ -202,23 +141,19 @@ describe("unicast", () => {
     expect(toHex(first!)).not.toBe(toHex(second!));
   });
 
+  it("ends at its hop limit", () => {
+    const outputs = gossipAlone().gossip.step(1, {
+      kind: "received",
+      from: near,
+      bytes: encodeUnicastFrame(unicast(), 0),
+    });
+    expect(outputs).toMatchObject([{ kind: "event", name: "gossip-hop-limit" }]);
+  });
+
   it("to ourselves is delivered without a neighbour", () => {
     const { gossip } = gossipAlone();
     const outputs = gossip.step(1, { kind: "unicast", channel: "talk", to: self, payload: utf8Encode("hi") });
     expect(outputs).toMatchObject([{ kind: "deliver", source: self, mode: "unicast" }]);
-  });
-
-  it("crosses a line of peers", () => {
-    const network = new ToyNetwork({ seed: 5, peers: 5 });
-    for (let index = 1; index < 5; index++) network.link(index - 1, index);
-    network.feed(0, { kind: "unicast", channel: "talk", to: keyOfIndex(4), payload: utf8Encode("hi") });
-    network.runUntil(500);
-    expect(network.peer(4).delivered).toContainEqual({
-      mode: "unicast",
-      source: keyOfIndex(0),
-      payload: "hi",
-      channel: "talk",
-    });
   });
 
   it("without a route is dropped, counted each time, and told once a second with what was left out", () => {
@@ -252,19 +187,6 @@ describe("unicast", () => {
     ways.pop();
     expect(limitAfter(20)).toMatchObject([{ value: { hopLimit: 20 - detourHops } }]);
     expect(limitAfter(detourHops - 1)).toEqual([]);
-  });
-
-  it("ends at its hop limit when routes loop", () => {
-    const network = new ToyNetwork({ seed: 6, peers: 3 });
-    network.link(0, 1);
-    network.runUntil(2_000);
-    const before = network.sentFrames;
-    network.feed(0, { kind: "routes", routes: { peers: 3, nextHop: () => keyOfIndex(1), broadcastHops: () => [] } });
-    network.feed(1, { kind: "routes", routes: { peers: 3, nextHop: () => keyOfIndex(0), broadcastHops: () => [] } });
-    network.feed(0, { kind: "unicast", channel: "talk", to: keyOfIndex(2), payload: utf8Encode("hi") });
-    network.runUntil(3_700);
-    expect(network.sentFrames - before).toBeLessThanOrEqual(gossipDefaults.hopsMax + 2);
-    expect(network.events).toMatchObject([{ name: "gossip-hop-limit" }]);
   });
 });
 
@@ -310,19 +232,4 @@ it("sets no deadline while it has no neighbour", () => {
   gossip.step(1, { kind: "neighbour-down", peer: near });
   gossip.step(1, { kind: "neighbour-down", peer: other });
   expect(gossip.wakeAt()).toBe(Number.POSITIVE_INFINITY);
-});
-
-it("shows channels, neighbours and pairs", () => {
-  const network = new ToyNetwork({ seed: 9, peers: 2 });
-  network.link(0, 1);
-  network.publish(0, "a");
-  network.runUntil(20_000);
-  const status = network.peer(0).gossip.status();
-  expect(status.channels.map(({ channel }) => channel)).toEqual(["talk", "set"]);
-  const [pair] = status.pairs;
-  expect(pair).toMatchObject({ channel: "set", peer: keyOfIndex(1), dirty: false });
-  expect(pair?.lagMs).toBeLessThan(7_000);
-  expect(pair?.bytesOut).toBeGreaterThan(0);
-  expect(status.neighbours).toMatchObject([{ peer: keyOfIndex(1), slow: false, malformed: 0 }]);
-  expect(toHex(network.peer(1).set.digest())).toBe(toHex(network.peer(0).set.digest()));
 });

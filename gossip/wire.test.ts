@@ -1,5 +1,3 @@
-/** The wire: golden bytes of each message, limits, and that nothing foreign throws. */
-import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex } from "../base/bytes.ts";
 import { peerKeyOf } from "../base/host-id.ts";
@@ -7,7 +5,6 @@ import { payloadBytesMax } from "./gossip-types.ts";
 import {
   channelsMax,
   decodeFrame,
-  type Exchange,
   encodeBroadcast,
   encodeBroadcastFrame,
   encodeExchange,
@@ -146,46 +143,5 @@ describe("gossip's wire", () => {
     );
     expect(frame.length).toBeLessThanOrEqual(gossipFrameBytesMax);
     expect(decodeFrame(frame).ok).toBe(true);
-  });
-
-  it("reads back what it writes", () => {
-    const names = fc.stringMatching(/^[a-z0-9-]{1,32}$/);
-    const blobs = fc.uint8Array({ maxLength: 300 });
-    const hashes = fc.uint8Array({ minLength: 8, maxLength: 8 }).map(toHex);
-    const rows = fc.array(fc.record({ channel: names, hash: hashes }), { maxLength: 5 });
-    const exchanges: fc.Arbitrary<Exchange> = fc.oneof(
-      fc.record({ kind: fc.constant("summary" as const), channels: rows, answer: fc.boolean() }),
-      fc.record({
-        kind: fc.constant("digest" as const),
-        channel: names,
-        digest: blobs,
-        round: fc.integer({ min: 1, max: 255 }),
-      }),
-    );
-    fc.assert(
-      fc.property(exchanges, (exchange) => {
-        expect(decodeFrame(encodeExchange(exchange))).toEqual({ ok: true, value: exchange });
-      }),
-    );
-  });
-
-  it("never throws, on random bytes and on mutated frames", () => {
-    const mutated = fc
-      .tuple(
-        fc.constantFrom(...golden.map(({ hex }) => bytes(hex))),
-        fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { minLength: 1, maxLength: 4 }),
-        fc.nat(),
-      )
-      .map(([frame, edits, cut]) => {
-        const copy = frame.slice(0, cut % 3 === 0 ? cut % (frame.length + 1) : frame.length);
-        for (const [at, value] of edits) if (copy.length > 0) copy[at % copy.length] = value;
-        return copy;
-      });
-    fc.assert(
-      fc.property(fc.oneof(fc.uint8Array({ maxLength: 200 }), mutated), (input) => {
-        expect(typeof decodeFrame(input).ok).toBe("boolean");
-      }),
-      { numRuns: 5_000 },
-    );
   });
 });

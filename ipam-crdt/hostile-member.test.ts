@@ -125,6 +125,7 @@ test("a member takes nothing, through partitions, lost messages and the ejection
       return { content: { kind: randomBelow(random, 3) > 0 ? "gift" : "token", prefix, owner } as const, ...order };
     };
     world.loss = 0.1;
+    world.duplication = 0.2;
     for (let round = 0; round < 30; round++) {
       if (round % 5 === 0) world.partition(world.nodes.map(() => (round === 20 ? 0 : randomBelow(random, 2))));
       if (round === 22) {

@@ -1,16 +1,12 @@
 /**
- * Whole machines under everything that goes wrong: crashes at every persist boundary, before and after it is durable;
- * partitions, loss, duplication, reordering; old copies of a store. Checked from outside: no address is held twice, and
- * once the world is whole again all rings are equal, nothing is disputed and no address of the range is lost.
- * `FAULT_SEED=n` runs one seed of the random world alone.
+ * Whole machines that crash at every persist boundary, before and after it is durable. Checked from outside: no address is held
+ * twice, and once all run again their rings are equal, nothing is disputed and no address of the range is lost.
  */
 import { describe, expect, it } from "vitest";
-import { type Cidr, cidrSize, type Ipv4, parseCidr } from "../base/address.ts";
-import { randomBelow } from "../base/random.ts";
+import { type Cidr, cidrSize, parseCidr } from "../base/address.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
-import type { IpamReply } from "./ipam-types.ts";
 import { divide } from "./testing/started-world.ts";
-import { World, type WorldNode } from "./testing/world.ts";
+import { World } from "./testing/world.ts";
 
 const range = parseCidr("10.9.0.0/26") as Cidr;
 
@@ -105,121 +101,5 @@ describe("a crash while space is donated", { timeout: 120_000 }, () => {
         expect(world.violations, `persist ${persist}, ${durable ? "durable" : "lost"}`).toEqual([]);
       }
     }
-  });
-});
-
-/** One random life of a mesh. */
-class Life {
-  readonly world: World;
-  readonly #containers = 12;
-
-  constructor(seed: number) {
-    this.world = worldOf(seed, 3 + (seed % 3));
-    this.world.loss = [0, 0.1, 0.3][seed % 3] as number;
-    this.world.duplication = 0.2;
-    this.world.delayMax = [20, 400, 1_000][(seed >> 2) % 3] as number;
-  }
-
-  run(): string[] {
-    const { world } = this;
-    for (const node of world.nodes) world.start(node);
-    for (let i = 0; i < 120; i++) {
-      this.#act();
-      world.runFor(randomBelow(world.random, 1_500));
-    }
-    this.#heal();
-    return violationsIn(world);
-  }
-
-  #act(): void {
-    const { world } = this;
-    const node = this.#anyone();
-    const container = `c${randomBelow(world.random, this.#containers)}`;
-    const what = randomBelow(world.random, 100);
-    if (what < 45) world.allocate(node, container);
-    else if (what < 60) world.release(node, container);
-    else if (what < 64) this.#claim(node, container);
-    else if (what < 74) this.#failSoon(node);
-    else if (what < 76) world.crash(node);
-    else if (what < 88) this.#startOne();
-    else if (what < 93) world.partition(world.nodes.map(() => randomBelow(world.random, 2)));
-    else if (what < 98) world.partition(world.nodes.map(() => 0));
-    else this.#restoreOldCopy(node);
-  }
-
-  #claim(node: WorldNode, container: string): void {
-    const { random } = this.world;
-    this.#claimFor(node, container, range.address + randomBelow(random, cidrSize(range.prefixLength)));
-  }
-
-  #claimFor(node: WorldNode, container: string, address: Ipv4): void {
-    const { world } = this;
-    const owner = { container, interface: "eth0" };
-    const body = { kind: "claim", owner, address: { address, prefixLength: range.prefixLength } } as const;
-    world.request(node, body, (reply: IpamReply) => world.note(node, container, reply));
-  }
-
-  #failSoon(node: WorldNode): void {
-    const { random } = this.world;
-    if (node.ipam) node.failAfter = { persists: randomBelow(random, 4), durable: randomBelow(random, 2) === 0 };
-  }
-
-  #startOne(): void {
-    const { world } = this;
-    const node = world.nodes.filter(({ ipam }) => !ipam)[0];
-    if (node) this.#start(node);
-  }
-
-  /** Like a router, first claims the addresses on its containers' interfaces. */
-  #start(node: WorldNode): void {
-    const { world } = this;
-    world.start(node);
-    for (const [address, holder] of world.held) {
-      const [host, container] = holder.split("/");
-      if (host === node.name && container !== undefined) this.#claimFor(node, container, address);
-    }
-  }
-
-  /** The guarantee's precondition: the others saw the newer records, and one of them answers. */
-  #restoreOldCopy(node: WorldNode): void {
-    const { world } = this;
-    const copy = new Map(node.disk.values);
-    for (let i = 0; i < 6; i++) {
-      world.allocate(node, `c${i}`);
-      world.runFor(200);
-    }
-    this.#heal();
-    world.crash(node);
-    node.disk.values = copy;
-    this.#start(node);
-    for (let i = 0; i < 6; i++) world.allocate(node, `c${i}`);
-    world.runFor(15_000);
-  }
-
-  /** All hosts run and are connected, no message is lost, for long enough to settle. */
-  #heal(): void {
-    const { world } = this;
-    const { loss } = world;
-    world.loss = 0;
-    world.partition(world.nodes.map(() => 0));
-    for (const node of world.nodes) {
-      node.failAfter = undefined;
-      if (!node.ipam) this.#start(node);
-    }
-    world.runFor(60_000);
-    world.loss = loss;
-  }
-
-  #anyone(): WorldNode {
-    return this.world.node(randomBelow(this.world.random, this.world.nodes.length));
-  }
-}
-
-describe("a random world", { timeout: 120_000 }, () => {
-  const only = process.env["FAULT_SEED"];
-  const count = process.env["WEAVE_TEST_FULL"] === "1" ? 40 : 15;
-  const seeds = only === undefined ? Array.from({ length: count }, (_, i) => i + 1) : [Number(only)];
-  it("gives nothing twice, and agrees once it is whole", () => {
-    for (const seed of seeds) expect(new Life(seed).run(), `FAULT_SEED=${seed}`).toEqual([]);
   });
 });

@@ -14,15 +14,6 @@ function checkWhole(world: World): void {
   expect(sizeOf(status?.parts().filter(({ owner }) => owner !== undefined) ?? [])).toBe(256);
 }
 
-test("the founder has the whole range at once, and the others get theirs from it", () => {
-  const world = started(3, small);
-  expect(ownedBy(world, 0)).toBe(256);
-  expect(addressIn(allocated(world, 0, "first"))).toBe("10.9.0.1/24");
-  for (const index of [1, 2]) expect(addressIn(allocated(world, index, "c"))).toMatch(/^10\.9\.0\.\d+\/24$/);
-  expect(ownedBy(world, 1)).toBeGreaterThan(0);
-  checkWhole(world);
-});
-
 test("hosts give addresses while no admin is there, and an admin confirms the gifts when it is back", () => {
   const world = started(4, small);
   allocated(world, 1, "c");

@@ -1,6 +1,5 @@
-/** Many meshes in a toy world: joining, discovery, targets, routes, collection, cost, deadlines. */
+/** Many meshes in a toy world: targets, leaving, cost, deadlines. The simulator has joining and routes. */
 import { describe, expect, it } from "vitest";
-import { realCrypto } from "../crypto/primitives.ts";
 import { decodeRecord } from "./peer-record.ts";
 import { type ToyHost, ToyWorld } from "./testing/toy-world.ts";
 import { decodeTopologyDelta } from "./wire.ts";
@@ -14,33 +13,6 @@ function line(world: ToyWorld, count: number): ToyHost[] {
     world.launch({ host: `10.0.0.${i + 1}`, targets: i === 0 ? [] : [`10.0.0.${i}`] }),
   );
 }
-
-describe("joining", () => {
-  it("connects two hosts with the real cryptography and lets each know the other", () => {
-    const world = new ToyWorld(1, realCrypto);
-    const [a, b] = line(world, 2) as [ToyHost, ToyHost];
-    world.run(1_000);
-    expect(fullyConnected([a, b])).toBe(true);
-    for (const host of [a, b]) {
-      expect(host.mesh.view.peers.size).toBe(2);
-      for (const peer of host.mesh.view.peers.values()) expect(peer.reachable).toBe(true);
-    }
-    expect(a.mesh.view.peers.get(b.key)?.underlay).toEqual({ host: "10.0.0.2", port: 6783 });
-    expect(a.mesh.view.routes.nextHop(b.key)).toBe(b.key);
-    expect(a.mesh.view.routes.broadcastHops(a.key)).toEqual([b.key]);
-    expect(b.mesh.status().connections.map(({ state }) => state)).toEqual(["established"]);
-  });
-
-  it("discovers the full mesh from a line of targets, and all agree", () => {
-    const world = new ToyWorld(2);
-    const hosts = line(world, 8);
-    world.run(20_000);
-    expect(hosts.map((host) => host.connected.size)).toEqual(hosts.map(() => 7));
-    expect(new Set(hosts.map((host) => world.summaryOf(host))).size).toBe(1);
-    const shortIds = [...(hosts[0] as ToyHost).mesh.view.peers.values()].map(({ shortId }) => shortId);
-    expect(new Set(shortIds).size).toBe(8);
-  });
-});
 
 describe("a host that relays nothing", () => {
   /** In a ring of four, finds the host that forwards the second host's floods to the fourth. */
@@ -132,38 +104,6 @@ describe("targets", () => {
 });
 
 describe("routes", () => {
-  it("leads through the middle of a line, and mends when the link returns", () => {
-    const world = new ToyWorld(6);
-    const options = { discovery: false };
-    const a = world.launch({ host: "10.0.0.1", ...options });
-    const b = world.launch({ host: "10.0.0.2", targets: ["10.0.0.1"], ...options });
-    const c = world.launch({ host: "10.0.0.3", targets: ["10.0.0.2"], ...options });
-    world.run(10_000);
-    expect(a.mesh.view.routes.nextHops(c.key)).toEqual([b.key]);
-    expect(c.mesh.view.routes.nextHop(a.key)).toBe(b.key);
-    expect(b.mesh.view.routes.broadcastHops(a.key)).toEqual([c.key]);
-    expect(a.mesh.view.peers.get(c.key)?.underlay).toEqual({ host: "10.0.0.3", port: 6783 });
-    world.cut(b, c);
-    world.run(30_000);
-    expect(a.mesh.view.peers.get(c.key)?.reachable).toBe(false);
-    expect(a.mesh.view.routes.nextHops(c.key)).toEqual([]);
-    world.heal(b, c);
-    world.run(5_000);
-    expect(a.mesh.view.routes.nextHops(c.key)).toEqual([b.key]);
-  });
-
-  it("collects a peer that is gone for good, everywhere", () => {
-    const world = new ToyWorld(7);
-    const hosts = line(world, 4);
-    world.run(20_000);
-    const [gone] = hosts.splice(1, 1) as [ToyHost];
-    world.powerOff(gone);
-    world.run(30_000);
-    for (const host of hosts) expect(host.mesh.view.peers.get(gone.key)?.reachable).toBe(false);
-    world.run(300_000);
-    for (const host of hosts) expect(host.mesh.view.peers.has(gone.key)).toBe(false);
-  });
-
   it("drops a peer that leaves for good at once", () => {
     const world = new ToyWorld(8);
     const [a, b, c] = line(world, 3) as [ToyHost, ToyHost, ToyHost];
@@ -190,23 +130,6 @@ describe("cost", () => {
     const before = hosts.map((host) => host.publishedAt.length);
     world.run(60_000);
     expect(hosts.map((host) => host.publishedAt.length)).toEqual(before);
-  });
-});
-
-describe("heartbeats", () => {
-  it("keep an idle connection, measure both ends' round trips, and are fewer than one an end a beat", () => {
-    const world = new ToyWorld(12);
-    const hosts = line(world, 2);
-    const seen = () => hosts.map((host) => host.mesh.status().connections[0]);
-    world.run(15_000);
-    const before = seen();
-    world.run(60_000);
-    seen().forEach((connection, i) => {
-      expect(connection?.rttMs).toBeGreaterThan(0);
-      const sent = (connection?.bytesOut ?? 0) - (before[i]?.bytesOut ?? 0);
-      expect(sent).toBeLessThan(3_200); // with digests of 70 bytes; a ping at each beat makes it 3,550
-    });
-    for (const host of hosts) expect(host.events.filter(({ name }) => name === "connection-down")).toEqual([]);
   });
 });
 

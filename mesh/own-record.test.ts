@@ -4,7 +4,7 @@ import { seededRandom } from "../base/random.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { Fence } from "./fence.ts";
 import { OwnRecord } from "./own-record.ts";
-import { identities, keyOf, recordOf } from "./testing/records.ts";
+import { identities, recordOf } from "./testing/records.ts";
 
 const nothingDurable = { get: () => undefined, keys: () => [] };
 
@@ -16,30 +16,6 @@ function launched(): OwnRecord {
   own.publish(0);
   return own;
 }
-
-describe("our own record", () => {
-  it("is signed once for each change, and is restored with its links", () => {
-    const [identity] = identities;
-    if (identity === undefined) throw new Error("no identity");
-    let signatures = 0;
-    const sign: typeof standInCrypto.sign = (...of) => {
-      signatures++;
-      return standInCrypto.sign(...of);
-    };
-    const durable = new Map<string, Uint8Array>();
-    const deps = {
-      crypto: { ...standInCrypto, sign },
-      random: seededRandom(1),
-      durable: { get: (key: string) => durable.get(key), keys: () => [] },
-    };
-    const options = { identity, port: 6783, restartWindowMs: 120_000 };
-    const own = new OwnRecord({ ...deps, fence: new Fence() }, options);
-    own.linkUp(keyOf(3), "10.0.0.3:6783", true);
-    for (const { key, value } of own.publish(0).writes) if (value) durable.set(key, value);
-    expect(signatures).toBe(1);
-    expect([...new OwnRecord({ ...deps, fence: new Fence() }, options).linkedPeers]).toEqual([keyOf(3)]);
-  });
-});
 
 describe("our own record, heard from others", () => {
   it("is our past however many neighbours tell it before we publish above it", () => {

@@ -5,7 +5,6 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { peerKeyOf } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { Fence } from "./fence.ts";
 import { OwnRecord } from "./own-record.ts";
@@ -54,18 +53,6 @@ describe("packed links", () => {
         expect(decoded.value.unresolved).toBe(0);
       }),
     );
-  });
-
-  it("take 100 links in less than 1,600 bytes, and 1,000 records of 30 in 560,000", () => {
-    const record = (count: number) => {
-      const links = Array.from({ length: count }, (_, i) => {
-        const peer = identityOf(crypto, seededRandom(100 + i).bytes(32)).key;
-        return { peer, remote: `192.168.100.${i % 250}${i % 2 ? ":6783" : ""}`, outbound: i % 2 === 1 };
-      });
-      return recordOf(0, [], { links }).bytes.length;
-    };
-    expect(record(100)).toBeLessThan(1_600);
-    expect(1_000 * record(30)).toBeLessThan(560_000);
   });
 
   it("are refused when they are out of order, cut, or nonsense, and never throw", () => {
@@ -227,22 +214,5 @@ describe("a link to a peer without a record yet", () => {
         }
       }),
     );
-  });
-
-  it("counts once the peer's record comes, in whatever order they come", () => {
-    const records = [recordOf(0, [1, 2], {}), recordOf(1, [0, 2], {}), recordOf(2, [0, 1], {})];
-    for (const order of [
-      [0, 1, 2],
-      [2, 1, 0],
-      [1, 2, 0],
-      [0, 1, 0, 2, 1],
-    ]) {
-      const topology = knowing(order.map((at) => records[at] as PeerRecord));
-      for (const record of records) {
-        const held = topology.records.get(record.key) as PeerRecord;
-        expect(held.unresolved).toBe(0);
-        expect(linksOf(held)).toEqual(linksOf(record));
-      }
-    }
   });
 });

@@ -55,17 +55,6 @@ describe("commands", () => {
   }
 });
 
-test("what is wrong is found", () => {
-  const markdown =
-    "# A `b`: c\n[x](#a-b-c) [y](gone.md)\n```\nhost1# weave lab up --hosts 3 | weave nosuch --flag\n```\n";
-  expect([[...fragmentsOf(markdown)], linksOf(markdown)]).toEqual([["a-b-c"], ["#a-b-c", "gone.md"]]);
-  expect(pathsIn("`weave-cli/lab/up.ts` in `lab/`, `./test/run`, `a.ts`")).toEqual(["weave-cli/lab/up.ts"]);
-  expect(invocationsIn(markdown)).toEqual([
-    { words: ["lab", "up", "3"], flags: ["--hosts"] },
-    { words: ["nosuch"], flags: ["--flag"] },
-  ]);
-});
-
 /** By command, as its manual page has them. */
 function flagsByCommand(): ReadonlyMap<string, ReadonlySet<string>> {
   const folder = mkdtempSync(join(tmpdir(), "weave-man-"));

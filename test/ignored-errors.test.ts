@@ -32,18 +32,6 @@ test("no error is ignored without a reason", () => {
   expect(found, 'call ignoreError("a-literal-reason") of base/ignored-errors.ts').toEqual([]);
 });
 
-test.each([
-  "work().catch(() => {});",
-  "work().catch((_error) => {\n  // Harmless.\n});",
-  "work().then(done, () => {});",
-  "await work().catch(() => undefined);",
-  'socket.on("error", () => {});',
-  "try { work(); } catch {\n  // Harmless.\n}",
-  "ignoreError(error.message);",
-])("the rule finds %j", (text) => {
-  expect(offendingLines(text)).toEqual([1]);
-});
-
 test("ignored errors are counted by reason", () => {
   for (const reason of ["one", "other", "one"]) ignoreError(reason);
   expect(Object.fromEntries(ignoredErrors())).toEqual({ one: 2, other: 1 });

@@ -1,4 +1,4 @@
-/** The import rules, as a function from sources to violations, so that they can be tried on broken fixtures. */
+/** The import rules, as a function from sources to violations. */
 import path from "node:path/posix";
 import { importsOf } from "./imports.ts";
 import type { Module } from "./modules.ts";

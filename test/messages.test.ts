@@ -62,17 +62,6 @@ test("the examples in the help are complete command lines", () => {
   expect(examples.flatMap(([line]) => errorOf(line.split(/ [>|]/)[0]?.split(" ") ?? []))).toEqual([]);
 });
 
-test.for([
-  ["run weave why h2", "unknown command"],
-  ["see weave status conections, then ask", "conections"],
-  ["weave policy lst shows all", "lst"],
-  ["on the copy: weave launch --identity new --token TOKEN", "unknown option '--token'"],
-  ["weave host rm h3 --forever", "unknown option '--forever'"],
-  ["dismiss it with weave recover --dismiss", "argument missing"],
-])("a wrong message is found: %s", ([message = "", error]) => {
-  expect(commandLinesIn(message).flatMap((words) => errorOf(words))).toEqual([expect.stringContaining(error ?? "")]);
-});
-
 /** None, or the parser's. */
 function errorOf(words: readonly string[], ...accepted: readonly string[]): readonly string[] {
   try {

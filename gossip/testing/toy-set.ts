@@ -6,15 +6,11 @@ import { concatBytes, utf8Encode } from "../../base/bytes.ts";
 import type { ChannelState } from "../gossip-types.ts";
 
 const separator = 10;
+const membersPerPayload = 100;
 
 export class ToySet implements ChannelState {
   readonly members = new Set<string>();
-  readonly #membersPerPayload: number;
   #digest: Uint8Array | undefined;
-
-  constructor(membersPerPayload = 100) {
-    this.#membersPerPayload = membersPerPayload;
-  }
 
   add(member: string): Uint8Array {
     this.merge(utf8Encode(member));
@@ -38,8 +34,8 @@ export class ToySet implements ChannelState {
     const theirs = new Set(membersOf(remoteDigest));
     const lacking = [...this.members].filter((member) => !theirs.has(member)).sort();
     const payloads: Uint8Array[] = [];
-    for (let i = 0; i < lacking.length; i += this.#membersPerPayload)
-      payloads.push(payloadOf(lacking.slice(i, i + this.#membersPerPayload)));
+    for (let i = 0; i < lacking.length; i += membersPerPayload)
+      payloads.push(payloadOf(lacking.slice(i, i + membersPerPayload)));
     return payloads;
   }
 }
@@ -48,7 +44,7 @@ function payloadOf(members: readonly string[]): Uint8Array {
   return concatBytes(...members.map((member) => concatBytes(utf8Encode(member), Uint8Array.of(separator))));
 }
 
-export function membersOf(payload: Uint8Array): string[] {
+function membersOf(payload: Uint8Array): string[] {
   let text = "";
   for (const byte of payload) text += String.fromCharCode(byte);
   return text.split("\n").filter((member) => member !== "");

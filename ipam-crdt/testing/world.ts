@@ -17,6 +17,8 @@ import { Ipam } from "../ipam.ts";
 import type { AddressOwner, IpamInput, IpamOutput, IpamReply, IpamRequest } from "../ipam-types.ts";
 import { Roles } from "./roles.ts";
 
+const delayMaxMs = 50;
+
 export class MemoryDisk implements DurableState {
   values = new Map<string, Uint8Array>();
   get(key: string): Uint8Array | undefined {
@@ -47,8 +49,6 @@ export class WorldNode {
   disk = new MemoryDisk();
   options: NodeOptions;
   ipam: Ipam | undefined;
-  /** Crash at this persist boundary: so many persists more, before or after it is durable. */
-  failAfter: { persists: number; durable: boolean } | undefined;
   meshOutputs = 0;
 
   constructor(index: number, identity: Identity, options: NodeOptions) {
@@ -78,7 +78,6 @@ export class World {
   groups: number[] = [];
   loss = 0;
   duplication = 0;
-  delayMax = 50;
   /** The holder of each address, according to the replies. */
   readonly held = new Map<Ipv4, string>();
   readonly events: string[] = [];
@@ -115,7 +114,6 @@ export class World {
   start(node: WorldNode): void {
     const { identity } = node;
     const { range, defaultSubnet, mode } = node.options;
-    node.failAfter = undefined;
     node.ipam = new Ipam(
       {
         idOf: (peer) => hostIdOf(this.crypto, keyBytes(peer)),
@@ -148,7 +146,6 @@ export class World {
 
   crash(node: WorldNode): void {
     node.ipam = undefined;
-    node.failAfter = undefined;
     for (const [request, asked] of this.#asked) if (asked.node === node) this.#asked.delete(request);
     this.refreshPeers();
   }
@@ -202,8 +199,7 @@ export class World {
   #carryOut(node: WorldNode, output: IpamOutput): void {
     switch (output.kind) {
       case "persist": {
-        const ours = node.failAfter && --node.failAfter.persists < 0 ? node.failAfter : undefined;
-        const fails = ours ?? (this.crashAt?.persist === this.persists ? this.crashAt : undefined);
+        const fails = this.crashAt?.persist === this.persists ? this.crashAt : undefined;
         this.persists++;
         if (!fails || fails.durable) node.disk.write(output.writes);
         if (!fails) return;
@@ -243,7 +239,7 @@ export class World {
     if (randomFraction(this.random) < this.loss) return;
     const copies = randomFraction(this.random) < this.duplication ? 2 : 1;
     for (let i = 0; i < copies; i++) {
-      this.at(1 + randomBelow(this.random, this.delayMax), () => {
+      this.at(1 + randomBelow(this.random, delayMaxMs), () => {
         if (this.groups[from.index] === this.groups[to.index]) this.step(to, input);
       });
     }

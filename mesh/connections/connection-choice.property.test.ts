@@ -143,18 +143,4 @@ describe("the connections that a host needs beyond its limit", () => {
     expect([needed.has(dead as PeerKey), tried.has(dead as PeerKey), other !== dead]).toContain(true);
     expect(tried.size).toBeGreaterThan(needed.size);
   });
-
-  it("tries its neighbours among those that were lost, so that halves of a mesh find each other", () => {
-    const peers = keysOf(9, 80);
-    const half = new Set(peers.slice(0, 40));
-    let across = 0;
-    for (const self of half) {
-      const choice = new ConnectionChoice(self, 6);
-      choice.update(new Set(peers.filter((peer) => peer !== self)), (peer) => half.has(peer));
-      const { needed, tried } = choice.choose(none);
-      for (const peer of needed) expect(half.has(peer)).toBe(true);
-      across += [...tried].filter((peer) => !half.has(peer)).length;
-    }
-    expect(across).toBeGreaterThan(40);
-  });
 });

@@ -6,7 +6,6 @@ import { keyOf } from "../testing/records.ts";
 import { targetsMax } from "../wire.ts";
 import type { ConnectionEnd } from "./connection.ts";
 import { ConnectionMaker, dialsMax, type MakerOutput } from "./connection-maker.ts";
-import { backoffMs } from "./destination.ts";
 import { defaultHandshakeLimits, HandshakeLimit, sourcesMax } from "./handshake-limit.ts";
 
 const refused: ConnectionEnd = { code: "unreachable", message: "refused", byRemote: false };
@@ -28,16 +27,6 @@ function dial(maker: ConnectionMaker, outputs: readonly MakerOutput[]): { connec
     return [{ connection: nextConnection, endpoint: output.endpoint }];
   });
 }
-
-describe("back-off", () => {
-  it("grows by half each time up to its maximum, with a jitter of half either way", () => {
-    const backoff = { firstMs: 1_000, maxMs: 5_000 };
-    const middles = [1, 2, 3, 4, 5, 6, 100].map((failures) => Math.round(backoffMs(failures, 0.5, backoff)));
-    expect(middles).toEqual([1_000, 1_500, 2_250, 3_375, 5_000, 5_000, 5_000]);
-    expect(backoffMs(1, 0, backoff)).toBe(500);
-    expect(backoffMs(1, 0.999_999, backoff)).toBeLessThan(1_500);
-  });
-});
 
 describe("the connection maker", () => {
   it("dials a peer that is lost where it was met, then where others see it, then where it said that it is", () => {

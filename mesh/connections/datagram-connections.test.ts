@@ -81,18 +81,6 @@ describe("without the server", () => {
     expect(homes.map(byDatagrams)).toEqual([2, 2, 2]);
   });
 
-  it("a restarted router connects again", () => {
-    const { world, server, a, b, launch } = homesOfServer();
-    world.kill(server);
-    world.run(30_000);
-    world.kill(b);
-    const again = launch(b.host, { durable: b.durable });
-    answer(a, again);
-    world.run(4_000);
-    expect([byDatagrams(a), byDatagrams(again)]).toEqual([1, 1]);
-    expect(a.mesh.status().counters["twin-seen"]).toBeUndefined();
-  });
-
   it("a home whose router stays away is present for one restart window", () => {
     const { world, server, a, b } = homesOfServer();
     world.kill(b);

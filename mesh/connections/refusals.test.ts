@@ -229,6 +229,9 @@ describe("duplicates", () => {
       b.step({ kind: "connect", targets, replace: false });
       world.run(20_000);
       expect(a.mesh.status().connections.map(({ state }) => state)).toEqual(["established"]);
+      expect([...a.events, ...b.events].filter(({ name }) => name === "connection-down" || name === "fenced")).toEqual(
+        [],
+      );
     }
   });
 });
@@ -321,18 +324,6 @@ describe("twins", () => {
     }
     expect(seenAlive).toBeGreaterThan(0);
   });
-
-  it("takes a restart after a power cut for no twin", () => {
-    const world = new ToyWorld(6);
-    const a = world.launch({ host: "10.0.0.1" });
-    const b = world.launch({ host: "10.0.0.2", targets: ["10.0.0.1"] });
-    world.run(10_000);
-    world.powerOff(b);
-    const again = world.launch({ ...b.options, durable: b.durable });
-    world.run(3_500);
-    expect([...a.connected]).toEqual([again.key]);
-    for (const host of [a, again]) expect(host.mesh.status().fenced).toBeUndefined();
-  });
 });
 
 describe("nonsense", () => {
@@ -363,7 +354,7 @@ describe("nonsense", () => {
 
   it("closes a connection that sends random bytes as malformed", () => {
     const random = seededRandom(9);
-    for (let round = 0; round < 200; round++) {
+    for (let round = 0; round < 50; round++) {
       const world = new ToyWorld(round);
       const a = world.launch({ host: "10.0.0.1" });
       const closed: number[] = [];

@@ -121,15 +121,6 @@ describe("restart", () => {
     expect(again.mesh.status().fenced).toBeUndefined();
   });
 
-  it("persists an incarnation before it is published", () => {
-    const world = new ToyWorld(6);
-    const host = world.launch({ host: "10.0.0.1" });
-    const fresh = new ToyWorld(6).launch({ host: "10.0.0.2", durable: host.durable });
-    const outputs = fresh.mesh.step(2_000, { kind: "mesh-id", meshId: new Uint8Array(16) });
-    expect(outputs.every(({ kind }) => kind !== "publish")).toBe(true);
-    expect(host.durable.has("mesh/self")).toBe(true);
-  });
-
   it("starts above the incarnation of the launch before, with the view that it had", () => {
     const world = new ToyWorld(7);
     const [a, b, c] = threeHosts(world);

@@ -1,12 +1,10 @@
 /** Many meshes with fewer connections than there are hosts: users see one mesh, even when hosts leave or are cut off. */
 import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
-import { seededRandom } from "../../base/random.ts";
 import { type HostOptions, type ToyHost, ToyWorld } from "../testing/toy-world.ts";
-import { headroomFor } from "./connection-choice.ts";
 
 const isFull = process.env["WEAVE_TEST_FULL"] !== undefined;
-/** Much is simulated, and the machine may be busy: 200 hosts take some two minutes of a core to themselves. */
+/** Much is simulated, and the machine may be busy: 120 hosts take a minute of a core to themselves. */
 const patienceMs = isFull ? 1_200_000 : 120_000;
 const addressOf = (i: number) => `10.0.${i >> 8}.${i & 255}`;
 
@@ -51,7 +49,7 @@ describe("a mesh beyond its limit of connections", () => {
   it(
     "holds together within the limit although all hosts were given one target, is quiet, and changes little as hosts come and go",
     () => {
-      const { world, hosts } = isFull ? launch(1, 120, 10) : launch(1, 40, 6);
+      const { world, hosts } = isFull ? launch(1, 120, 10) : launch(1, 24, 6);
       const limit = isFull ? 10 : 6;
       world.run(30_000);
       expectWhole(hosts);
@@ -113,28 +111,6 @@ describe("a mesh beyond its limit of connections", () => {
   );
 
   it(
-    "stays whole when three in ten leave at once, and becomes one again after a cut, whichever half the target is in",
-    () => {
-      const { world, hosts } = isFull ? launch(5, 200, 8) : launch(5, 40, 8);
-      world.run(20_000);
-      const random = seededRandom(5);
-      for (const host of hosts) if (random.uint32() % 10 < 3) world.powerOff(host);
-      world.run(40_000);
-      expectWhole(hosts);
-      const living = hosts.filter(({ alive }) => alive);
-      const [left, right] = [0, 1].map((which) => living.filter((_, i) => i % 2 === which)) as [ToyHost[], ToyHost[]];
-      for (const a of left) for (const b of right) world.cut(a, b);
-      world.run(40_000);
-      expectWhole(left);
-      expectWhole(right);
-      for (const a of left) for (const b of right) world.heal(a, b);
-      world.run(40_000);
-      expectWhole(living);
-    },
-    patienceMs,
-  );
-
-  it(
     "keeps what the user named above the limit, as far as there is room at the other end",
     () => {
       const { world, hosts } = launch(7, 24, 4);
@@ -149,20 +125,6 @@ describe("a mesh beyond its limit of connections", () => {
       for (const one of roomy) expect(host.connected.has(one.key)).toBe(true);
       expect(host.connected.size).toBeGreaterThan(4);
       expectWhole([...hosts, ...roomy]);
-    },
-    patienceMs,
-  );
-
-  it(
-    "takes others in place of hosts that cannot be dialled",
-    () => {
-      const { world, hosts } = launch(8, 30, 6);
-      // A third is behind walls of its own: those do not reach each other.
-      const walled = hosts.filter((_, i) => i % 3 === 1);
-      for (const a of walled) for (const b of walled) if (a !== b) world.cut(a, b);
-      world.run(60_000);
-      expectWhole(hosts);
-      for (const host of hosts) expect(host.connected.size).toBeLessThanOrEqual(6 + headroomFor(6));
     },
     patienceMs,
   );

@@ -11,7 +11,7 @@ import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { Gossip } from "../../gossip/gossip.ts";
 import { type GossipOutput, type GossipRoutes, gossipDefaults } from "../../gossip/gossip-types.ts";
 import { eventSpacingMs } from "../../gossip/outbox.ts";
-import { identityOfIndex, keyOfIndex } from "../../gossip/testing/toy-network.ts";
+import { identityOfIndex, keyOfIndex } from "../../gossip/testing/neighbours.ts";
 import { ToySet } from "../../gossip/testing/toy-set.ts";
 import { decodeFrame, encodeBroadcast, encodeBroadcastFrame } from "../../gossip/wire.ts";
 import { mutant } from "./mutate.ts";
