@@ -66,8 +66,11 @@ describe("a crash at a persist boundary", { timeout: 120_000 }, () => {
 });
 
 describe("a crash while space is donated", { timeout: 120_000 }, () => {
-  /** Right after the crash both sides are cut off, so that no host can send the crashed one its lost records. */
-  function story(world: World): void {
+  /**
+   * Right after the crash both sides are cut off, so that no host can send the crashed one its lost records. Returns the number of
+   * persists up to the end of the donations.
+   */
+  function story(world: World): number {
     world.onFailure = (node) => {
       world.at(100, () => world.partition([0, 1]));
       world.at(1_000, () => world.start(node));
@@ -77,8 +80,10 @@ describe("a crash while space is donated", { timeout: 120_000 }, () => {
       world.allocate(world.node(0), `a${i}`);
     }
     world.runFor(15_000);
+    const { persists } = world;
     for (let i = 0; i < 62; i++) for (const node of world.nodes) world.allocate(node, `last${i}`);
     world.runFor(20_000);
+    return persists;
   }
 
   function booted(): World {
@@ -90,10 +95,10 @@ describe("a crash while space is donated", { timeout: 120_000 }, () => {
   it("gives nothing twice, even when no host remembers what was forgotten", () => {
     const whole = booted();
     const first = whole.persists;
-    story(whole);
+    const end = story(whole);
     expect(whole.violations).toEqual([]);
     expect(whole.events.filter((line) => line.includes("space-donated")).length).toBeGreaterThan(1);
-    for (let persist = first; persist < whole.persists; persist++) {
+    for (let persist = first; persist < end; persist++) {
       for (const durable of [false, true]) {
         const world = booted();
         world.crashAt = { persist, durable };

@@ -89,8 +89,8 @@ describe(`${size} hosts with ${connectionLimit} connections each`, { timeout }, 
     world.run(1_000);
     for (const host of world.hosts) host.start();
     agree("all boot at once", 30_000);
-    // A router lists the links of its last launch for 30 s (mesh/own-record.ts).
-    world.run(10_000);
+    // While their datapaths answer, two routers list the link of their last launch for a restart window (mesh/own-record.ts).
+    world.run(100_000);
     checkReach(world);
     expect(world.violations).toEqual([]);
   });

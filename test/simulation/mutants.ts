@@ -19,7 +19,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "the merge of topology records keeps the older one",
     story: "a partition, a crash and a lost host",
-    violation: "?",
+    violation: "sees no link",
     file: "mesh/topology.ts",
     find: "if (known && compareRecords(record, known) <= 0)",
     replace: "if (known && compareRecords(record, known) >= 0)",
@@ -27,7 +27,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a connection by datagrams stays when the server is back",
     story: "homes behind NATs",
-    violation: "?",
+    violation: "connected by datagrams, though",
     file: "mesh/connections/datagram-dialer.ts",
     find: "if (isNeeded || !this.#neededAt.has(connection))",
     replace: "if (isNeeded || connection)",
@@ -35,7 +35,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "answers do not wait for their sync",
     story: "a power cut during a write",
-    violation: "?",
+    violation: "holds it",
     file: "ipam-crdt/outbox.ts",
     find: "    outputs.push(...this.#rest);\n",
     replace: "    outputs.unshift(...this.#rest);\n",
@@ -43,7 +43,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a freed address does not rest",
     story: "a full range",
-    violation: "?",
+    violation: "was freed by",
     file: "ipam-crdt/assigned-addresses.ts",
     find: "export const restMs: Millis = 60_000;",
     replace: "export const restMs: Millis = 0;",
@@ -51,7 +51,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "addresses in use are donated",
     story: "a full range",
-    violation: "?",
+    violation: "holds it",
     file: "ipam-crdt/messages.ts",
     find: "const busy = single ? [] : assigned.busyRanges(now, keepsLeases);",
     replace: "const busy = single ? [] : assigned.busyRanges(now, keepsLeases).slice(0, 0);",
@@ -59,7 +59,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a host goes on giving from what it donated",
     story: "a full range",
-    violation: "?",
+    violation: "both own",
     file: "ipam-crdt/ring.ts",
     find: "return this.#noticed(this.records.write(keyOf(this.#identity.key, content), encodeContent(content), order));",
     replace: "return this.records.write(keyOf(this.#identity.key, content), encodeContent(content), order);",
@@ -67,7 +67,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "an allocation is not written to the store",
     story: "a power cut during a write",
-    violation: "?",
+    violation: "holds it",
     file: "ipam-crdt/assigned-addresses.ts",
     find: "withheld: false };\n    this.#outbox.persist(allocationPrefix + hex8(address), encodeAllocation(stored));",
     replace: "withheld: false };\n    encodeAllocation(stored);",
@@ -75,7 +75,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "broadcasts go to no more than one neighbour",
     story: "a partition, a crash and a lost host",
-    violation: "?",
+    violation: "was delivered",
     file: "gossip/broadcast.ts",
     find: "for (const to of hops) this.#relay.sender",
     replace: "for (const to of hops.slice(0, 1)) this.#relay.sender",
@@ -83,7 +83,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a broadcast goes to every neighbour",
     story: "a partition, a crash and a lost host",
-    violation: "?",
+    violation: "a broadcast of",
     file: "mesh/routes/routes.ts",
     find: "return slot === undefined ? none : this.#named(this.#neighbourPaths().children(slot));",
     replace: "return slot === undefined ? none : this.#neighbours;",
@@ -91,7 +91,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "records of unreachable peers are never collected",
     story: "a partition, a crash and a lost host",
-    violation: "?",
+    violation: "peers in the topology still",
     file: "mesh/known-mesh.ts",
     find: "const collectAfterMs = 2 * options.restartWindowMs;",
     replace: "const collectAfterMs = 200_000 * options.restartWindowMs;",
@@ -99,7 +99,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "silence of a neighbour is never noticed",
     story: "a partition, a crash and a lost host",
-    violation: "?",
+    violation: "who is gone",
     file: "mesh/connections/heartbeat.ts",
     find: 'if (now >= this.#deadAt) return "dead";',
     replace: "if (now >= this.#deadAt) this.heard(now);",
@@ -107,7 +107,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a twin is not fenced",
     story: "a clone",
-    violation: "?",
+    violation: "no host was fenced",
     file: "mesh/connections/duplicate-connections.ts",
     find: 'this.#deps.run(now, to, [to.send({ kind: "fence", firstAddress, secondAddress, twin })]);',
     replace: "this.#deps.run(now, to, []);",
@@ -115,7 +115,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a fenced router gives",
     story: "a clone",
-    violation: "?",
+    violation: "is fenced and gives",
     file: "router/core.ts",
     find: 'this.#fenced = output.kind === "fenced";\n        for (const to of ["ipam", "values"] as const) this.#post({ to, input: { kind: output.kind } });',
     replace: "",
@@ -123,7 +123,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a newer record of one's own is not noticed",
     story: "a restored store",
-    violation: "?",
+    violation: "holds it",
     file: "ipam-crdt/replica.ts",
     find: 'if (author === this.identity.key && value.kind === "usage") this.#newerUsage = value;',
     replace: "continue;",
@@ -131,7 +131,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a restart forgets what rests",
     story: "a full range",
-    violation: "?",
+    violation: "was freed by",
     file: "ipam-crdt/assigned-addresses.ts",
     find: "for (const key of durable.keys(restPrefix)) {",
     replace: "for (const key of durable.keys(restPrefix).slice(0, 0)) {",
@@ -139,7 +139,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a sparse host does not dial its neighbours of the first cycle",
     story: "more hosts than connections",
-    violation: "?",
+    violation: "and both need it",
     file: "mesh/connections/connection-limit.ts",
     find: "maker.discover(now, this.#triedNow(), this.#patience());",
     replace: "maker.discover(now, new Set([...this.#triedNow()].slice(2)), this.#patience());",
@@ -147,15 +147,15 @@ export const mutants: readonly Mutant[] = [
   {
     name: "links beyond the limit are never given up",
     story: "more hosts than connections",
-    violation: "?",
+    violation: "beyond its limit",
     file: "mesh/connections/connection-limit.ts",
     find: "if (!this.isSparse || excess <= 0) return;",
     replace: "if (excess > -1e9) return;",
   },
   {
-    name: "of two values the older one is kept",
+    name: "of two signed records the older one is kept",
     story: "a partition, a crash and a lost host",
-    violation: "?",
+    violation: "as unknown",
     file: "gossip/signed-record.ts",
     find: "return a.epoch - b.epoch || a.version - b.version;",
     replace: "return b.epoch - a.epoch || b.version - a.version;",
@@ -163,7 +163,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a connection outlasts the ejection of its peer",
     story: "ejections",
-    violation: "?",
+    violation: "is ejected, and is connected",
     file: "mesh/mesh.ts",
     find: "if (refusal) this.#neighbours.drop(this.#now, connection, ",
     replace: "if (refusal && !connection.outbound) this.#neighbours.drop(this.#now, connection, ",
@@ -171,7 +171,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "an ejected host may connect again",
     story: "ejections",
-    violation: "?",
+    violation: "is ejected, and is connected",
     file: "mesh/connections/peer-admission.ts",
     find: "if (members.isMember(peer)) return undefined;",
     replace: 'if (members.isMember(peer) || members.whyRefuse(peer, credentials) === "ejected") return undefined;',
@@ -179,7 +179,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a restarted router keeps the sessions of ejected hosts",
     story: "ejections",
-    violation: "?",
+    violation: "peers in the datapath still",
     file: "datapath/process-tables.ts",
     find: "this.#ejected = names;",
     replace: "",
@@ -187,7 +187,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "the addresses of an ejected host never return",
     story: "ejections",
-    violation: "?",
+    violation: "an owner who is gone",
     file: "mesh/members/grace-periods.ts",
     find: "ejection.value.releaseSeconds === 0 || (this.#ends.get(ejection.id) ?? never) <= this.#runningMs",
     replace: "false",
@@ -195,7 +195,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "the addresses of an ejected host do not rest",
     story: "ejections",
-    violation: "?",
+    violation: "both own",
     file: "mesh/members/grace-periods.ts",
     find: "ejection.value.releaseSeconds === 0 || (this.#ends.get(ejection.id) ?? never) <= this.#runningMs",
     replace: "true",
@@ -203,7 +203,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a host that stops using a network still counts as its user",
     story: "features",
-    violation: "?",
+    violation: "network red is used on",
     file: "features/networks/mesh-networks.ts",
     find: ".map((one) => ({ ...one, used: false }));",
     replace: ";",
@@ -211,7 +211,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a restarted router does not read the names that it has stored",
     story: "features",
-    violation: "?",
+    violation: "does not resolve web",
     file: "features/containers/directory.ts",
     find: "this.update(Array.from(deps.values.all(), ([name]) => name));",
     replace: "",
@@ -219,7 +219,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a withdrawn policy stays in force",
     story: "features",
-    violation: "?",
+    violation: "against the policies",
     file: "features/policy/mesh-objects.ts",
     find: "policies: idsOf(gone, policySpecs),",
     replace: "policies: [],",
@@ -227,7 +227,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a route needs no approval",
     story: "features",
-    violation: "?",
+    violation: "not an approved gateway",
     file: "features/subnet-routes/announcements.ts",
     find: "isApproved && address !== undefined",
     replace: "address !== undefined",
@@ -235,7 +235,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a restarted router blocks the LAN port that forwarded",
     story: "features",
-    violation: "?",
+    violation: "changes its forwarding ports",
     file: "features/lan/election.ts",
     find: 'this.#role = isForwarding ? "forwarding" : "standby";',
     replace: 'this.#role = "standby";',
@@ -243,7 +243,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a host does not probe for a missing member",
     story: "homes behind NATs",
-    violation: "?",
+    violation: "does not reach",
     file: "datapath/reunion.ts",
     find: "} else if (absence.requestAt <= now && ",
     replace: "} else if (absence.requestAt < 0 && ",
@@ -251,7 +251,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a host does not store where it reached a member",
     story: "homes behind NATs",
-    violation: "?",
+    violation: "does not reach",
     file: "datapath/contacts.ts",
     find: "this.#writes.push({ key: prefix + peer, value, mayWait: true });",
     replace: "",
