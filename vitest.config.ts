@@ -16,12 +16,13 @@ const labsAlone = "test/lab/*.alone.test.ts";
 /** Only `./test/run --full`: soaks and rarer setups. */
 const labsNightly = "test/lab/*.nightly.test.ts";
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
-/** Only `./test/run --slow`. Each takes 7 to 45 seconds. */
+/** Only `./test/run --slow`. Each takes many seconds. */
 const unitSlow = [
   "ipam-crdt/crowded-ring.test.ts",
   "mesh/connections/mixed-limits.test.ts",
   "mesh/connections/sparse.test.ts",
   "test/map/page.test.ts",
+  "test/simulation/{bad-days,cut-mesh,large-mesh,server-off}.test.ts",
 ];
 /** `./test/run --quick`: the tests of pure modules, and the simulator. They need neither root nor the native parts. */
 const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/**"] }).filter((file) => {
