@@ -49,6 +49,7 @@ export default defineConfig({
           name: "unit",
           // Most of their time passes in waiting for the kernel, a program or a timer.
           maxWorkers: 4,
+          sequence: { groupOrder: 1 },
           include: ["**/*.test.ts"],
           exclude: [...exclude, ...pure, ...unitSlow, allLabs, cluster, conformance, packages],
         },

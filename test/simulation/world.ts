@@ -37,6 +37,17 @@ const violationsMax = 20;
 const fenceLiftsMs: Millis = 90_000;
 const fencedWithinMs: Millis = 4_000;
 
+interface Clone {
+  readonly original: Host;
+  /** The original's, when the copy came up. */
+  readonly launches: number;
+  readonly at: Millis;
+  /** All hosts could communicate at that time. */
+  readonly isHeard: boolean;
+  /** The ranges that it gave to other hosts. It may receive one and pass it on in one step, unseen by the ownership checker. */
+  readonly given: Range[];
+}
+
 export class World {
   readonly seed: number;
   readonly crypto: Crypto;
