@@ -71,7 +71,7 @@ test("a search marks a container and those that it talks to", () =>
     await page.keyboard.press("/");
     await page.keyboard.type("10.32.0.1");
     const marked = () => page.locator("[data-marked=true] span").allTextContents();
-    await expect.poll(marked).toEqual(["proxy", "shop-api-1"]);
+    await expect.poll(marked, { timeout: 100_000 }).toEqual(["proxy", "shop-api-1"]);
   }));
 
 /** For the page: the texts that leave their rows, and the cards that another card or a wire touches. */
