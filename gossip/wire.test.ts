@@ -1,3 +1,4 @@
+/** The wire: golden bytes of each message, and limits. `test/fuzz/gossip.test.ts` has the invalid ones. */
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex } from "../base/bytes.ts";
 import { peerKeyOf } from "../base/host-id.ts";

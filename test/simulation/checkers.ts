@@ -1,3 +1,8 @@
+/**
+ * Rules that hold at any moment, checked from outside, whatever the routers believe. After each event the ownership
+ * checker checks the changes, and the ledger every answer. This file checks everything from time to time: nothing grows
+ * without bound, and no host reports a twin without one.
+ */
 import { checkBounds } from "./leak-checker.ts";
 import type { World } from "./world.ts";
 
