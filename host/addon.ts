@@ -55,6 +55,10 @@ interface Addon {
   openInjector(): number;
   /** Sends an IP packet with its header. 0, or a negative errno. */
   sendPacket(netns: string, packet: Uint8Array): number;
+  /** Begins a collection that V8 does in steps, and that also compacts the heap and returns its free pages. */
+  beginCompaction(): void;
+  /** Returns the free pages of the C library's heap to the kernel. */
+  returnFreeMemory(): void;
 }
 
 let loaded: Addon | undefined;

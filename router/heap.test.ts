@@ -1,32 +1,57 @@
 /** When a router's heap is worth a collection. */
 import { expect, test } from "vitest";
-import { heapKeeper } from "./heap.ts";
+import { compactHeap, heapKeeper } from "./heap.ts";
 
-test("is collected at the first check and when garbage came together, and never when it is large", () => {
-  let used = 20 << 20;
-  let collections = 0;
-  const { check, rest } = heapKeeper({
-    used: () => used,
-    collect: () => {
-      collections++;
-      used = 15 << 20;
+const megabyte = 1 << 20;
+
+/** A process of 80 MB with 15 MB of live objects. Each call returns what the keeper did. */
+function keptHeap() {
+  const heap = { used: 20, resident: 90, busyMs: 0 };
+  let done = "nothing";
+  const keeper = heapKeeper({
+    used: () => heap.used * megabyte,
+    resident: () => heap.resident * megabyte,
+    busyMs: () => heap.busyMs,
+    collect() {
+      done = "collected";
+      heap.used = 15;
+    },
+    async compact() {
+      done = "compacted";
+      Object.assign(heap, { used: 15, resident: 80 });
     },
   });
-  check();
-  expect(collections).toBe(1);
-  used += 2 << 20;
-  check();
-  expect(collections).toBe(1);
-  used += 2 << 20;
-  check();
-  expect(collections).toBe(2);
-  used = 100 << 20;
-  check();
-  expect(collections).toBe(2);
-  // The heap is large and no caller waits any more.
-  rest();
-  expect(collections).toBe(3);
-  used += 8 << 20;
-  rest();
-  expect(collections).toBe(3);
+  return async (call: "check" | "rest", changes: Partial<typeof heap> = {}) => {
+    Object.assign(heap, changes);
+    done = "nothing";
+    await keeper[call]();
+    return done;
+  };
+}
+
+test("is compacted after the launch and after growth, but only while the router is quiet", async () => {
+  const after = keptHeap();
+  expect(await after("check")).toBe("compacted");
+  expect(await after("check", { resident: 81 })).toBe("nothing");
+  expect(await after("check", { resident: 100, busyMs: 2_000 })).toBe("nothing");
+  expect(await after("check", { busyMs: 2_100 })).toBe("compacted");
+  // The kernel takes pages of files, and the heap then grows by as much.
+  expect(await after("check", { resident: 60 })).toBe("nothing");
+  expect(await after("check", { resident: 80 })).toBe("compacted");
+});
+
+test("is collected after much work for a caller, whatever its size", async () => {
+  const after = keptHeap();
+  expect(await after("rest", { used: 100 })).toBe("collected");
+  expect(await after("rest", { used: 23 })).toBe("nothing");
+});
+
+test("a compaction returns the pages that a few objects kept", { timeout: 60_000 }, async () => {
+  await compactHeap();
+  const before = process.memoryUsage().heapTotal;
+  // 80 MB, of which a hundredth stays.
+  const kept = Array.from({ length: 2_000_000 }, (_, at) => ({ at, half: at >> 1 })).filter(({ at }) => at % 100 === 0);
+  await compactHeap();
+  expect((process.memoryUsage().heapTotal - before) / megabyte).toBeLessThan(15);
+  expect(kept).toHaveLength(20_000);
 });

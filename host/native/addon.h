@@ -79,6 +79,7 @@ extern uint32_t transactionsPort;  // nftables.cc
 int inNamespace(const std::string &path, const std::function<int()> &act);  // nftables.cc
 
 void defineKernelWatch(napi_env env, napi_value exports);   // kernel_watch.cc
+void defineMemory(napi_env env, napi_value exports);        // memory.cc
 void defineNftables(napi_env env, napi_value exports);      // nftables.cc
 void definePacketSocket(napi_env env, napi_value exports);  // packet_socket.cc
 void defineProbe(napi_env env, napi_value exports);         // probe.cc

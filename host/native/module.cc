@@ -3,6 +3,7 @@
 
 NAPI_MODULE_INIT() {
   weave::defineKernelWatch(env, exports);
+  weave::defineMemory(env, exports);
   weave::defineNftables(env, exports);
   weave::definePacketSocket(env, exports);
   weave::defineProbe(env, exports);
