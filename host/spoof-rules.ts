@@ -260,12 +260,16 @@ const hooks: Readonly<Record<string, Hook>> = {
   delivered: { ...arriving, hook: "input" },
 };
 
+const loopback = "127.0.0.0/8";
+const isNotToLocal = [loopback, linkLocalAddress].map((local) => match("ip daddr", "!=", local));
 const portRules: readonly Rule[] = [
+  // No later rule concerns these packets (decision 0136).
+  [match("meta pkttype", "==", "host"), match("iifname", "!=", `${namePrefix}*`), ...isNotToLocal, accept],
   [match("meta pkttype", "!=", "host"), jump("flooded")],
   [fromPort, drop("misaddressed")],
   [fromOverlay, match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop("local_only")],
   // The kernel takes them where `route_localnet` is set, as kube-proxy does (CVE-2020-8558).
-  [match("ip daddr", "==", "127.0.0.0/8"), match("iifname", "==", anyBridge), drop("local_only")],
+  [match("ip daddr", "==", loopback), match("iifname", "==", anyBridge), drop("local_only")],
   // Before address translation, which would lead to the ports that Docker publishes on all addresses of the host.
   [toLinkLocal, goto("dns")],
 ];

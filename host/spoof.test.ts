@@ -69,6 +69,10 @@ test("a container does not reach the IP stack of its port", async () => {
     a,
     `[frame(lldp, b"\\x08\\x06", bytes.fromhex("${request}") + own + ip("192.0.2.9") + bytes(6) + ip("192.0.2.1"))]`,
   );
+  // Without its bridge, the port gets the frames for its own MAC.
+  await host.run("ip", "link", "set", hostInterface, "nomaster");
+  const port = await getLink(hostInterface, host.path);
+  await send(a, `[ipv4("${port?.mac}", "198.18.5.5", "192.0.2.1", 17, udp(999, 6784))]`);
   await sleep(200);
   expect((await host.run("nft", "list", "table", "inet", "t")).stdout).toContain("packets 0");
   expect((await host.run("ip", "-6", "route", "show", "default")).stdout).toBe("");

@@ -5,7 +5,7 @@
  */
 import { familyOf, type IpFamily } from "../base/ip.ts";
 import { namePrefix, type WayOut } from "./attachment.ts";
-import { type ChainSpec, type SetSpec, setOf, type TableSpec } from "./kernel/state.ts";
+import { type ChainSpec, filterChain, type SetSpec, setOf, type TableSpec } from "./kernel/state.ts";
 import { wayOutBridge } from "./network-devices.ts";
 import { accept, drop, goto, masquerade, match, type NamedSet, type Rule, set } from "./nftables/rules.ts";
 
@@ -148,11 +148,10 @@ export function heldPortsTable(known: readonly string[] | undefined, nowMs: numb
     match("meta pkttype", "==", set(held.name)),
     drop("labels_unknown"),
   ];
-  const chain = (hook: "prerouting" | "postrouting", rule: Rule): ChainSpec => ({
-    name: hook,
-    hook: { type: "filter", hook, priority: -320 },
-    rules: [rule],
-  });
+  const chains = [
+    filterChain("prerouting", -320, [isHeld("iifname")]),
+    filterChain("postrouting", -320, [isHeld("oifname")]),
+  ];
   return {
     family: "bridge",
     name: "weave_held",
@@ -160,8 +159,7 @@ export function heldPortsTable(known: readonly string[] | undefined, nowMs: numb
       setOf({ name: "known", key: "ifname" }, known ?? []),
       { ...held, elements: frameKinds.map((key) => ({ key, timeoutMs: holdMs })) },
     ],
-    chains:
-      known === undefined ? [] : [chain("prerouting", isHeld("iifname")), chain("postrouting", isHeld("oifname"))],
+    chains: known === undefined ? [] : chains,
     revision: Math.floor((3 * nowMs) / holdMs),
   };
 }

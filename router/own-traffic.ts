@@ -13,7 +13,7 @@ import type { Feature, FeatureContext } from "../features/feature.ts";
 import type { TableSpec } from "../host/kernel/state.ts";
 import { routeTo } from "../host/netlink/route.ts";
 import { anyBridge, isOverlayDevice, vxlanPortOf } from "../host/network-devices.ts";
-import { drop, match } from "../host/nftables/rules.ts";
+import { accept, drop, match } from "../host/nftables/rules.ts";
 import { isOwnOverlayAddress } from "../host/underlay-devices.ts";
 
 const name = "own traffic";
@@ -28,11 +28,11 @@ export function ownTrafficFeature({ kernel, port }: FeatureContext): Feature {
 
 /** Drops datagrams. A control connection has no fixed port, so `dialRefusal` checks its local address. */
 export function ownTrafficRules(port: number): TableSpec {
-  const toOverlay = match("oifname", "==", anyBridge);
   const rules = [
-    [toOverlay, match("udp sport", "==", port), drop("loop")],
+    [match("oifname", "!=", anyBridge), accept],
+    [match("udp sport", "==", port), drop("loop")],
     // A routed mesh probes its tunnels from inside, at this port.
-    [toOverlay, match("oifname", "!=", "weave-*"), match("udp dport", "==", vxlanPortOf(port)), drop("loop")],
+    [match("oifname", "!=", "weave-*"), match("udp dport", "==", vxlanPortOf(port)), drop("loop")],
   ];
   return {
     family: "inet",

@@ -11,7 +11,7 @@ import { familyOf, isLoopback } from "../base/ip.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import type { TableSpec } from "../host/kernel/state.ts";
 import { vxlanPortOf } from "../host/network-devices.ts";
-import { drop, match, type Rule } from "../host/nftables/rules.ts";
+import { accept, drop, match, type Rule } from "../host/nftables/rules.ts";
 import type { RouterConfig } from "./config/config.ts";
 
 type Config = Pick<RouterConfig, "port" | "tlsPort" | "metricsAt">;
@@ -87,10 +87,13 @@ function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[])
   const answers: readonly Rule[] = [
     ...[port, ...(tlsPort === undefined ? [] : [tlsPort])].map(accepts),
     ...servers.flatMap(({ host, port: at }) => sourcesOf(host).map((isFrom) => [...accepts(at), ...isFrom])),
-    // A packet of VXLAN has any source port, and still belongs to the socket of its content.
-    [match("udp sport", "==", port), match("udp dport", "!=", vxlanPortOf(port))],
+    [match("udp sport", "==", port)],
   ];
-  const rules = answers.map((isAnswer) => [...isAnswer, match("meta skuid", "!=", 0), drop("forged_source")]);
+  const rules = [
+    // A packet of VXLAN has any source port, and still belongs to the socket of its content.
+    [match("udp dport", "==", vxlanPortOf(port)), accept],
+    ...answers.map((isAnswer) => [...isAnswer, match("meta skuid", "!=", 0), drop("forged_source")]),
+  ];
   return {
     family: "inet",
     name: "weave_listeners",

@@ -74,7 +74,17 @@ const flipEtherType = 0x88b6;
  */
 const steeredPriority = 0x6783_0000;
 
-const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
+export const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
+
+/** The port comes first, because it is cheaper to test than the protocol. */
+const isUdpTo = (port: number): Rule => [match("th dport", "==", port), match("meta l4proto", "==", "udp")];
+
+/** After source NAT: a forwarded packet has an address of the host. Those of our own tunnels seem to arrive by their devices. */
+export const isMasqueraded: Rule = [
+  match("meta iif", "!=", 0),
+  match("iifname", "!=", "weave-*"),
+  match("fib saddr type", "==", "local"),
+];
 
 export const otherControlPortsMax = 16_384;
 
@@ -88,7 +98,7 @@ const otherControlPorts = {
  * Containers cannot reach the control and VXLAN ports of hosts: not this host's, and not those of other hosts, where their packets
  * may arrive with this host's address. Ports are dropped by number, and those with another number by address and port
  * (`others`; absent: as they are). Other networks of this host may be translated as well (Docker's), so no VXLAN datagram that is forwarded
- * leaves with an address of the host; those of our own devices seem to arrive by them. Between containers these ports are open.
+ * leaves with an address of the host. Between containers these ports are open.
  */
 export function hostPortsRules(controlPort: number, vxlanPort: number, others?: readonly Endpoint[]): TableSpec {
   const isTcpOrUdp = match("meta l4proto", "==", ["tcp", "udp"]);
@@ -105,17 +115,7 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
         [isTcpOrUdp, toOtherHost("ip6"), drop("loop")],
       ].map((rest) => [match("iifname", "==", name), ...rest]),
     ),
-    translated: [
-      [
-        // Every packet of the host comes here, and the port is cheaper to test than the protocol.
-        match("th dport", "==", vxlanPort),
-        match("meta l4proto", "==", "udp"),
-        match("meta iif", "!=", 0),
-        match("iifname", "!=", "weave-*"),
-        match("fib saddr type", "==", "local"),
-        drop("loop"),
-      ],
-    ],
+    translated: [[...isUdpTo(vxlanPort), ...isMasqueraded, drop("loop")]],
   };
   const hooks = {
     arriving: filter("input", -300),
@@ -138,23 +138,23 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
  * that leads back to its sender. This needs a kernel that has VXLAN devices here (`hasDevices`).
  */
 export function guardRules(port: number, forgetPeers: boolean, hasDevices: boolean): TableSpec {
-  const isVxlan = match("udp dport", "==", port);
   const { IPv4: ipv4, IPv6: ipv6 } = setsOf;
-  const hasNoWayBack = match("fib saddr . iif oif", "==", 0);
+  const hasWayBack = hasDevices ? [match("fib saddr . iif oif", "!=", 0)] : [];
   const isOfUser = [match("meta priority", "!=", steeredPriority), match("meta skuid", "!=", 0)];
+  const ofVxlan = (...rules: readonly Rule[]) => rules.map((rule) => [...isUdpTo(port), ...rule]);
   const rules = {
-    arriving: [
-      ...(hasDevices ? [[isVxlan, hasNoWayBack, drop("stranger")]] : []),
-      [isVxlan, match("ip saddr", "==", set(ipv4.senders.name)), accept],
-      [isVxlan, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
-      [isVxlan, drop("stranger")],
-    ],
-    leaving: [
-      [isVxlan, ...isOfUser, drop("unconsented")],
-      [isVxlan, match("ip daddr", "==", set(ipv4.receivers.name)), accept],
-      [isVxlan, match("ip6 daddr", "==", set(ipv6.receivers.name)), accept],
-      [isVxlan, drop("unconsented")],
-    ],
+    // The sets come last, because they count.
+    arriving: ofVxlan(
+      [...hasWayBack, match("ip saddr", "==", set(ipv4.senders.name)), accept],
+      [...hasWayBack, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
+      [drop("stranger")],
+    ),
+    leaving: ofVxlan(
+      [...isOfUser, drop("unconsented")],
+      [match("ip daddr", "==", set(ipv4.receivers.name)), accept],
+      [match("ip6 daddr", "==", set(ipv6.receivers.name)), accept],
+      [drop("unconsented")],
+    ),
   };
   const sets = [ipv4.senders, ipv4.receivers, ipv6.senders, ipv6.receivers];
   return {
@@ -200,12 +200,13 @@ function steeringChain(devices: SteeredNetwork): ChainSpec {
   const rules = [
     // The gate comes after this chain, and drops a frame from the bridge that lacks the mark.
     [match("meta mark &", "!=", acceptedMark), network === defaultNetwork ? goto("flips") : accept],
-    // Only the sleeve teaches a host where a MAC is. A host that missed a container's first broadcast would flood its frames for ever.
-    [match("meta protocol", "==", "arp"), accept],
+    // Only the sleeve teaches a host where a MAC is, so these and ARP take it. A host that missed a container's first broadcast would
+    // flood its frames for ever.
     [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
-    [match("meta mark &", "==", sleeveMark), accept],
-    [match("meta priority", "==", priorityFor(sleeveMark)), accept],
     ...familiesOf(devices).map((family) => [
+      match("meta protocol", "!=", "arp"),
+      match("meta mark &", "!=", sleeveMark),
+      match("meta priority", "!=", priorityFor(sleeveMark)),
       assign("meta mark", { select: "ether daddr", map: set(macsOf(network, family).name) }),
       match("meta mark", "==", set(live.name)),
       assign("meta mark", 0),

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { acceptedMark, addBridgePort, ensureBridge } from "../../host/bridge.ts";
+import { acceptedMark, addBridgePort, ensureBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { everythingChanged } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
@@ -41,11 +41,12 @@ async function ground(label: string): Promise<ScratchNamespace> {
 }
 
 /** Sends one frame into a device by a packet socket of root's, with a mark; `sent` or the error's name. */
-async function sendFrame(host: ScratchNamespace, device: string, hex: string, mark = 0): Promise<string> {
+async function sendFrame(host: ScratchNamespace, device: string, hex: string, mark = 0, priority = 0): Promise<string> {
   const program = `
 import socket, errno
 s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
 s.setsockopt(socket.SOL_SOCKET, socket.SO_MARK, ${mark})
+s.setsockopt(socket.SOL_SOCKET, socket.SO_PRIORITY, ${priority})
 try:
     s.sendto(bytes.fromhex("${hex}"), ("${device}", 0))
     print("sent")
@@ -166,9 +167,9 @@ test("frames take the device only between a flip that renews and one that ends, 
   await ipBatch(["neigh add 10.99.0.2 lladdr 02:00:00:00:00:99 dev u0"], path);
   await ensureFastPath(settings, path);
   await changeFastPathEntries(noFastPathEntries, entries, path);
-  const reach = async (mark = acceptedMark) => {
+  const reach = async (mark = acceptedMark, frame = frameTo(remote), priority = 0) => {
     const before = await sentPackets(host, "weave-vxlan");
-    await sendFrame(host, "weave-tap", frameTo(remote), mark);
+    await sendFrame(host, "weave-tap", frame, mark, priority);
     return (await sentPackets(host, "weave-vxlan")) - before;
   };
   expect(await reach()).toBe(0);
@@ -176,6 +177,9 @@ test("frames take the device only between a flip that renews and one that ends, 
   expect(await sendFrame(host, "weave-tap", flip("renew"))).toBe("ENOBUFS");
   // A frame that the rules have not accepted is left to the gate.
   expect(await reach(0)).toBe(0);
+  expect(await reach(acceptedMark | sleeveMark)).toBe(0);
+  expect(await reach(acceptedMark, frameTo(remote), priorityFor(sleeveMark))).toBe(0);
+  expect(await reach(acceptedMark, frameTo(remote).replace("bb0800", "bb0806"))).toBe(0);
   expect(await reach()).toBe(1);
   expect((await countSteered(path)).get(7)?.packets).toBeGreaterThanOrEqual(1);
   const onUnderlay = await sentPackets(host, "u0");

@@ -13,9 +13,9 @@ import { addLink, deleteLink, getLink, getLinkOfKind, type Link, listLinks, setL
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
-import type { Hook } from "../../host/nftables/transaction.ts";
 import { switchOffIpv6, writeSysctls } from "../../host/sysctl.ts";
 import { vxlanOptions } from "./fast-path.ts";
+import { filter, isMasqueraded } from "./fast-path-rules.ts";
 import { agreed } from "./routed-rules.ts";
 
 /** The better one first: IPIP adds 20 bytes to a packet, and VXLAN 50. */
@@ -46,7 +46,6 @@ export function tunnelChains(
   const ofTunnels = (...rest: Rule) =>
     present.map((tunnel) => [match("meta nfproto", "==", "ipv4"), selected[tunnel], ...rest]);
   const isPeer = (end: "ip saddr" | "ip daddr", { name }: NamedSet) => match([end, "meta l4proto"], "==", set(name));
-  const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
   const refused = [drop("stranger")];
   return [
     {
@@ -78,15 +77,10 @@ export function tunnelChains(
       ],
     },
     {
-      // Docker gives its containers' packets the host's address. Our own outer packets seem to arrive by our devices.
+      // Docker gives its containers' packets the host's address.
       name: "tunnels_translated",
       hook: filter("postrouting", 200),
-      rules: ofTunnels(
-        match("meta iif", "!=", 0),
-        match("iifname", "!=", "weave-*"),
-        match("fib saddr type", "==", "local"),
-        drop("unconsented"),
-      ),
+      rules: ofTunnels(...isMasqueraded, drop("unconsented")),
     },
   ];
 }

@@ -2,7 +2,7 @@
  * Keeps the port of a container closed until its labels are known, so that its policies and routes hold from the first packet
  * (decision 0079). ARP is dropped too: the container's kernel then holds its first packets back, and does not lose them.
  */
-import { type KernelState, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { filterChain, type KernelState, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { drop, match, type NamedSet, set } from "../../host/nftables/rules.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 
@@ -11,11 +11,8 @@ const closed: NamedSet = { name: "closed", key: "ifname" };
 const priority = -320;
 
 export function closedPortsState(rows: readonly EndpointRow[]): KernelState {
-  const chain = (hook: "prerouting" | "postrouting", port: "iifname" | "oifname") => ({
-    name: hook,
-    hook: { type: "filter", hook, priority } as const,
-    rules: [[match(port, "==", set(closed.name)), drop("labels_unknown")]],
-  });
+  const chain = (hook: "prerouting" | "postrouting", port: "iifname" | "oifname") =>
+    filterChain(hook, priority, [[match(port, "==", set(closed.name)), drop("labels_unknown")]]);
   const ports = rows.filter(({ isPending }) => isPending).map(({ hostInterface }) => hostInterface);
   const table: TableSpec = {
     family: "bridge",

@@ -9,7 +9,7 @@
 import { familyOf, parseNetwork } from "../../base/ip.ts";
 import { namePrefix } from "../../host/attachment.ts";
 import { linkLocalAddress, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
-import { type ChainSpec, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { type ChainSpec, filterChain, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { anyBridge } from "../../host/network-devices.ts";
 import {
@@ -27,7 +27,7 @@ import {
   set,
   translateTo,
 } from "../../host/nftables/rules.ts";
-import type { Hook, Table } from "../../host/nftables/transaction.ts";
+import type { Table } from "../../host/nftables/transaction.ts";
 import { uTurnChains } from "./u-turn-rules.ts";
 
 export const entrancesTable: Table = { family: "inet", name: "weave_entrances" };
@@ -99,6 +99,7 @@ const ownContainerMark = 0x10;
 const protocolOf = (address: string) => (familyOf(address) === "IPv4" ? "ip" : "ip6");
 const isFrom = (network: string) => match(`${protocolOf(network)} saddr`, "==", network);
 const isTo = (network: string) => match(`${protocolOf(network)} daddr`, "==", network);
+const isNot = (end: "saddr" | "daddr", network: string) => match(`${protocolOf(network)} ${end}`, "!=", network);
 /** Before destination NAT. */
 const wasTo = (addresses: string | Interval) =>
   typeof addresses === "string" && familyOf(addresses) === "IPv6"
@@ -135,6 +136,7 @@ function arrivingRules(guard: EntranceGuard): readonly Rule[] {
   const toLocal = match("fib daddr type", "==", "local");
   return [
     [fromMesh, accept],
+    ...guard.ranges.map((range) => [isNot("saddr", range), isNot("daddr", range), accept]),
     [match("iifname", "==", "lo"), accept],
     ...guard.ranges.flatMap((range) =>
       guard.delegated.length === 0
@@ -174,6 +176,7 @@ function markingChains(guard: EntranceGuard): readonly ChainSpec[] {
 function forwardedRules(guard: EntranceGuard): readonly Rule[] {
   const delegatedIn = (range: string) => guard.delegated.filter((one) => protocolOf(one) === protocolOf(range));
   return [
+    [fromMesh, match("oifname", "==", anyBridge), accept],
     [fromMesh, goto("leaving")],
     // With br_netfilter, bridged frames pass this hook too.
     ...guard.openedBridges.map((name) => [match("iifname", "==", name), match("oifname", "==", name), accept]),
@@ -205,7 +208,6 @@ function forwardedRules(guard: EntranceGuard): readonly Rule[] {
 function leavingRules(guard: EntranceGuard): readonly Rule[] {
   const fromRange = guard.ranges.filter((range) => protocolOf(range) === "ip").map(isFrom);
   return [
-    [match("oifname", "==", anyBridge), accept],
     [isReply, accept],
     ...guard.hidden.map((address) => [...wasTo(address), notExposed]),
     ...gatewayClientRules(guard, [isOwnContainer]),
@@ -229,7 +231,11 @@ function leavingRules(guard: EntranceGuard): readonly Rule[] {
 
 /** Linux accepts a packet for any of its addresses on any interface (RFC 1122, 3.3.4.2). */
 function deliveredRules(guard: EntranceGuard): readonly Rule[] {
+  const isNotToMesh = (range: string) =>
+    [range, ...guard.hidden].filter((one) => protocolOf(one) === protocolOf(range)).map((one) => isNot("daddr", one));
   return [
+    // No later rule drops these (decision 0136). VXLAN has no replies, so it would meet most of them.
+    ...guard.ranges.map((range) => [isOutside, ...isNotToMesh(range), accept]),
     [isReply, accept],
     [match("iifname", "==", "lo"), accept],
     // spoof-rules.ts has dropped all but DNS.
@@ -292,27 +298,22 @@ function dnsChains({ origins, dnsAddresses }: EntranceGuard): readonly ChainSpec
 }
 
 export function entranceRules(guard: EntranceGuard): readonly TableSpec[] {
-  const chain = (hook: Hook["hook"], priority: number, rules: readonly Rule[]): ChainSpec => ({
-    name: hook,
-    hook: { type: "filter", hook, priority },
-    rules,
-  });
   const own = [...guard.exposed, ...guard.gateways].map(({ address }) => address);
   const uTurns = guard.isNode ? uTurnChains(guard.mac, [...own, ...guard.approved].map(wasTo)) : undefined;
   const chains = [
     { name: "leaving", rules: leavingRules(guard) },
-    chain("prerouting", -300, arrivingRules(guard)),
+    filterChain("prerouting", -300, arrivingRules(guard)),
     // Before route-guard.ts, policies and iptables.
-    chain("forward", -30, forwardedRules(guard)),
-    chain("input", -30, deliveredRules(guard)),
-    chain("output", -30, [tailscaleLoopRule, ...sentRules(guard)]),
+    filterChain("forward", -30, forwardedRules(guard)),
+    filterChain("input", -30, deliveredRules(guard)),
+    filterChain("output", -30, [[isIpv4, toOutside, accept], tailscaleLoopRule, ...sentRules(guard)]),
     ...markingChains(guard),
     ...dnsChains(guard),
     ...(uTurns?.packets ?? []),
   ];
   // With br_netfilter the hook `prerouting` has run already, and the mark counts. Otherwise the priority does.
   const mark = [addToMark(ownContainerMark), assign("meta priority", priorityFor(ownContainerMark))];
-  const marking = chain("input", 0, [[match("iifname", "==", `${namePrefix}*`), ...mark]]);
+  const marking = filterChain("input", 0, [[match("iifname", "==", `${namePrefix}*`), ...mark]]);
   return [
     { ...markingTable, chains: guard.gateways.length > 0 ? [marking, ...(uTurns?.frames ?? [])] : [] },
     { ...entrancesTable, sets: [setOf(openedSet, guard.opened)], chains },

@@ -9,8 +9,8 @@
  *
  * Where many packets pass, the chains are taken off their hooks for most of the time (decision 0023).
  */
-import { overlayBridge } from "../../host/bridge.ts";
-import type { ChainSpec, TableSpec } from "../../host/kernel/state.ts";
+import { acceptedMark, overlayBridge } from "../../host/bridge.ts";
+import { type ChainSpec, filterChain, type TableSpec } from "../../host/kernel/state.ts";
 import { separateBridgePrefix, wayOutBridge } from "../../host/network-devices.ts";
 import {
   accept,
@@ -81,17 +81,18 @@ export function flowRules(switched: readonly Version[] | undefined): readonly Ta
 
 /** After the anti-spoofing rules, so that forged packets do not count. Before policies, so that denied attempts do. */
 function baseChains(family: FlowFamily): readonly ChainSpec[] {
-  const chain = (hook: "prerouting" | "forward" | "postrouting", priority: number, rules: readonly Rule[]) =>
-    ({ name: hook, hook: { type: "filter", hook, priority }, rules }) as const;
   const count = goto("counted");
-  if (family === "bridge") return [chain("prerouting", -299, [[match("meta pkttype", "!=", "host"), count]])];
+  if (family === "bridge") return [filterChain("prerouting", -299, [[match("meta pkttype", "!=", "host"), count]])];
   const by = (side: "iifname" | "oifname", ...then: Rule) =>
     [overlayBridge, `${separateBridgePrefix}*`, wayOutBridge].map((bridge) => [match(side, "==", bridge), ...then]);
+  // The gate's rules in the bridge have marked the frame. This spares it a look-up in the routes.
+  const isBridged = match("meta mark &", "==", acceptedMark);
+  const isOwn = match("fib saddr type", "==", "local");
   return [
-    chain("prerouting", -80, by("iifname", count)),
-    chain("forward", -80, [...by("iifname", accept), ...by("oifname", count)]),
+    filterChain("prerouting", -80, by("iifname", count)),
+    filterChain("forward", -80, [...by("iifname", accept), ...by("oifname", count)]),
     // The host's own packets. After destination NAT, the hook `output` still sees the interface of the first route.
-    chain("postrouting", 80, by("oifname", match("fib saddr type", "==", "local"), count)),
+    filterChain("postrouting", 80, [[isBridged, accept], ...by("oifname", isOwn, count)]),
   ];
 }
 

@@ -15,7 +15,7 @@ import { gateTableName as name } from "../nftables/transaction.ts";
 import { assertProtected, recordProtection } from "../protections.ts";
 import { forgetUnlabelled } from "../tracked-connections.ts";
 import { oneAtATime } from "../turns.ts";
-import { type ChainSpec, setOf, type TableSpec } from "./state.ts";
+import { filterChain, setOf, type TableSpec } from "./state.ts";
 import { namesIn, tableChanges } from "./tables.ts";
 import { type KernelWatch, linkSummaries, watchKernel } from "./watch.ts";
 
@@ -39,31 +39,25 @@ const lastPriority = 0x7fff_fffe;
  * never gets it. It also marks frames again: br_netfilter runs this hook after those of the bridge, and other programs may set the mark in it.
  */
 function labelling(hasLabels: boolean): TableSpec {
-  const marks = [overlayBridge, `${separateBridgePrefix}*`, wayOutBridge].map((bridge) => [
-    match("oifname", "==", bridge),
-    addToMark(acceptedMark),
-    accept,
-  ]);
-  const rules = [...(hasLabels ? [[labelConnection(judgedLabel)]] : []), ...marks];
-  return {
-    family: "inet",
-    name,
-    chains: [{ name: "postrouting", hook: { type: "filter", hook: "postrouting", priority: lastPriority }, rules }],
-  };
+  const label = hasLabels ? [labelConnection(judgedLabel)] : [];
+  const mark = (bridge: string) => [match("oifname", "==", bridge), addToMark(acceptedMark), accept];
+  // The first rule labels all packets, because its match comes later.
+  const rules = [[...label, ...mark(overlayBridge)], mark(`${separateBridgePrefix}*`), mark(wayOutBridge)];
+  return { family: "inet", name, chains: [filterChain("postrouting", lastPriority, rules)] };
 }
 
 /** The frames of other bridges keep their marks. */
 function marking(borrowedPorts: readonly string[]): TableSpec {
-  const chain = (hook: "input" | "postrouting", port: "iifname" | "oifname"): ChainSpec => ({
-    name: hook,
-    hook: { type: "filter", hook, priority: lastPriority },
-    rules: [`${namePrefix}*`, "weave-*", set(borrowed.name)].map((ports) => [
+  const marks = (port: "iifname" | "oifname") =>
+    [`${namePrefix}*`, "weave-*", set(borrowed.name)].map((ports) => [
       match(port, "==", ports),
       addToMark(acceptedMark),
       accept,
-    ]),
-  });
-  const chains = [chain("input", "iifname"), chain("postrouting", "oifname")];
+    ]);
+  const chains = [
+    filterChain("input", lastPriority, marks("iifname")),
+    filterChain("postrouting", lastPriority, marks("oifname")),
+  ];
   return { family: "bridge", name, sets: [setOf(borrowed, borrowedPorts)], chains };
 }
 

@@ -95,6 +95,11 @@ export interface ChainSpec {
   readonly rules: readonly Rule[];
 }
 
+/** A base chain that has the name of its hook. */
+export function filterChain(hook: Hook["hook"], priority: number, rules: readonly Rule[]): ChainSpec {
+  return { name: hook, hook: { type: "filter", hook, priority }, rules };
+}
+
 /** Chains from their rules by name. Those in `hooks` are base chains. */
 export function chainsFrom(
   rules: Readonly<Record<string, readonly Rule[]>>,
