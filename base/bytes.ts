@@ -78,17 +78,12 @@ function hexDigitAt(text: string, at: number): number {
   return (code & 15) + (code > 0x39 ? 9 : 0);
 }
 
-/** UTF-8, without the platform's TextEncoder, so that pure modules need no host globals. */
+/** Every runtime has it, but this folder is checked without the types of any. */
+declare const TextEncoder: new () => { encode(text: string): Uint8Array };
+const encoder = new TextEncoder();
+
 export function utf8Encode(text: string): Uint8Array {
-  const bytes: number[] = [];
-  for (const character of text) {
-    const point = character.codePointAt(0) as number;
-    if (point < 0x80) bytes.push(point);
-    else if (point < 0x800) bytes.push(0xc0 | (point >> 6), 0x80 | (point & 63));
-    else if (point < 0x10000) bytes.push(0xe0 | (point >> 12), 0x80 | ((point >> 6) & 63), 0x80 | (point & 63));
-    else bytes.push(0xf0 | (point >> 18), 0x80 | ((point >> 12) & 63), 0x80 | ((point >> 6) & 63), 0x80 | (point & 63));
-  }
-  return new Uint8Array(bytes);
+  return encoder.encode(text);
 }
 
 /** FNV-1a of a text's UTF-16 units, 32 bits: for buckets and short names, never where an attacker may look for equal ones. */

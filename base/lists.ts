@@ -24,3 +24,14 @@ export function abridged(names: readonly string[], shownMax: number, separator =
   const more = names.length > shownMax ? ` and ${names.length - shownMax} more` : "";
   return names.slice(0, shownMax).join(separator) + more;
 }
+
+/** The index of the first item that is not `isBefore`. All items that are must come first. O(log items). */
+export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle] as T)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

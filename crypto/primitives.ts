@@ -2,6 +2,7 @@
  * The real `Crypto`: Ed25519, X25519, ML-KEM, HKDF, SHA and scrypt by node:crypto, box by tweetnacl.
  * Signing keys become key objects once and are cached, because building one costs as much as using it. Costs on one core: signature 0.05 ms, verification 0.1 ms, X25519 0.1 ms, ML-KEM 0.3 ms for both sides, box 1.6 ms.
  */
+
 import {
   createHash,
   createPrivateKey,
@@ -20,6 +21,7 @@ import { openSync, readSync } from "node:fs";
 import nacl from "tweetnacl";
 import { assert } from "../base/assert.ts";
 import { toHex } from "../base/bytes.ts";
+import { setLatest } from "../base/maps.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "./crypto.ts";
 
@@ -126,9 +128,7 @@ function kept(name: string, make: () => KeyObject | undefined): KeyObject | unde
   const found = keyObjects.get(name);
   if (found !== undefined) return found;
   const made = make();
-  if (made === undefined) return undefined;
-  if (keyObjects.size >= keyObjectsMax) keyObjects.delete(keyObjects.keys().next().value as string);
-  keyObjects.set(name, made);
+  if (made !== undefined) setLatest(keyObjects, name, made, keyObjectsMax);
   return made;
 }
 

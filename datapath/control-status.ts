@@ -1,4 +1,5 @@
 /** The control machine's status, for API, CLI and metrics: each peer's path with its reason, session and counters. */
+
 import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type {
@@ -7,6 +8,7 @@ import type {
   DatapathPeerStatus,
   DatapathStatus,
   PathMtu,
+  PeerTraffic,
   SessionHandshakeCounters,
 } from "./datapath-types.ts";
 import type { FastPath } from "./fast-path.ts";
@@ -19,7 +21,6 @@ import { noCommonSuite, refusalText } from "./session-refusal.ts";
 interface StatusSources extends CandidateSources {
   readonly tables: ProcessTables;
   readonly fastPath: FastPath;
-  readonly shortId: number;
   readonly options: DatapathOptions;
   readonly peersByShortId: ReadonlyMap<number, ControlPeer>;
   readonly counters: Extract<FromProcess, { readonly kind: "counters" }> | undefined;
@@ -28,8 +29,12 @@ interface StatusSources extends CandidateSources {
   readonly flapping: readonly FlappingMac[];
 }
 
+const noFrames = { framesOut: 0, bytesOut: 0, framesIn: 0, bytesIn: 0 };
+const nothingRelayed = { relayed: 0, relayedBytes: 0, relayedFor: 0 };
+const noTraffic: PeerTraffic = { ...noFrames, ...nothingRelayed, probes: 0, probesLost: 0, drops: {} };
+
 export function controlStatus(sources: StatusSources): DatapathStatus {
-  const { now, tables, shortId, options, peers, counters, handshakes } = sources;
+  const { now, tables, options, peers, counters, handshakes } = sources;
   const facts = tables.facts;
   return {
     asOf: now,
@@ -40,7 +45,6 @@ export function controlStatus(sources: StatusSources): DatapathStatus {
       cryptoLibrary: facts.cryptoLibrary,
       answeredMs: counters && now - sources.countersAt,
     },
-    shortId,
     encrypted: options.encrypted,
     suites: options.suites,
     relayKbits: options.relayKbits,
@@ -59,9 +63,9 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
   const { heardAt } = liveness;
   const session = control.sessions.current;
   return {
+    ...(counters ?? noTraffic),
     key: peer.key,
     id: peer.id,
-    shortId: peer.shortId,
     underlay: peer.underlay,
     path,
     why,
@@ -73,18 +77,7 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
     session: session && { suite: session.suite, confirmed: session.confirmed },
     refusal: control.refusal && { code: noCommonSuite, why: refusalText(control.refusal) },
     handshaking: control.isHandshaking,
-    framesOut: counters?.framesOut ?? 0,
-    bytesOut: counters?.bytesOut ?? 0,
-    framesIn: counters?.framesIn ?? 0,
-    bytesIn: counters?.bytesIn ?? 0,
-    relayed: counters?.relayed ?? 0,
-    relayedBytes: counters?.relayedBytes ?? 0,
-    relayedFor: counters?.relayedFor ?? 0,
-    probes: counters?.probes ?? 0,
-    probesLost: counters?.probesLost ?? 0,
     fast: sources.fastPath.probesOf(peer.key),
-    forgedAddress: counters?.forgedAddress,
-    drops: counters?.drops ?? {},
   };
 }
 

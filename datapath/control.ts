@@ -57,7 +57,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   readonly #peersByShortId = new Map<number, ControlPeer>();
   /** Sessions that the process has with peers that our overlay does not show yet. */
   #orphans: Message<"state">["sessions"] = [];
-  #shortId = 0;
   /** The overlay as the core derived it, without the members that we only meet (reunion.ts). */
   #shown: Overlay | undefined;
   #counters: Message<"counters"> | undefined;
@@ -106,7 +105,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     return controlStatus({
       now: this.#now,
       tables: this.#tables,
-      shortId: this.#shortId,
       options: this.#options,
       peers: this.#peers,
       peersByShortId: this.#peersByShortId,
@@ -195,7 +193,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #overlayReceived(shown: Overlay): void {
     this.#shown = shown;
     const overlay = withOwnShortIds(this.#reunion.withMet(shown));
-    this.#shortId = overlay.self.shortId;
     const present = new Set(overlay.peers.map((peer) => peer.key));
     for (const [key, peer] of this.#peers) {
       if (present.has(key)) continue;
@@ -211,7 +208,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#fast({ kind: "peers", peers: overlay.peers });
     this.#adoptOrphans();
     const { encrypted, relayKbits } = this.#options;
-    this.#tables.desire(tablesOf(overlay, encrypted, relayKbits, this.#tables.known));
+    this.#tables.desire(tablesOf(overlay, encrypted, relayKbits));
     this.#peersWakeAt = this.#now;
   }
 

@@ -3,7 +3,7 @@
  * (handshake, rekey, retirement) with the peers that have traffic, and reports which peers' datapaths answer.
  */
 
-import type { Endpoint, Ipv4 } from "../base/address.ts";
+import type { Endpoint } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
@@ -13,7 +13,7 @@ import type { Identity } from "../crypto/identity.ts";
 import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions, FastPathPeer } from "./fast-path-types.ts";
 import type { FlappingMac } from "./flapping-macs.ts";
 import type { AddressOwnership } from "./ownership-table.ts";
-import type { DatagramBatch, FromProcess, MtuState, ToProcess } from "./process-messages.ts";
+import type { DatagramBatch, FromProcess, MtuState, PeerCounters, ToProcess } from "./process-messages.ts";
 import type { Session } from "./session.ts";
 import type { noCommonSuite } from "./session-refusal.ts";
 import type { DataSuite } from "./suite.ts";
@@ -125,7 +125,6 @@ export interface DatapathStatus {
   readonly asOf: number;
   /** Undefined until a datapath process is connected and has reported its state. */
   readonly process: DatapathProcessStatus | undefined;
-  readonly shortId: number;
   /** Data frames are sealed; unsealed ones are dropped. */
   readonly encrypted: boolean;
   /** The configured suites that the datapath process supports, best first. */
@@ -162,10 +161,20 @@ export interface SessionHandshakeCounters {
   readonly refused: number;
 }
 
-export interface DatapathPeerStatus {
+/** As the process counts it. */
+export type PeerTraffic = Pick<
+  PeerCounters,
+  | `${"frames" | "bytes"}${"In" | "Out"}`
+  | `relayed${"" | "Bytes" | "For"}`
+  | "probes"
+  | "probesLost"
+  | "forgedAddress"
+  | "drops"
+>;
+
+export interface DatapathPeerStatus extends PeerTraffic {
   readonly key: PeerKey;
   readonly id: HostId;
-  readonly shortId: number;
   readonly underlay: Endpoint | undefined;
   readonly path: DatapathPath;
   /** Why this path, in words. */
@@ -186,25 +195,8 @@ export interface DatapathPeerStatus {
   readonly refusal: { readonly code: typeof noCommonSuite; readonly why: string } | undefined;
   /** We wait for the reply to an init. */
   readonly handshaking: boolean;
-  readonly framesOut: number;
-  readonly bytesOut: number;
-  readonly framesIn: number;
-  readonly bytesIn: number;
-  /** Frames of others that we passed on to it. */
-  readonly relayed: number;
-  /** Bytes of their datagrams. */
-  readonly relayedBytes: number;
-  /** Bytes that it handed to us for others, and that we passed on. */
-  readonly relayedFor: number;
-  /** Heartbeats sent to probe the direct path, and those lost. */
-  readonly probes: number;
-  readonly probesLost: number;
   /** Probes of the fast path; undefined unless it is agreed and the process probes it. */
   readonly fast: FastPathProbes | undefined;
-  /** An address of another host that it used in the last two minutes. */
-  readonly forgedAddress: Ipv4 | undefined;
-  /** By reason, as in `DatapathStatus.totals`; only where the peer is known. */
-  readonly drops: Readonly<Record<string, number>>;
 }
 
 export interface FastPathProbes {

@@ -3,7 +3,9 @@
  * (native/mac_table.h) and reports them once a minute; three minutes without a report end an entry. At most
  * `flappingMax` entries; the oldest is dropped.
  */
+
 import type { PeerKey } from "../base/host-id.ts";
+import { setLatest } from "../base/maps.ts";
 import type { Millis } from "../base/time.ts";
 
 export const flappingMax = 32;
@@ -21,10 +23,8 @@ export class FlappingMacs {
   /** True when it is news. */
   heard(now: Millis, mac: FlappingMac): boolean {
     this.#forget(now);
-    const isNews = !this.#told.delete(mac.mac);
-    const [oldest] = this.#told.keys();
-    if (this.#told.size >= flappingMax && oldest !== undefined) this.#told.delete(oldest);
-    this.#told.set(mac.mac, { mac, at: now });
+    const isNews = !this.#told.has(mac.mac);
+    setLatest(this.#told, mac.mac, { mac, at: now }, flappingMax);
     return isNews;
   }
 

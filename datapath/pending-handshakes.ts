@@ -3,7 +3,9 @@
  * the topology shows them. Answering them later saves the peer from repeating its init half a second later. Keeps the
  * latest one of each of the last few hosts.
  */
+
 import type { PeerKey } from "../base/host-id.ts";
+import { setLatest } from "../base/maps.ts";
 import type { Millis } from "../base/time.ts";
 import { decode } from "./wire.ts";
 
@@ -21,10 +23,7 @@ export class PendingHandshakes {
   keep(now: Millis, initiator: PeerKey, payload: Uint8Array): boolean {
     const message = decode(payload);
     if (!message.ok || message.value.kind !== "init") return false;
-    this.#inits.delete(initiator);
-    this.#inits.set(initiator, { payload, at: now });
-    const [oldest] = this.#inits.keys();
-    if (this.#inits.size > pendingMax && oldest !== undefined) this.#inits.delete(oldest);
+    setLatest(this.#inits, initiator, { payload, at: now }, pendingMax);
     return true;
   }
 

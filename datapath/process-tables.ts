@@ -38,11 +38,6 @@ export class ProcessTables {
     return this.#connection === "up";
   }
 
-  /** Its tables, as far as the router knows. */
-  get known(): Tables {
-    return this.#known;
-  }
-
   /** Its last report; undefined while it is not connected. */
   get facts(): State | undefined {
     return this.isUp ? this.#state : undefined;

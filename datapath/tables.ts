@@ -37,14 +37,9 @@ export interface Overlay {
 
 /**
  * The tables that the process should have. Peers whose short id is missing or collides are left out until it is
- * resolved. Unchanged entries are the same objects as in `known`, so that they compare quickly.
+ * resolved.
  */
-export function tablesOf(
-  overlay: Overlay,
-  requireSealed: boolean,
-  relayKbits?: number,
-  known: Pick<Tables, "peers" | "floods"> = emptyTables,
-): Tables {
+export function tablesOf(overlay: Overlay, requireSealed: boolean, relayKbits?: number): Tables {
   const shortIds = shortIdsOf(overlay);
   const toShortIds = (keys: readonly PeerKey[]) =>
     keys.map((key) => shortIds.get(key)).filter((shortId) => shortId !== undefined);
@@ -60,18 +55,14 @@ export function tablesOf(
       endpoint: underlay,
       hops: toShortIds(hops).slice(0, peerHopsMax),
     };
-    peers.set(shortId, keptOr(known.peers.get(shortId), entry));
+    peers.set(shortId, entry);
   }
   const floods = new Map<number, FloodEntry>();
   for (const [sourceKey, hops] of overlay.floods) {
     const source = shortIds.get(sourceKey);
-    if (source) floods.set(source, keptOr(known.floods.get(source), { source, hops: toShortIds(hops) }));
+    if (source) floods.set(source, { source, hops: toShortIds(hops) });
   }
   return { shortId: overlay.self.shortId, requireSealed, relayKbits, peers, floods };
-}
-
-function keptOr<Entry>(known: Entry | undefined, entry: Entry): Entry {
-  return known !== undefined && isSameEntry(known, entry) ? known : entry;
 }
 
 /** Removes peers that claim another host's short id: the process would mistake their session for that host's. */

@@ -21,12 +21,13 @@
  * postponed channel stays dirty and is retried. So is a channel that differs while broadcasts arrive, because most of
  * the difference is in flight. See Demers et al., "Epidemic algorithms" (1987).
  */
+
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";
 import { Pacing } from "../base/pacing.ts";
-import { type Random, randomFraction, shuffled } from "../base/random.ts";
+import { randomFraction, shuffled } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { StateChannel } from "./channel.ts";
-import { digestHash } from "./digest-hash.ts";
+import { digestHash } from "./channel.ts";
 import type { Relay } from "./relay.ts";
 import type { Neighbour, Pair } from "./sender.ts";
 import type { ChannelHash, Exchange } from "./wire.ts";
@@ -62,7 +63,6 @@ const allChannels = "all";
 
 export class AntiEntropy {
   readonly #relay: Relay;
-  readonly #random: Random;
   readonly #channels: ReadonlyMap<string, StateChannel>;
   /** Neighbours with a dirty channel. */
   readonly #dirty = new Set<Neighbour>();
@@ -76,9 +76,8 @@ export class AntiEntropy {
   #newsAt: Millis = never;
   readonly #newsPacing = new Pacing(newsPacing);
 
-  constructor(relay: Relay, random: Random, channels: ReadonlyMap<string, StateChannel>) {
+  constructor(relay: Relay, channels: ReadonlyMap<string, StateChannel>) {
     this.#relay = relay;
-    this.#random = random;
     this.#channels = channels;
   }
 
@@ -123,7 +122,7 @@ export class AntiEntropy {
     neighbour.dirty.clear();
     for (const name of missed) {
       const channel = this.#channels.get(name);
-      if (channel) this.#ask(now, neighbour, channel, firstQuestion(channel), 1);
+      if (channel) this.#ask(now, neighbour, channel, channel.state.digest(), 1);
     }
   }
 
@@ -160,7 +159,7 @@ export class AntiEntropy {
     this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels: ours, answer: true });
     for (const channel of differing)
       if (!neighbour.slow && this.#isOnItsWay(now, neighbour, channel)) this.#recheckSoon(now);
-      else this.#ask(now, neighbour, channel, firstQuestion(channel), 1);
+      else this.#ask(now, neighbour, channel, channel.state.digest(), 1);
   }
 
   #receiveWhole(now: Millis, neighbour: Neighbour, theirs: ChannelHash, isAnswer: boolean): void {
@@ -181,7 +180,7 @@ export class AntiEntropy {
       return;
     }
     if (!this.#mayQuestion(now, neighbour)) return;
-    if (bytesEqual(digest, firstQuestion(channel)) || bytesEqual(digest, channel.state.digest())) {
+    if (bytesEqual(digest, channel.state.digest())) {
       agreed(now, neighbour.pair(name));
       this.#relay.sender.sendExchange(neighbour, { kind: "difference", channel: name, payload: undefined, last: true });
       return;
@@ -213,7 +212,7 @@ export class AntiEntropy {
   #isOnItsWay(now: Millis, neighbour: Neighbour, channel: StateChannel): boolean {
     const { differsSince = now } = neighbour.pair(channel.name);
     const isMoving = now - channel.broadcastAt < calmMs;
-    const patientForMs = Math.max(patienceMs, patiencePerPeerMs * this.#relay.peers);
+    const patientForMs = Math.max(patienceMs, patiencePerPeerMs * this.#relay.routes.peers);
     return isMoving && channel.hasLearned && now - differsSince < patientForMs;
   }
 
@@ -237,7 +236,7 @@ export class AntiEntropy {
 
   #hashOfAll(): ChannelHash {
     const hashes = this.#hashes().map(({ channel, hash }) => `${channel} ${hash}`);
-    return { channel: allChannels, hash: digestHash(utf8Encode(hashes.toSorted().join())) };
+    return { channel: allChannels, hash: digestHash(this.#relay.crypto, utf8Encode(hashes.toSorted().join())) };
   }
 
   /** The first message of an exchange. */
@@ -249,7 +248,7 @@ export class AntiEntropy {
 
   /** Sends `digest` as a question, unless enough are asked already or the neighbour could not take the answers' answer. */
   #ask(now: Millis, neighbour: Neighbour, channel: StateChannel, digest: Uint8Array, round: number): void {
-    if (this.#relay.refusesOversized(now, channel.name, digest)) return;
+    if (this.#relay.outbox.refusesOversized(channel.name, digest)) return;
     if (neighbour.slow || !channel.mayAsk(now, neighbour.peer)) {
       this.#putOff(now, neighbour, channel);
       return;
@@ -264,7 +263,7 @@ export class AntiEntropy {
     const sent: Uint8Array[] = [];
     let bytes = 0;
     for (const payload of payloads) {
-      if (payload.length === 0 || this.#relay.refusesOversized(now, channel.name, payload)) continue;
+      if (payload.length === 0 || this.#relay.outbox.refusesOversized(channel.name, payload)) continue;
       bytes += payload.length;
       if (sent.length > 0 && bytes > this.#relay.limits.exchangeBytesMax) {
         this.#putOff(now, neighbour, channel);
@@ -286,7 +285,7 @@ export class AntiEntropy {
       if (agreement?.hash !== whole.hash || now - agreement.at >= agreementMs) neighbour.agreement = undefined;
     }
     const open = this.#awake().filter(({ agreement }) => agreement === undefined);
-    for (const neighbour of shuffled(this.#random, open).slice(0, fanOut(this.#relay.sender.neighbours.size)))
+    for (const neighbour of shuffled(this.#relay.random, open).slice(0, fanOut(this.#relay.sender.neighbours.size)))
       this.#begin(neighbour, [whole]);
     if (this.#dirty.size > 0) this.#retryAt = Math.min(this.#retryAt, now + this.#jittered(retryMs));
   }
@@ -310,8 +309,8 @@ export class AntiEntropy {
     for (const channel of this.#channels.values()) {
       if (!channel.isLacking) continue;
       channel.isLacking = false;
-      const [neighbour] = shuffled(this.#random, this.#awake());
-      if (neighbour) this.#ask(now, neighbour, channel, firstQuestion(channel), 1);
+      const [neighbour] = shuffled(this.#relay.random, this.#awake());
+      if (neighbour) this.#ask(now, neighbour, channel, channel.state.digest(), 1);
     }
   }
 
@@ -346,23 +345,18 @@ export class AntiEntropy {
 
   #mayQuestion(now: Millis, neighbour: Neighbour): boolean {
     if (neighbour.mayQuestion(now)) return true;
-    this.#relay.outbox.counts.throttled++;
-    this.#relay.outbox.event(now, "warn", "gossip-throttled", { peer: neighbour.peer });
+    this.#relay.outbox.report("throttled", "warn", "gossip-throttled", { peer: neighbour.peer });
     return false;
   }
 
   #jittered(mean: Millis): Millis {
-    return mean * (0.75 + 0.5 * randomFraction(this.#random));
+    return mean * (0.75 + 0.5 * randomFraction(this.#relay.random));
   }
 }
 
 function agreed(now: Millis, pair: Pair): void {
   pair.agreedAt = now;
   pair.differsSince = undefined;
-}
-
-function firstQuestion({ state }: StateChannel): Uint8Array {
-  return state.question?.() ?? state.digest();
 }
 
 /** Our question in reply to a digest: a refined one if the channel supports that, else our digest, once. */

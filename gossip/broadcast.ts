@@ -30,7 +30,7 @@ export class Broadcasts {
 
   publish(now: Millis, channel: string, payload: Uint8Array): void {
     const { self, random, routes, channels, limits } = this.#relay;
-    if (this.#relay.refusesOversized(now, channel, payload)) return;
+    if (this.#relay.outbox.refusesOversized(channel, payload)) return;
     const known = channels.get(channel);
     if (known) known.published++;
     const original = encodeBroadcast({ source: self, nonce: random.bytes(nonceBytes), channel, payload });
@@ -54,7 +54,7 @@ export class Broadcasts {
     const way = broadcastWay(routes, self, source, root, from);
     if (way.hops.length === 0) return;
     if (hopLimit === 0) {
-      this.#relay.refuseHopLimit(now, source, name);
+      outbox.report("hopLimit", "warn", "gossip-hop-limit", { source, channel: name });
       return;
     }
     this.#relay.outbox.counts.forwarded += way.hops.length;
@@ -67,7 +67,8 @@ export class Broadcasts {
 
   #send(now: Millis, channel: string, hops: readonly PeerKey[], frame: Uint8Array): void {
     const hasState = this.#relay.channels.get(channel)?.state !== undefined;
-    for (const to of hops) this.#relay.sender.sendDelta(now, this.#relay.peers, { to, channel, hasState, frame });
+    const { peers } = this.#relay.routes;
+    for (const to of hops) this.#relay.sender.sendDelta(now, peers, { to, channel, hasState, frame });
   }
 }
 

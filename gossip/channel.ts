@@ -5,9 +5,11 @@
  * At most `asksMax` neighbours are asked at a time, so that a newcomer with a hundred neighbours is not sent the whole
  * state a hundred times: once the first answers are merged the others agree.
  */
+
+import { toHex } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
-import { digestHash } from "./digest-hash.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { ChannelState, GossipChannelStatus } from "./gossip-types.ts";
 
 export const asksMax = 3;
@@ -34,10 +36,12 @@ export class Channel {
   isLacking = false;
   /** The hash before the first exchange since the last check for news. */
   hashBeforeNews: string | undefined;
+  readonly #crypto: Crypto;
   readonly #asked = new Map<PeerKey, Millis>();
   #hashed: { readonly digest: Uint8Array; readonly hash: string } | undefined;
 
-  constructor(name: string, state: ChannelState | undefined) {
+  constructor(crypto: Crypto, name: string, state: ChannelState | undefined) {
+    this.#crypto = crypto;
     this.name = name;
     this.state = state;
   }
@@ -45,7 +49,7 @@ export class Channel {
   /** The hash of the state's current digest, or of an empty digest if the channel has no state. */
   hash(): string {
     const digest = this.state?.digest() ?? nothing;
-    if (this.#hashed?.digest !== digest) this.#hashed = { digest, hash: digestHash(digest) };
+    if (this.#hashed?.digest !== digest) this.#hashed = { digest, hash: digestHash(this.#crypto, digest) };
     return this.#hashed.hash;
   }
 
@@ -69,3 +73,8 @@ export class Channel {
 }
 
 const nothing = new Uint8Array(0);
+
+/** 16 hex digits, so that neighbours that agree exchange only a few bytes. */
+export function digestHash(crypto: Crypto, digest: Uint8Array): string {
+  return toHex(crypto.sha256(digest).subarray(0, 8));
+}

@@ -23,11 +23,6 @@ export interface ChannelState {
   /** The data that the sender of `remoteDigest` lacks, in payloads of at most `payloadBytesMax`. May be empty. */
   diff(remoteDigest: Uint8Array): Iterable<Uint8Array>;
   /**
-   * Optional, for large states: a first question that is shorter than the digest. A peer whose `refine` does not know
-   * it answers with nothing and sends its own digest.
-   */
-  question?(): Uint8Array;
-  /**
    * Optional, for large states: answers `remoteDigest` with a digest that has detail only where the states differ.
    * Returns undefined if there is nothing more to ask. Without it the answer is `digest()`, once.
    */

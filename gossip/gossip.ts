@@ -13,12 +13,21 @@ import { type Millis, never } from "../base/time.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
 import { Broadcasts } from "./broadcast.ts";
 import { Channel, type StateChannel } from "./channel.ts";
-import type { GossipDeps, GossipInput, GossipOptions, GossipOutput, GossipStatus } from "./gossip-types.ts";
+import type {
+  GossipDeps,
+  GossipInput,
+  GossipOptions,
+  GossipOutput,
+  GossipRoutes,
+  GossipStatus,
+} from "./gossip-types.ts";
 import { Outbox } from "./outbox.ts";
-import { Relay } from "./relay.ts";
+import type { Relay } from "./relay.ts";
 import { Neighbour, Sender } from "./sender.ts";
 import { Unicasts } from "./unicast.ts";
 import { decodeFrame, type Frame } from "./wire.ts";
+
+const noRoutes: GossipRoutes = { peers: 0, nextHop: () => undefined, broadcastHops: () => [] };
 
 export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> {
   readonly #channels: ReadonlyMap<string, Channel>;
@@ -36,10 +45,11 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
     this.#channels = channelsOf(deps, options);
     this.#stateChannels = new Map([...this.#channels].filter((entry) => hasState(entry)));
     this.#sender = new Sender(this.#outbox, limits);
-    this.#relay = new Relay(deps, identity, this.#channels, this.#sender, this.#outbox, limits);
+    const parts = { channels: this.#channels, sender: this.#sender, outbox: this.#outbox };
+    this.#relay = { ...deps, ...parts, identity, self: identity.key, limits, routes: noRoutes };
     this.#broadcasts = new Broadcasts(this.#relay);
     this.#unicasts = new Unicasts(this.#relay);
-    this.#antiEntropy = new AntiEntropy(this.#relay, deps.random, this.#stateChannels);
+    this.#antiEntropy = new AntiEntropy(this.#relay, this.#stateChannels);
   }
 
   step(now: Millis, input: GossipInput): readonly GossipOutput[] {
@@ -86,7 +96,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
         this.#broadcasts.publish(now, input.channel, input.payload);
         break;
       case "unicast":
-        this.#unicasts.send(now, input.channel, input.to, input.payload);
+        this.#unicasts.send(input.channel, input.to, input.payload);
         break;
       case "lacking":
         this.#antiEntropy.lacking(now, input.channel);
@@ -97,7 +107,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   }
 
   #wake(now: Millis): void {
-    this.#sender.wake(now, this.#relay.peers);
+    this.#sender.wake(now, this.#relay.routes.peers);
     this.#antiEntropy.wake(now);
   }
 
@@ -118,7 +128,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   #backlog(now: Millis, peer: PeerKey, bytes: number): void {
     const neighbour = this.#sender.neighbours.get(peer);
     if (!neighbour) return;
-    if (this.#sender.backlog(now, neighbour, bytes)) this.#antiEntropy.drained(now, neighbour);
+    if (this.#sender.backlog(neighbour, bytes)) this.#antiEntropy.drained(now, neighbour);
   }
 
   #receive(now: Millis, from: PeerKey, bytes: Uint8Array): void {
@@ -129,9 +139,8 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
     }
     const decoded = decodeFrame(bytes);
     if (!decoded.ok) {
-      this.#outbox.counts.malformed++;
       neighbour.malformed++;
-      this.#outbox.event(now, "warn", "gossip-malformed", { peer: from, reason: decoded.error });
+      this.#outbox.report("malformed", "warn", "gossip-malformed", { peer: from, reason: decoded.error });
       return;
     }
     this.#countChannelBytes(neighbour, decoded.value, bytes.length);
@@ -167,9 +176,12 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   }
 }
 
-function channelsOf({ channels }: GossipDeps, { unicastChannels }: GossipOptions): ReadonlyMap<string, Channel> {
-  const all = new Map(unicastChannels.map((name) => [name, new Channel(name, undefined)]));
-  for (const [name, state] of channels) all.set(name, new Channel(name, state));
+function channelsOf(
+  { crypto, channels }: GossipDeps,
+  { unicastChannels }: GossipOptions,
+): ReadonlyMap<string, Channel> {
+  const all = new Map(unicastChannels.map((name) => [name, new Channel(crypto, name, undefined)]));
+  for (const [name, state] of channels) all.set(name, new Channel(crypto, name, state));
   return all;
 }
 

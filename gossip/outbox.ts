@@ -1,6 +1,5 @@
 /**
- * Collects the outputs of one step, and limits events that a neighbour can cause: at most one of each name in `eventSpacingMs`,
- * with the number of those that were left out. The counters in the status count all. The events:
+ * Collects the outputs of one step, and counts failures. The log limits the rate of their events:
  *
  *   gossip-malformed          a neighbour's frame did not decode, or exceeded a limit
  *   gossip-oversized          our own payload or digest is too large, and dropped
@@ -12,42 +11,29 @@
  *   gossip-unicast-dropped    a unicast was dropped because too much waits in the connection
  *   gossip-throttled          a neighbour sends digests faster than they are answered
  */
-import { type EventOutput, event } from "../base/machine.ts";
-import type { Millis } from "../base/time.ts";
-import { type GossipOutput, noGossipCounts } from "./gossip-types.ts";
 
-export const eventSpacingMs: Millis = 1_000;
-
-export type GossipEventName =
-  | "gossip-malformed"
-  | "gossip-oversized"
-  | "gossip-unroutable"
-  | "gossip-hop-limit"
-  | "gossip-unicast-forged"
-  | "gossip-neighbour-slow"
-  | "gossip-neighbour-drained"
-  | "gossip-unicast-dropped"
-  | "gossip-throttled";
+import { event } from "../base/machine.ts";
+import { type GossipOutput, noGossipCounts, payloadBytesMax } from "./gossip-types.ts";
 
 export class Outbox {
   readonly counts = { ...noGossipCounts };
   #outputs: GossipOutput[] = [];
-  readonly #lastEvents = new Map<GossipEventName, { at: Millis; leftOut: number }>();
 
-  push(output: Exclude<GossipOutput, EventOutput>): void {
+  push(output: GossipOutput): void {
     this.#outputs.push(output);
   }
 
-  /** Outputs an event, unless there was one of this name a moment ago. */
-  event(now: Millis, level: EventOutput["level"], name: GossipEventName, facts: EventOutput["facts"]): void {
-    const last = this.#lastEvents.get(name);
-    if (last && now - last.at < eventSpacingMs) {
-      last.leftOut++;
-      return;
-    }
-    const leftOut = last?.leftOut ?? 0;
-    this.#lastEvents.set(name, { at: now, leftOut: 0 });
-    this.#outputs.push(event(level, name, leftOut === 0 ? facts : { ...facts, leftOut }));
+  /** Counts a failure, and outputs its event. */
+  report(count: keyof Outbox["counts"], ...about: Parameters<typeof event>): void {
+    this.counts[count]++;
+    this.push(event(...about));
+  }
+
+  /** True, with an event, when our own `payload` is too large to be sent. */
+  refusesOversized(channel: string, payload: Uint8Array): boolean {
+    if (payload.length <= payloadBytesMax) return false;
+    this.report("oversized", "error", "gossip-oversized", { channel, bytes: payload.length, limit: payloadBytesMax });
+    return true;
   }
 
   take(): readonly GossipOutput[] {

@@ -15,7 +15,9 @@
  *
  * Members can make records of their own whose sums are equal. That delays the repair of a lost broadcast.
  */
+
 import { bytesEqual, compareBytes, concatBytes, fromHex, utf8Encode } from "../base/bytes.ts";
+import { partitionPoint } from "../base/lists.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { type Envelope, orderBytes } from "./signed-record.ts";
 
@@ -215,13 +217,7 @@ function isOfKey(entry: Uint8Array | undefined, first: Uint8Array | undefined): 
 
 /** The index of the first record that is not before `record`. */
 function placeIn(bucket: readonly Listed[], { entry }: Listed): number {
-  let [low, high] = [0, bucket.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareBytes((bucket[middle] as Listed).entry, entry) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(bucket, (other) => compareBytes(other.entry, entry) < 0);
 }
 
 function decode(message: Uint8Array): Sums | Detail | undefined {

@@ -8,6 +8,7 @@
  * deeper ones leave. Proof: take the least deep record in which two hosts differ. The host that lacks it accepts it,
  * and each host can accept only so many. Cost: O(log n) comparisons a record; in a full set also O(groups).
  */
+import { partitionPoint } from "../base/lists.ts";
 import type { Envelope } from "./signed-record.ts";
 
 export interface Size {
@@ -166,11 +167,5 @@ function isLarger(a: Weighed, b: Weighed): boolean {
 
 /** The index of the first record that is not newer than `record`. */
 function placeIn(records: readonly Aged[], record: Aged): number {
-  let [low, high] = [0, records.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareRecords(records[middle] as Aged, record) > 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(records, (other) => compareRecords(other, record) > 0);
 }

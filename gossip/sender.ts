@@ -10,6 +10,8 @@
  */
 
 import type { PeerKey } from "../base/host-id.ts";
+import { event } from "../base/machine.ts";
+import { getOrCreate } from "../base/maps.ts";
 import { Pacing } from "../base/pacing.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { GossipLimits, GossipNeighbourStatus, GossipPairStatus } from "./gossip-types.ts";
@@ -55,11 +57,7 @@ export class Neighbour {
   }
 
   pair(channel: string): Pair {
-    const known = this.#pairs.get(channel);
-    if (known) return known;
-    const fresh = new Pair();
-    this.#pairs.set(channel, fresh);
-    return fresh;
+    return getOrCreate(this.#pairs, channel, () => new Pair());
   }
 
   /** Whether a digest of this neighbour is answered now: a token bucket. */
@@ -148,34 +146,35 @@ export class Sender {
     if (hasState) neighbour.dirty.add(channel);
   }
 
-  sendUnicast(now: Millis, peer: PeerKey, frame: Uint8Array): void {
+  sendUnicast(peer: PeerKey, frame: Uint8Array): void {
     const neighbour = this.neighbours.get(peer);
     if (neighbour && neighbour.backlogBytes <= this.#limits.backlogUnicastBytesMax) {
       this.#send(neighbour, frame);
       return;
     }
-    this.#outbox.counts.unicastsDropped++;
-    this.#outbox.event(now, "warn", "gossip-unicast-dropped", { peer, backlogBytes: neighbour?.backlogBytes ?? 0 });
+    this.#outbox.report("unicastsDropped", "warn", "gossip-unicast-dropped", {
+      peer,
+      backlogBytes: neighbour?.backlogBytes ?? 0,
+    });
   }
 
-  /** Part of an exchange; returns its bytes. The caller looks at `slow`. */
-  sendExchange(neighbour: Neighbour, exchange: Exchange): number {
+  /** Part of an exchange. The caller looks at `slow`. */
+  sendExchange(neighbour: Neighbour, exchange: Exchange): void {
     const frame = encodeExchange(exchange);
     if (exchange.kind !== "summary") neighbour.pair(exchange.channel).bytesOut += frame.length;
     this.#send(neighbour, frame);
-    return frame.length;
   }
 
   /** Takes the connection's report; true when a slow neighbour has drained. */
-  backlog(now: Millis, neighbour: Neighbour, bytes: number): boolean {
+  backlog(neighbour: Neighbour, bytes: number): boolean {
     const { peer } = neighbour;
     neighbour.backlogBytes = bytes;
     if (!neighbour.slow && bytes > this.#limits.backlogBytesMax) {
       neighbour.slow = true;
-      this.#outbox.event(now, "info", "gossip-neighbour-slow", { peer, backlogBytes: bytes });
+      this.#outbox.push(event("info", "gossip-neighbour-slow", { peer, backlogBytes: bytes }));
     } else if (neighbour.slow && bytes <= this.#limits.backlogBytesMax / 2) {
       neighbour.slow = false;
-      this.#outbox.event(now, "info", "gossip-neighbour-drained", { peer, heldBack: neighbour.heldBack });
+      this.#outbox.push(event("info", "gossip-neighbour-drained", { peer, heldBack: neighbour.heldBack }));
       return true;
     }
     return false;

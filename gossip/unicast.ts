@@ -45,12 +45,12 @@ export class Unicasts {
     this.#relay = relay;
   }
 
-  send(now: Millis, channel: string, destination: PeerKey, payload: Uint8Array): void {
+  send(channel: string, destination: PeerKey, payload: Uint8Array): void {
     const { self, random, crypto, identity, limits } = this.#relay;
-    if (this.#relay.refusesOversized(now, channel, payload)) return;
+    if (this.#relay.outbox.refusesOversized(channel, payload)) return;
     const unicast = { source: self, destination, nonce: random.bytes(nonceBytes), channel, payload };
     if (destination === self) this.#deliver(unicast);
-    else this.#forward(now, undefined, unicast, signUnicast(crypto, identity, unicast), limits.hopsMax);
+    else this.#forward(undefined, unicast, signUnicast(crypto, identity, unicast), limits.hopsMax);
   }
 
   receive(now: Millis, from: PeerKey, { unicast, signed, hopLimit }: UnicastFrame): void {
@@ -59,31 +59,29 @@ export class Unicasts {
       return;
     }
     this.#relay.outbox.counts.forwarded++;
-    this.#forward(now, from, unicast, signed, hopLimit);
+    this.#forward(from, unicast, signed, hopLimit);
   }
 
   /** True once for each unicast that its source signed. */
   #admit(now: Millis, from: PeerKey, { source, channel }: Unicast, signed: SignedUnicast): boolean {
     if (isSignedBy(this.#relay.crypto, source, signed)) return this.#seen.admit(now, signed.signature);
-    this.#relay.outbox.counts.unicastsForged++;
-    this.#relay.outbox.event(now, "warn", "gossip-unicast-forged", { source, from, channel });
+    this.#relay.outbox.report("unicastsForged", "warn", "gossip-unicast-forged", { source, from, channel });
     return false;
   }
 
   /** `hopLimit`: how many more links it may cross. */
-  #forward(now: Millis, from: PeerKey | undefined, unicast: Unicast, signed: SignedUnicast, hopLimit: number): void {
+  #forward(from: PeerKey | undefined, unicast: Unicast, signed: SignedUnicast, hopLimit: number): void {
     const { source, destination, channel } = unicast;
     const { routes } = this.#relay;
     const hop = routes.nextHop(destination, from);
     if (hop === undefined) {
-      this.#relay.outbox.counts.unroutable++;
-      this.#relay.outbox.event(now, "info", "gossip-unroutable", { source, destination, channel });
+      this.#relay.outbox.report("unroutable", "info", "gossip-unroutable", { source, destination, channel });
       return;
     }
     const leads = routes.nextHops?.(destination).includes(hop) ?? true;
     const left = hopLimit - (leads ? 1 : detourHops);
-    if (left < 0) this.#relay.refuseHopLimit(now, source, channel);
-    else this.#relay.sender.sendUnicast(now, hop, encodeUnicastFrame(signed, left));
+    if (left < 0) this.#relay.outbox.report("hopLimit", "warn", "gossip-hop-limit", { source, channel });
+    else this.#relay.sender.sendUnicast(hop, encodeUnicastFrame(signed, left));
   }
 
   #deliver({ source, channel, payload }: Unicast): void {

@@ -36,7 +36,6 @@ export interface IpamOptions {
   readonly identity: Identity;
   /** The range of a mesh that this host founds; a ring that exists keeps its own. */
   readonly range: Cidr;
-  readonly rangeExplicit: boolean;
   /** The mode, as the user set it; absent: bridged. A ring of a mesh that routes is followed with `routed` only. */
   readonly mode?: MeshMode | undefined;
   /** For requests that name no subnet; absent: the whole range. */

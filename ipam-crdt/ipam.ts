@@ -225,14 +225,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #start(now: Millis): void {
     this.#started = true;
     this.#assigned.open(this.#deps.durable, now);
-    const { range, rangeExplicit, founds, hasTargets } = this.#options;
+    const { range, founds, hasTargets } = this.#options;
     const { ring } = this.#replica;
     if (founds) this.#found(range);
     if (!ring) return;
-    if (rangeExplicit && formatCidr(range) !== formatCidr(ring.genesis.cidr)) {
-      const facts = { configured: formatCidr(range), ring: formatCidr(ring.genesis.cidr) };
-      this.#outbox.event("warn", "range-ignored", facts);
-    }
     if (hasTargets || this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
     this.#storeCheck.beCautious();
   }

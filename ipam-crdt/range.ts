@@ -6,6 +6,7 @@
 
 import { type Cidr, cidrSize, formatCidr, type Ipv4, networkOf } from "../base/address.ts";
 import { formatIpv6Prefix } from "../base/ipv6.ts";
+import { partitionPoint } from "../base/lists.ts";
 import { type Random, randomBelow } from "../base/random.ts";
 
 export interface Range {
@@ -43,14 +44,7 @@ export function isWithinAny(ranges: readonly Range[], address: Ipv4): boolean {
 
 /** The place of the first of `ranges`, which are sorted and apart, that ends after `address`. O(log ranges). */
 export function firstEndingAfter(ranges: readonly Range[], address: Ipv4): number {
-  let low = 0;
-  let high = ranges.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((ranges[middle] as Range).end > address) high = middle;
-    else low = middle + 1;
-  }
-  return low;
+  return partitionPoint(ranges, ({ end }) => end <= address);
 }
 
 /** The ranges that overlap `window`. `ranges` must be sorted and disjoint. O(log ranges + results). */

@@ -12,7 +12,9 @@
  *
  * A fenced router, of which a clone runs, gives no addresses until the fence lifts. Then it checks its store again.
  */
+
 import type { PeerKey } from "../base/host-id.ts";
+import { setLatest } from "../base/maps.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 
@@ -196,9 +198,7 @@ export class StoreCheck {
 
   #repeat(question: Question): number {
     this.#number++;
-    question.answers.set(this.#number, { came: new Set(), count: undefined });
-    const [oldest] = question.answers.keys();
-    if (oldest !== undefined && question.answers.size > repeatsMax) question.answers.delete(oldest);
+    setLatest(question.answers, this.#number, { came: new Set<number>(), count: undefined }, repeatsMax);
     return this.#number;
   }
 

@@ -181,7 +181,6 @@ describe("strange bytes", () => {
           {
             identity,
             range,
-            rangeExplicit: false,
             founds: false,
             hasTargets: true,
           },

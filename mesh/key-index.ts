@@ -4,9 +4,10 @@
  * nothing for peers that may not exist. O(log peers) for a record; while a link is unresolved, each new record also
  * costs a check of its links.
  */
+
 import type { PeerKey } from "../base/host-id.ts";
 import { type LinkId, linkIdOf } from "./packed-links.ts";
-import { type PeerRecord, resolveLink } from "./peer-record.ts";
+import { lists, type PeerRecord, resolveLink } from "./peer-record.ts";
 
 export class KeyIndex {
   readonly #records = new Map<PeerKey, PeerRecord>();
@@ -42,13 +43,11 @@ export class KeyIndex {
     if (this.#keys.get(linkIdOf(key)) === key) this.#keys.delete(linkIdOf(key));
   }
 
-  /** `before`: the peers that the previous version listed, which need no second check. Both lists are sorted. */
+  /** `before`: the peers that the previous version listed, which need no second check.  */
   #complete(record: PeerRecord, before: readonly PeerKey[]): readonly PeerKey[] {
     const completed: PeerKey[] = [];
-    let old = 0;
     for (const peer of record.linked) {
-      while (old < before.length && (before[old] as PeerKey) < peer) old++;
-      if (before[old] === peer) continue;
+      if (lists(before, peer)) continue;
       const other = this.#records.get(peer);
       if (!other || other.unresolved === 0) continue;
       const whole = resolveLink(other, record);

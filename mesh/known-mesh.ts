@@ -16,7 +16,6 @@ import { randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import { authorOf } from "../gossip/signed-record.ts";
 import type { Connection } from "./connections/connection.ts";
-import { EventRateLimit } from "./event-rate-limit.ts";
 import type { Fence } from "./fence.ts";
 import type { MeshDeps, MeshOptions, MeshOutput, TopologyView } from "./mesh-types.ts";
 import { OwnRecord } from "./own-record.ts";
@@ -68,7 +67,6 @@ export class KnownMesh {
   readonly #restartWindowMs: Millis;
   readonly #toPublish = new Set<PeerKey>();
   readonly #remembered = new Map<PeerKey, PeerRecord>();
-  readonly #eventBudget = new EventRateLimit();
   #routes: Routes;
   #view: TopologyView;
   #reachable: readonly PeerRecord[] | undefined;
@@ -92,7 +90,7 @@ export class KnownMesh {
     this.#restartWindowMs = options.restartWindowMs;
     this.own = new OwnRecord(deps, options);
     const collectAfterMs = 2 * options.restartWindowMs;
-    this.topology = new Topology(deps.crypto, { self: this.#self, collectAfterMs }, deps.records);
+    this.topology = new Topology(deps.crypto, { self: this.#self, collectAfterMs });
     this.#routes = this.#deriveRoutes();
     this.#view = this.#deriveView();
   }
@@ -221,7 +219,7 @@ export class KnownMesh {
   mergeDelta(now: Millis, source: PeerKey, payload: Uint8Array): void {
     const delta = decodeTopologyDelta(payload);
     if (!delta.ok) {
-      this.#complain(now, "topology-malformed", source, delta.error);
+      this.#complain("topology-malformed", source, delta.error);
       return;
     }
     for (const bytes of delta.value.records) this.mergeRecord(now, source, bytes);
@@ -273,7 +271,7 @@ export class KnownMesh {
         if (this.own.heardOwn(now, outcome.record)) this.#deps.twinHeard();
         return;
       case "refused":
-        this.#complain(now, "record-refused", source, outcome.reason);
+        this.#complain("record-refused", source, outcome.reason);
         return;
     }
   }
@@ -284,10 +282,10 @@ export class KnownMesh {
     for (const peer of completed) this.#graph.set(this.topology.records.get(peer) as PeerRecord);
   }
 
-  #complain(now: Millis, what: string, peer: PeerKey, reason: string): void {
+  #complain(what: string, peer: PeerKey, reason: string): void {
     this.#deps.count(what);
     if (reason !== "peers-limit") this.rejected.note(peer, reason);
-    if (this.#eventBudget.allows(now)) this.#deps.emit(event("warn", what, { peer, reason }));
+    this.#deps.emit(event("warn", what, { peer, reason }));
   }
 
   /** Runs all timers that are due. Returns true if the set of peers or routes may have changed. */

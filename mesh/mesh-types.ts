@@ -11,7 +11,6 @@ import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { RefusalCode } from "../crypto/refusal.ts";
 import type { GossipRoutes } from "../gossip/gossip-types.ts";
-import type { RecordReader } from "./record-reader.ts";
 import type { RejectedRecord } from "./rejected-records.ts";
 
 /** The number of a connection, unique in the life of a router. The shell chooses even ones for accepts, the mesh odd ones for the rest. */
@@ -188,8 +187,6 @@ export interface MeshDeps {
   readonly secrets: () => readonly Uint8Array[];
   /** The signed name of a host, this one included; empty: unknown. */
   readonly nameOf: (peer: PeerKey) => string;
-  /** Absent: each record is decoded as it comes. */
-  readonly records?: RecordReader | undefined;
   readonly members: MeshMembers;
 }
 
@@ -223,8 +220,6 @@ export interface MeshStatus {
   readonly name: string;
   readonly shortId: number;
   readonly port: number;
-  readonly protocolMin: number;
-  readonly protocolMax: number;
   /** 0: none. */
   readonly connectionLimit: number;
   /** More hosts are known than the connection limit allows. */

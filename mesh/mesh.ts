@@ -14,12 +14,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import { event, type Machine } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
-import {
-  type Connection,
-  type ConnectionEnd,
-  defaultConnectionLimits,
-  dummyAddress,
-} from "./connections/connection.ts";
+import { type Connection, type ConnectionEnd, dummyAddress } from "./connections/connection.ts";
 import { ConnectionLimit } from "./connections/connection-limit.ts";
 import { ConnectionMaker } from "./connections/connection-maker.ts";
 import { DatagramDialer } from "./connections/datagram-dialer.ts";
@@ -30,14 +25,14 @@ import { OwnLaunch } from "./connections/launch-proof.ts";
 import { type NeighbourListener, Neighbours } from "./connections/neighbours.ts";
 import { PeerAdmission, type Refusal } from "./connections/peer-admission.ts";
 import { ReachabilityCheck } from "./connections/reachability-check.ts";
-import { StaleNeighbours } from "./connections/stale-neighbours.ts";
+import { stalenessAfter } from "./connections/stale-neighbours.ts";
 import { StoredTargets } from "./connections/stored-targets.ts";
 import { Fence } from "./fence.ts";
 import { KnownMesh } from "./known-mesh.ts";
 import { connectionStatuses } from "./mesh-status.ts";
 import type { MeshDeps, MeshInput, MeshOptions, MeshOutput, MeshStatus, TopologyView } from "./mesh-types.ts";
 import { throughMapping } from "./peer-endpoints.ts";
-import { alternativesMax, gossipBytesMax, type LaunchProof, protocolVersion } from "./wire.ts";
+import { alternativesMax, gossipBytesMax, type LaunchProof } from "./wire.ts";
 
 /** A wake-up that is later than this means that this host lacked processor time, so silent neighbours get more time. */
 const starvedMs = 1_000;
@@ -55,7 +50,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   readonly #reachability: ReachabilityCheck;
   readonly #datagramDialer: DatagramDialer;
   readonly #datagrams: DatagramTransport;
-  readonly #stale = new StaleNeighbours();
   readonly #counters = new Map<string, number>();
   readonly #failures = new FailedConnections();
   readonly #fence = new Fence();
@@ -77,12 +71,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#launch = new OwnLaunch(deps.crypto, this.#known.own, options);
     this.#maker = new ConnectionMaker(
       { random: deps.random, known: this.#known },
-      {
-        self: options.identity.key,
-        defaultPort: options.port,
-        discovery: options.discovery,
-        hasProxy: options.hasProxy,
-      },
+      { ...options, self: options.identity.key, defaultPort: options.port },
     );
     this.#targets = new StoredTargets(deps, this.#maker, options.port);
     this.#limit = new ConnectionLimit(
@@ -205,8 +194,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       key: identity.key,
       port,
       connectionLimit,
-      protocolMin: protocolVersion,
-      protocolMax: protocolVersion,
       meshId: meshId.length > 0 ? toHex(meshId) : undefined,
       name: this.#deps.nameOf(identity.key),
       shortId: this.#known.own.shortId,
@@ -240,7 +227,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       admission: this.#admission,
       listener: this.#neighbourListener(),
     };
-    return new Neighbours(deps, defaultConnectionLimits);
+    return new Neighbours(deps);
   }
 
   #neighbourListener(): NeighbourListener {
@@ -256,7 +243,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         if (target !== undefined) this.#outputs.push(...this.#targets.answered(this.#now, target, peer));
       },
       up: (connection, peer, restarted) => this.#neighbourUp(connection, peer, restarted),
-      down: (peer, end) => this.#neighbourDown(peer, end),
+      down: (connection, peer, end) => this.#neighbourDown(connection, peer, end),
       ended: (connection, end) => this.#connectionEnded(connection, end),
       needChanged: () => {
         this.#forgetWakeAts();
@@ -463,7 +450,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#forgetWakeAts();
     if (this.#neighbours.active.size === 1) this.#fence.renew(this.#now);
     if (restarted) this.#outputs.push({ kind: "neighbour-down", peer });
-    this.#stale.connected(this.#now, peer);
     this.#limit.neighboursChanged(this.#now);
     this.#known.neighbourUp(this.#now, peer, connection.link, outbound);
     this.#failures.connected(peer, [
@@ -483,9 +469,9 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#outputs.push(event("info", "connection-up", facts));
   }
 
-  #neighbourDown(peer: PeerKey, end: ConnectionEnd): void {
+  #neighbourDown({ activeSince }: Connection, peer: PeerKey, end: ConnectionEnd): void {
     this.#forgetWakeAts();
-    const { stale, unconfirmed } = this.#stale.ended(this.#now, peer, end, this.#known.answering.has(peer));
+    const { stale, unconfirmed } = stalenessAfter(end, this.#now - activeSince, this.#known.answering.has(peer));
     this.#limit.neighboursChanged(this.#now);
     this.#known.neighbourDown(this.#now, peer, stale);
     if (stale && unconfirmed) this.#known.own.datapath(this.#now, peer, false);

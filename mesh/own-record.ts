@@ -291,7 +291,7 @@ export class OwnRecord {
     const read = stored && decodeSafely(stored, (bytes) => mesh.OwnRecord.decode(bytes));
     if (!read?.ok) return undefined;
     const keys = new Map(read.value.linked.map((key) => [linkIdOf(peerKeyOf(key)), peerKeyOf(key)]));
-    const decoded = decodeRecord(this.#crypto, read.value.record, undefined, (id) => keys.get(id));
+    const decoded = decodeRecord(this.#crypto, read.value.record, (id) => keys.get(id));
     return decoded.ok && decoded.value.key === this.#options.identity.key ? decoded.value : undefined;
   }
 

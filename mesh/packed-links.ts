@@ -3,7 +3,7 @@
  * little more than a kilobyte (docs/decisions/0009).
  *
  *   link      8 bytes id: the first of the peer's key; ids ascend, so there is one form of each set of links
- *             1 byte  bit 0: we dialled it; bits 1-2: 0 no address, 1 IPv4, 2 text; bit 3: a port follows
+ *             1 byte  bit 0: we dialled it; bits 1-2:  1 IPv4, 2 text; bit 3: a port follows
  *             address 4 bytes, or 1 byte length and so many of UTF-8 text
  *             port    2 bytes, big endian
  *
@@ -31,7 +31,7 @@ export interface Link {
 
 const idLength = 8;
 const headLength = idLength + 1;
-const [noAddress, ipv4Address, textAddress] = [0, 1, 2];
+const [ipv4Address, textAddress] = [1, 2];
 
 export function linkIdOf(key: PeerKey): LinkId {
   return key.slice(0, 2 * idLength) as LinkId;
@@ -44,10 +44,6 @@ function packLink({ peer, remote, outbound }: Link): Uint8Array {
   const head = new Uint8Array(headLength);
   for (let i = 0; i < idLength; i++) head[i] = Number.parseInt(peer.slice(2 * i, 2 * i + 2), 16);
   const dialled = outbound ? 1 : 0;
-  if (remote === "") {
-    head[idLength] = dialled | (noAddress << 1);
-    return head;
-  }
   if (host === undefined || remoteOf(host, port?.[1]) !== remote || Number(port?.[1] ?? 0) > 65_535) {
     const text = utf8Encode(remote);
     head[idLength] = dialled | (textAddress << 1);
@@ -94,7 +90,7 @@ export function forEachLink(packed: Uint8Array, take: (at: number, end: number) 
 }
 
 /** The offset of the next link. `packed` must have been validated. */
-export function linkEnd(packed: Uint8Array, at: number): number {
+function linkEnd(packed: Uint8Array, at: number): number {
   return at + (linkLength(packed, at) as number);
 }
 
@@ -109,7 +105,7 @@ export function idAt(packed: Uint8Array, at: number): LinkId {
 }
 
 /** Compares the ids of the links at these offsets. */
-export function compareLinkIds(a: Uint8Array, atA: number, b: Uint8Array, atB: number): number {
+function compareLinkIds(a: Uint8Array, atA: number, b: Uint8Array, atB: number): number {
   for (let i = 0; i < idLength; i++) {
     const difference = (a[atA + i] as number) - (b[atB + i] as number);
     if (difference !== 0) return difference;
@@ -150,7 +146,6 @@ function linkLength(packed: Uint8Array, at: number): number | undefined {
   const port = head & 8 ? 2 : 0;
   if (form === ipv4Address) return headLength + 4 + port;
   if (port > 0) return undefined;
-  if (form === noAddress) return headLength;
   const length = packed[at + headLength];
   return form === textAddress && length !== undefined ? headLength + 1 + length : undefined;
 }
@@ -159,7 +154,6 @@ export function remoteAt(packed: Uint8Array, at: number): string {
   const head = packed[at + idLength] as number;
   const form = (head >> 1) & 3;
   const start = at + headLength;
-  if (form === noAddress) return "";
   if (form === textAddress) return textOf(packed.subarray(start + 1, start + 1 + (packed[start] as number)));
   const view = new DataView(packed.buffer, packed.byteOffset + start);
   const host = formatIpv4(view.getUint32(0));

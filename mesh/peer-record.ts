@@ -8,11 +8,14 @@
  * Records of one peer are ordered by (incarnation, version). If two routers with one identity sign different records
  * with equal numbers, the ids decide, so that all hosts keep the same one. Round trips and counters stay out of it.
  */
+
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
-import { type HostId, hostIdOfKeyHash, keyBytes, type PeerKey } from "../base/host-id.ts";
+import { type HostId, keyBytes, type PeerKey } from "../base/host-id.ts";
+import { partitionPoint } from "../base/lists.ts";
 import type { Crypto } from "../crypto/crypto.ts";
+import { hostIdOf } from "../crypto/identity.ts";
 import { digestEntry } from "../gossip/record-digest.ts";
 import {
   type Envelope,
@@ -25,13 +28,11 @@ import {
 } from "../gossip/signed-record.ts";
 import {
   checkLinks,
-  compareLinkIds,
   findLink,
   forEachLink,
   idAt,
   type Link,
   type LinkId,
-  linkEnd,
   outboundAt,
   packLinks,
   remoteAt,
@@ -43,7 +44,6 @@ export const recordBytesMax = 131_072;
 export const counterMax = 0xffff_0000;
 
 const domain: SignatureDomain = { kind: "peer", context: new Uint8Array(0) };
-const noLinks = new Uint8Array(0);
 
 export interface PeerRecord {
   readonly key: PeerKey;
@@ -96,7 +96,7 @@ export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordCont
     packed,
     unresolved: 0,
     key: signed.author,
-    hostId: hostIdOfKeyHash(crypto.sha256(publicKey)),
+    hostId: hostIdOf(crypto, publicKey),
   };
 }
 
@@ -124,7 +124,7 @@ export function laterVersion(
   const fields = { epoch: known.incarnation, version, content: encodeContent(known, packed) };
   const bytes = joinRecord(signature, known.publicKey, fields);
   const signed = digested(crypto, { author: known.key, bytes, id: recordId(crypto, bytes) });
-  return { ...known, version, packed, ...signed, ...resolved(packed, keyOfId, known) };
+  return { ...known, version, packed, ...signed, ...resolved(packed, keyOfId) };
 }
 
 /** Resolves the record's link to a peer that is now known. Returns the same object if there is no such unresolved link. */
@@ -136,27 +136,12 @@ export function resolveLink(record: PeerRecord, { key: peer, publicKey }: PeerRe
   return { ...record, linked: linked.toSpliced(at, 0, peer), unresolved: record.unresolved - 1 };
 }
 
-/** `before`, an earlier version, saves looking most keys up. */
-function resolved(
-  packed: Uint8Array,
-  keyOfId: KeyOfId,
-  before: PeerRecord | undefined,
-): Pick<PeerRecord, "linked" | "unresolved"> {
-  const old = before?.unresolved === 0 ? before.packed : noLinks;
+/** Finds the peers of the links. */
+function resolved(packed: Uint8Array, keyOfId: KeyOfId): Pick<PeerRecord, "linked" | "unresolved"> {
   const linked: PeerKey[] = [];
   let unresolved = 0;
-  let oldAt = 0;
-  let next = 0;
   forEachLink(packed, (at) => {
-    let order = -1;
-    while (oldAt < old.length) {
-      order = compareLinkIds(old, oldAt, packed, at);
-      if (order >= 0) break;
-      oldAt = linkEnd(old, oldAt);
-      next++;
-    }
-    const isOld = oldAt < old.length && order === 0;
-    const peer = isOld ? before?.linked[next] : keyOfId(idAt(packed, at));
+    const peer = keyOfId(idAt(packed, at));
     if (peer === undefined) unresolved++;
     else linked.push(peer);
   });
@@ -188,26 +173,17 @@ export function lists(linked: readonly PeerKey[], peer: PeerKey): boolean {
 }
 
 /** The index at which `peer` is, or would be inserted, in the sorted `peers`. */
-export function placeIn(peers: readonly PeerKey[], peer: PeerKey): number {
-  let low = 0;
-  let high = peers.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((peers[middle] as PeerKey) < peer) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+function placeIn(peers: readonly PeerKey[], peer: PeerKey): number {
+  return partitionPoint(peers, (other) => other < peer);
 }
 
 /**
- * `known`, an earlier record of perhaps the same peer, saves hashing its key again; `keyOfId` knows the peers of its
- * links. Everything but the signature is checked; `verifyRecord` is slower and runs after the comparison with the
+ * `keyOfId` knows the peers of its links. Everything but the signature is checked; `verifyRecord` is slower and runs after the comparison with the
  * stored record.
  */
 export function decodeRecord(
   crypto: Crypto,
   bytes: Uint8Array,
-  known?: PeerRecord,
   keyOfId: KeyOfId = () => undefined,
 ): Result<PeerRecord> {
   const signed = bytes.length > recordBytesMax ? undefined : openRecord(crypto, bytes);
@@ -222,8 +198,10 @@ export function decodeRecord(
   const links = checkLinks(decoded.value.links);
   if (!links.ok) return links;
   return ok({
-    ...ownerOf(crypto, signed.author, known),
-    ...resolved(links.value, keyOfId, known),
+    key: signed.author,
+    publicKey: keyBytes(signed.author),
+    hostId: hostIdOf(crypto, keyBytes(signed.author)),
+    ...resolved(links.value, keyOfId),
     ...digested(crypto, signed),
     packed: links.value,
     shortId,
@@ -233,16 +211,6 @@ export function decodeRecord(
     withdrawn,
     isStub,
   });
-}
-
-function ownerOf(
-  crypto: Crypto,
-  key: PeerKey,
-  known: PeerRecord | undefined,
-): Pick<PeerRecord, "key" | "publicKey" | "hostId"> {
-  if (known?.key === key) return { key: known.key, publicKey: known.publicKey, hostId: known.hostId };
-  const publicKey = keyBytes(key);
-  return { key, publicKey, hostId: hostIdOfKeyHash(plain(crypto.sha256(publicKey))) };
 }
 
 export function verifyRecord(crypto: Crypto, record: PeerRecord): boolean {

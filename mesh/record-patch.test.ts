@@ -46,7 +46,7 @@ describe("packed links", () => {
       fc.property(someLinks, (links) => {
         const record = recordOf(0, [], { links });
         const keys = new Map(identities.map(({ key }) => [key.slice(0, 16), key]));
-        const decoded = decodeRecord(crypto, record.bytes, undefined, (id) => keys.get(id));
+        const decoded = decodeRecord(crypto, record.bytes, (id) => keys.get(id));
         expect(decoded.ok).toBe(true);
         if (!decoded.ok) return;
         expect(linksOf(decoded.value)).toEqual(links.toSorted((a, b) => (a.peer < b.peer ? -1 : 1)));

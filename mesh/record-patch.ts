@@ -6,7 +6,7 @@
  * `base`. A host without any of these versions, or with a patch whose signature is not valid, ignores it, and
  * anti-entropy brings the record. So the result is the same as with whole records, with fewer bytes.
  */
-import { decodeSafely, plain, toHex } from "../base/bytes.ts";
+import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
 import type { Crypto } from "../crypto/crypto.ts";
@@ -53,7 +53,7 @@ export function patchOf(record: PeerRecord, base: number, touched: ReadonlySet<L
       base,
       version,
       changed,
-      gone: idsToBytes([...gone]),
+      gone: fromHex([...gone].join("")) ?? null,
       signature,
     }).finish(),
   );
@@ -78,7 +78,7 @@ export function decodePatch(bytes: Uint8Array): Result<RecordPatch> {
     base,
     version,
     changed: changed.value,
-    gone: new Set(bytesToIds(gone)),
+    gone: new Set(toHex(gone).match(/.{16}/g) as LinkId[] | null),
     signature: plain(signature),
     bytes: plain(bytes),
   });
@@ -103,18 +103,4 @@ export function goesOnto(
   known: Pick<PeerRecord, "incarnation" | "version">,
 ): boolean {
   return known.incarnation === patch.incarnation && known.version >= patch.base && known.version < patch.version;
-}
-
-function idsToBytes(ids: readonly LinkId[]): Uint8Array {
-  const bytes = new Uint8Array(idLength * ids.length);
-  ids.forEach((id, at) => {
-    for (let i = 0; i < idLength; i++) bytes[at * idLength + i] = Number.parseInt(id.slice(2 * i, 2 * i + 2), 16);
-  });
-  return bytes;
-}
-
-function bytesToIds(bytes: Uint8Array): LinkId[] {
-  const ids: LinkId[] = [];
-  for (let at = 0; at < bytes.length; at += idLength) ids.push(toHex(bytes.subarray(at, at + idLength)) as LinkId);
-  return ids;
 }

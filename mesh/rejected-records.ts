@@ -2,7 +2,9 @@
  * Counts the topology records that were rejected, by sender and reason, for the status. A rejected record changes nothing and
  * ends no connection, so there is no other sign of a host that sends wrong ones. At most `rowsMax` rows; the oldest makes room.
  */
+
 import type { PeerKey } from "../base/host-id.ts";
+import { setLatest } from "../base/maps.ts";
 
 const rowsMax = 64;
 
@@ -20,9 +22,7 @@ export class RejectedRecords {
   note(peer: PeerKey, reason: string): void {
     const key = `${peer} ${reason}`;
     const count = (this.#rows.get(key)?.count ?? 0) + 1;
-    this.#rows.delete(key);
-    this.#rows.set(key, { peer, reason, count });
-    if (this.#rows.size > rowsMax) this.#rows.delete(this.#rows.keys().next().value as string);
+    setLatest(this.#rows, key, { peer, reason, count }, rowsMax);
   }
 
   all(): readonly RejectedRecord[] {

@@ -284,7 +284,6 @@ describe("the transport", () => {
     await until(() => finished >= 2_000 - defaultHandshakeLimits.halfOpenPerSourceMax, 15_000);
     expect(admitted).toBe(defaultHandshakeLimits.halfOpenPerSourceMax);
     expect(tcp.counters.open).toBe(admitted);
-    expect(tcp.counters.lingering).toBe(0);
     expect(process.memoryUsage().rss - before).toBeLessThan(200 * 1_048_576);
     for (const socket of sockets.splice(0)) socket.destroy();
     await until(() => tcp.counters.open === 0);

@@ -77,7 +77,6 @@ export class TcpTransport {
   readonly #onInput: (input: TransportInput) => void;
   readonly #held = new Map<ConnectionId, Held>();
   readonly #openingTunnels = new Map<ConnectionId, AbortController>();
-  readonly #lingering = new Set<Socket>();
   readonly #tls: HostTls;
   readonly #servers: Server[] = [];
   #nextAccepted: ConnectionId = 2;
@@ -98,8 +97,8 @@ export class TcpTransport {
   }
 
   /** Open sockets, and connections that the listener dropped at its limit. */
-  get counters(): { readonly open: number; readonly lingering: number; readonly dropped: number } {
-    return { open: this.#held.size, lingering: this.#lingering.size, dropped: this.#dropped };
+  get counters(): { readonly open: number; readonly dropped: number } {
+    return { open: this.#held.size, dropped: this.#dropped };
   }
 
   /** Throws `MESH_LISTEN_FAILED` if the port is in use or the address does not belong to this host. */
@@ -364,12 +363,8 @@ export class TcpTransport {
       socket.destroy();
       return;
     }
-    this.#lingering.add(socket);
     const timer = setTimeout(() => socket.destroy(), lingerMs);
-    socket.once("close", () => {
-      clearTimeout(timer);
-      this.#lingering.delete(socket);
-    });
+    socket.once("close", () => clearTimeout(timer));
     let received = 0;
     socket.on("data", (chunk) => {
       received += chunk.length;

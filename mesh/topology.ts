@@ -8,6 +8,7 @@
  * and have the same records reach the same peers, so their digests are equal, and the record of a peer that is gone
  * spreads no further. It is collected after it was unreachable for `collectAfterMs`.
  */
+
 import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -16,8 +17,8 @@ import type { ChannelState } from "../gossip/gossip-types.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
 import { authorOf } from "../gossip/signed-record.ts";
 import { KeyIndex } from "./key-index.ts";
-import { compareRecords, type PeerRecord } from "./peer-record.ts";
-import { type RecordReader, recordReader } from "./record-reader.ts";
+import { compareRecords, decodeRecord, type PeerRecord, verifyRecord } from "./peer-record.ts";
+import { decodePatch, patched } from "./record-patch.ts";
 import { encodeTopologyDelta, patchesPerDeltaMax, recordsPerDeltaMax } from "./wire.ts";
 
 /**
@@ -53,7 +54,7 @@ export interface TopologyOptions {
 }
 
 export class Topology implements ChannelState {
-  readonly #reader: RecordReader;
+  readonly #crypto: Crypto;
   readonly #options: TopologyOptions;
   readonly #index: KeyIndex;
   /** Covers only the records that we pass on: those of reachable or withdrawn peers. */
@@ -64,8 +65,8 @@ export class Topology implements ChannelState {
   readonly #proven = new Set<PeerKey>();
   #isReached: (peer: PeerKey) => boolean = () => false;
 
-  constructor(crypto: Crypto, options: TopologyOptions, reader: RecordReader = recordReader(crypto)) {
-    this.#reader = reader;
+  constructor(crypto: Crypto, options: TopologyOptions) {
+    this.#crypto = crypto;
     this.#options = options;
     this.#index = new KeyIndex(options.self);
   }
@@ -92,12 +93,12 @@ export class Topology implements ChannelState {
   merge(bytes: Uint8Array): MergeOutcome {
     const same = this.records.get(authorOf(bytes));
     if (same && bytesEqual(same.bytes, bytes)) return { kind: "known" };
-    const decoded = this.#reader.decode(bytes, same, this.#index.keyOfId);
+    const decoded = decodeRecord(this.#crypto, bytes, this.#index.keyOfId);
     if (!decoded.ok) return { kind: "refused", reason: decoded.error };
     const record = decoded.value;
     const known = this.records.get(record.key);
     if (known && compareRecords(record, known) <= 0) return { kind: "known" };
-    if (!this.#reader.verify(record)) return { kind: "refused", reason: "record-signature" };
+    if (!verifyRecord(this.#crypto, record)) return { kind: "refused", reason: "record-signature" };
     if (record.key === this.#options.self) return { kind: "own", record };
     const evicted = !known && this.records.size >= peersMax ? this.#evict() : undefined;
     if (!known && this.records.size >= peersMax) return { kind: "refused", reason: "peers-limit" };
@@ -105,7 +106,7 @@ export class Topology implements ChannelState {
   }
 
   mergePatch(bytes: Uint8Array): MergeOutcome {
-    const decoded = this.#reader.decodePatch(bytes);
+    const decoded = decodePatch(bytes);
     if (!decoded.ok) return { kind: "refused", reason: decoded.error };
     const patch = decoded.value;
     const key = this.#index.keyOfId(patch.peer);
@@ -113,7 +114,7 @@ export class Topology implements ChannelState {
     if (!known) return { kind: "gap", unverified: false };
     const order = known.incarnation - patch.incarnation || known.version - patch.version;
     if (order >= 0) return { kind: "known" };
-    const record = this.#reader.patched(known, patch, this.#index.keyOfId);
+    const record = patched(this.#crypto, known, patch, this.#index.keyOfId);
     if (record === "gap" || record === "unverified") return { kind: "gap", unverified: record === "unverified" };
     if (record.key === this.#options.self) return { kind: "own", record };
     return { kind: "news", record, completed: this.#keep(record), evicted: undefined };

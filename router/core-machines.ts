@@ -34,11 +34,13 @@ export interface Machines {
 }
 
 export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
-  const { crypto, random, durable, records } = deps;
-  const { name, bootNonce, port, targets, discovery, connectionLimit, restartWindowMs } = options;
+  const { crypto, random, durable } = deps;
   const identity = identityOf(crypto, options.identitySeed);
   const clockAheadMs = (peer: PeerKey): number | undefined => mesh.clockAheadMs(peer);
-  const members = new Members({ crypto, durable, clockAheadMs }, { identity, name, ...options.membership });
+  const members = new Members(
+    { crypto, durable, clockAheadMs },
+    { identity, name: options.name, ...options.membership },
+  );
   const mesh = new Mesh(
     {
       crypto,
@@ -46,23 +48,9 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
       durable,
       secrets: () => members.secrets(),
       nameOf: (peer) => members.nameOf(peer),
-      records,
       members,
     },
-    {
-      identity,
-      bootNonce,
-      port,
-      targets,
-      discovery,
-      hasProxy: options.hasProxy ?? false,
-      connectionLimit,
-      restartWindowMs,
-      relays: options.relayKbits !== 0,
-      rangeText: formatCidr(options.range),
-      rangeExplicit: options.rangeExplicit,
-      mode: options.mode,
-    },
+    { ...options, identity, relays: options.relayKbits !== 0, rangeText: formatCidr(options.range) },
   );
   const roundTripMs = () => mesh.roundTripMs();
   const ids = new Map<PeerKey, HostId>();
@@ -79,17 +67,8 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     });
   const ipam = new Ipam(
     { crypto, random, durable, authority: members, idOf, labelOf, roundTripMs },
-    {
-      identity,
-      range: options.range,
-      rangeExplicit: options.rangeExplicit,
-      mode: options.mode,
-      founds: options.founds,
-      hasTargets: targets.length > 0,
-      ...(options.defaultSubnet && { defaultSubnet: options.defaultSubnet }),
-    },
+    { ...options, identity, hasTargets: options.targets.length > 0 },
   );
-  const { fastPath, suites, overlayMtu, relayKbits } = options;
   const datapath = new DatapathControl(
     {
       crypto,
@@ -101,15 +80,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
       isFenced: () => mesh.isFenced,
       networksOf: (peer) => members.termsOf(peer).networks?.map(({ number }) => number),
     },
-    {
-      identity,
-      encrypted: !suites.includes("none"),
-      suites,
-      overlayMtu,
-      relayKbits,
-      meshId: new Uint8Array(),
-      ...(fastPath && { fastPath }),
-    },
+    { ...options, identity, encrypted: !options.suites.includes("none"), meshId: new Uint8Array() },
   );
   const values = new SharedValues(
     {
@@ -164,12 +135,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
       hasRing: () => ipam.hasRing(),
       needsRing: () => ipam.needsRing(),
     },
-    {
-      self: identity.key,
-      hasPassword: options.membership.password !== undefined,
-      range: options.range,
-      rangeExplicit: options.rangeExplicit,
-    },
+    { ...options, self: identity.key, hasPassword: options.membership.password !== undefined },
   );
   return { self: identity.key, idOf, members, founding, mesh, gossip, ipam, values, survey, datapath };
 }

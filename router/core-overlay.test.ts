@@ -35,5 +35,5 @@ test.each([true, false])("a neighbour's entry says whether we dialled it: %s", (
   const view = viewWith(false);
   const own = { ...view.peers.get(self)!, connections: [{ peer: neighbour, outbound, remote: "192.0.2.1" }] };
   const linked = { ...view, peers: new Map([...view.peers, [self, own]]) };
-  expect(overlayOf(linked, unconfined, overlayOf(view, unconfined))?.peers).toMatchObject([{ outbound }]);
+  expect(overlayOf(linked, unconfined)?.peers).toMatchObject([{ outbound }]);
 });

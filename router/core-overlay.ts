@@ -9,7 +9,6 @@ import { type Endpoint, parseHostPort } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
 import { isDatagramLink, isTunnelLink } from "../base/link-address.ts";
-import { areSameItems } from "../base/lists.ts";
 import type { DatapathInput, OverlayPeer } from "../datapath/datapath-types.ts";
 import type { IpamInput } from "../ipam-crdt/ipam-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
@@ -20,30 +19,23 @@ export type OverlayInput = Extract<DatapathInput, { readonly kind: "overlay" }>;
 export type PeersInput = Extract<IpamInput, { readonly kind: "peers" }>;
 
 /**
- * Peers that are reachable or stale, with their hops, and the peers to which we forward their broadcasts. An unchanged
- * entry is the same object as in `before`: of thousands of peers few change at a time.
+ * Peers that are reachable or stale, with their hops, and the peers to which we forward their broadcasts.
  */
 export function overlayOf(
   view: TopologyView,
   confinementOf: (host: PeerKey) => readonly GrantedNetwork[] | undefined,
-  before?: OverlayInput,
 ): OverlayInput | undefined {
   const self = view.peers.get(view.self);
   if (!self) return undefined;
-  const known = new Map(before?.peers.map((peer) => [peer.key, peer]));
   const links = new Map(self.connections.map((link) => [link.peer, link]));
   const peers: OverlayPeer[] = [];
   const floods = new Map<PeerKey, readonly PeerKey[]>();
   for (const peer of view.peers.values()) {
     if (!isPresent(peer)) continue;
-    const hops = view.routes.broadcastHops(peer.key);
-    const hopsBefore = before?.floods.get(peer.key);
-    floods.set(peer.key, hopsBefore && areSameItems(hopsBefore, hops) ? hopsBefore : hops);
+    floods.set(peer.key, view.routes.broadcastHops(peer.key));
     if (peer.key === view.self) continue;
     const networks = confinementOf(peer.key)?.map(({ number }) => number);
-    const made = overlayPeer(peer, view.routes.nextHops(peer.key), networks, links.get(peer.key));
-    const there = known.get(peer.key);
-    peers.push(there && isSamePeer(there, made) ? there : made);
+    peers.push(overlayPeer(peer, view.routes.nextHops(peer.key), networks, links.get(peer.key)));
   }
   return { kind: "overlay", self: overlayPeer(self, []), peers, floods };
 }
@@ -115,11 +107,4 @@ function overlayPeer(
     byDatagrams,
     networks,
   };
-}
-
-function isSamePeer(a: OverlayPeer, b: OverlayPeer): boolean {
-  const isThere = a.underlay?.host === b.underlay?.host && a.underlay?.port === b.underlay?.port;
-  const hasSameNetworks = a.networks?.join() === b.networks?.join();
-  const hasSameLink = a.linked === b.linked && a.outbound === b.outbound && a.byDatagrams === b.byDatagrams;
-  return isThere && hasSameNetworks && hasSameLink && a.shortId === b.shortId && areSameItems(a.hops, b.hops);
 }

@@ -15,14 +15,12 @@ import type { MeshMode } from "../ipam-crdt/genesis.ts";
 import type { IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
-import type { MeshDeps, MeshInput, MeshOutput, TransportInput } from "../mesh/mesh-types.ts";
+import type { MeshInput, MeshOutput, TransportInput } from "../mesh/mesh-types.ts";
 
 export interface RouterDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
-  /** See `MeshDeps`. */
-  readonly records?: MeshDeps["records"];
   /** See `SharedValuesDeps`. */
   readonly validateValue?: SharedValuesDeps["validate"];
   /** See `shared-values.ts`. Absent: confined hosts share nothing. */

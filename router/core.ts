@@ -33,7 +33,7 @@ import {
   messagesOf,
   replyAtOnce,
 } from "./core-messages.ts";
-import { type OverlayInput, overlayOf, type PeersInput, peersOf, samePeers, standingOf } from "./core-overlay.ts";
+import { overlayOf, type PeersInput, peersOf, samePeers, standingOf } from "./core-overlay.ts";
 import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core-ownership.ts";
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
 import type { RouterStatus } from "./status/router-status.ts";
@@ -64,7 +64,6 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   #overlayDue = false;
   readonly #overlayPacing = new Pacing(overlayPacing);
   #peers: PeersInput | undefined;
-  #overlay: OverlayInput | undefined;
   /** The values that the datapath has. `#rights` is undefined after they changed. */
   #users: AddressUsers | undefined;
   #rights: Rights | undefined;
@@ -73,7 +72,6 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   readonly #ownershipPacing = new Pacing(ownershipPacing);
   /** A twin of ours was seen: no address is given until the fence lifts. */
   #fenced = false;
-  #steps = 0;
   #innerMost = 0;
   /** Caches each machine's wakeAt(). Only a step of that machine changes it. */
   readonly #wakeAts = { members: 0, founding: 0, mesh: 0, gossip: 0, ipam: 0, survey: 0, datapath: 0 };
@@ -83,7 +81,6 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   }
 
   step(now: Millis, input: RouterInput): readonly RouterOutput[] {
-    this.#steps++;
     const outputs: RouterOutput[] = [];
     if (!this.#started) this.#start(now);
     this.#admit(now, input);
@@ -113,7 +110,6 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       ipam: ipam.status(),
       datapath: datapath.status(),
       values: values.status(),
-      steps: this.#steps,
       innerMessagesMost: this.#innerMost,
     };
   }
@@ -486,7 +482,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       for (const to of ["members", "founding", "ipam", "survey"] as const) this.#post({ to, input: peers });
       this.#post({ to: "outside", output: { kind: "present-changed" } });
     }
-    this.#overlay = overlayOf(view, (host) => this.confinementOf(host), this.#overlay);
-    if (this.#overlay) this.#post({ to: "datapath", input: this.#overlay });
+    const overlay = overlayOf(view, (host) => this.confinementOf(host));
+    if (overlay) this.#post({ to: "datapath", input: overlay });
   }
 }

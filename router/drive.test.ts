@@ -16,7 +16,7 @@ function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
     now: () => performance.now(),
     persist: (writes) => done.push(["persist", ...writes.map(({ key }) => key)].join(" ")),
     took: () => {},
-    crash: (error, last) => done.push(`broken ${(error as Error).message} ${last.length}`),
+    crash: (error) => done.push(`broken ${(error as Error).message}`),
   });
   driver.on("event", ({ name }) => done.push(name));
   driver.on(transportKinds, (output) => {
@@ -109,5 +109,5 @@ test("a step that throws ends the driver with the last inputs", () => {
   });
   driver.start();
   driver.start();
-  expect(done).toEqual(["broken bad 1"]);
+  expect(done).toEqual(["broken bad"]);
 });

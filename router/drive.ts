@@ -7,8 +7,8 @@
  * loop share a sync, so containers that start together wait for only one. Meanwhile the state machines continue, and
  * their outputs wait in order. Outputs that still wait when the router ends are lost, as after a crash.
  *
- * An exception out of a step is a broken invariant: the last inputs go to `crash`, which ends the process. Limits:
- * `requestsMax` callers wait at a time; the last `inputsKept` inputs are remembered.
+ * An exception out of a step is a broken invariant: it goes to `crash`, which ends the process. At most
+ * `requestsMax` callers wait at a time.
  */
 import { apiError } from "../api/error.ts";
 import { WeaveError } from "../base/error.ts";
@@ -34,20 +34,13 @@ export interface DriveDeps {
   /** How long a step and its outputs blocked the process. */
   took(ms: Millis): void;
   /** A step threw, or a write did not become durable. Does not return to the caller's work. */
-  crash(error: unknown, lastInputs: readonly RememberedInput[]): void;
-}
-
-/** An input as a dump shows it. */
-export interface RememberedInput {
-  readonly at: Millis;
-  readonly input: unknown;
+  crash(error: unknown): void;
 }
 
 type Granted = Extract<IpamReply, { readonly ok: true }>;
 
 /** A host that attaches more containers than this at once waits in its callers. */
 const requestsMax = 1_024;
-const inputsKept = 64;
 /** An address may need a peer's donation, and a new mesh other hosts. */
 const requestTimeoutMs: Millis = 55_000;
 /** Node's timers hold 31 bits; waking for nothing once an hour costs nothing. */
@@ -63,7 +56,6 @@ export class Drive<Status> {
   readonly #deps: DriveDeps;
   readonly #waiting = new Map<number, Waiting>();
   readonly #listeners = new Map<Output["kind"], readonly ((output: Output) => void)[]>();
-  readonly #last: RememberedInput[] = [];
   /** The current job, and those that arrived meanwhile. */
   #works: ((now: Millis) => void)[] = [];
   /** The outputs from the first `persist` that is not durable yet. */
@@ -167,7 +159,7 @@ export class Drive<Status> {
         this.#works[at]?.(now);
       } catch (error) {
         this.end();
-        this.#deps.crash(error, this.#last);
+        this.#deps.crash(error);
       }
       const since = now;
       now = this.#deps.now();
@@ -178,7 +170,6 @@ export class Drive<Status> {
   }
 
   #step(now: Millis, input: RouterInput): void {
-    this.#remember(now, input);
     for (const output of this.#core.step(now, input)) {
       if (this.#held.length > 0) this.#held.push(output);
       else if (output.kind === "persist") this.#hold(output);
@@ -209,11 +200,6 @@ export class Drive<Status> {
     if (waiting === undefined) return; // the caller gave up, and the machine knows
     if (reply.ok) waiting.resolve(reply);
     else waiting.reject(new WeaveError(reply.code, reply.message));
-  }
-
-  #remember(at: Millis, input: RouterInput): void {
-    this.#last.push({ at, input });
-    if (this.#last.length > inputsKept) this.#last.shift();
   }
 
   #setTimer(now: Millis): void {

@@ -8,7 +8,7 @@ export const exitStatus = {
   usage: 64,
   /** The host lacks something. */
   unavailable: 69,
-  /** A broken assertion; the last inputs were dumped. */
+  /** A broken assertion; the log has its stack. */
   crash: 70,
   /** The state directory is unusable or in use, or another router runs. */
   state: 73,

@@ -21,6 +21,7 @@ import { overlayBridge } from "../host/bridge.ts";
 import { DropCounts } from "../host/drop-counts.ts";
 import { missingProtections } from "../host/protections.ts";
 import { membersHandlers } from "../mesh/members/handlers.ts";
+import { protocolVersion } from "../mesh/wire.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { checkTarget } from "./config/config.ts";
 import type { Drive } from "./drive.ts";
@@ -104,10 +105,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const map = meshMapOf(parts, status);
   drive.on("describe", () => void map.describe());
   return {
-    "GET /v1/version": () => {
-      const { mesh } = drive.status();
-      return { version, protocol: { min: mesh.protocolMin, max: mesh.protocolMax } };
-    },
+    "GET /v1/version": () => ({ version, protocol: { min: protocolVersion, max: protocolVersion } }),
     "GET /v1/status": status,
     "GET /v1/ready": ready,
     "GET /v1/report": async () => ({

@@ -42,7 +42,7 @@ import {
   rangeOverlapFeature,
 } from "./config/first-boot-options.ts";
 import { createRouterCore } from "./core.ts";
-import { Drive, type RememberedInput, transportKinds } from "./drive.ts";
+import { Drive, transportKinds } from "./drive.ts";
 import { meshContextOf } from "./feature-context.ts";
 import { FeatureList } from "./feature-list.ts";
 import { featuresOf } from "./features.ts";
@@ -73,8 +73,8 @@ export interface LaunchParts {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Ends the process, after everything is closed. */
   exit(): void;
-  /** A broken invariant: dumps and ends the process. */
-  crash(error: unknown, lastInputs: readonly RememberedInput[]): void;
+  /** A broken invariant: logs it and ends the process. */
+  crash(error: unknown): void;
 }
 
 /**
@@ -138,7 +138,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       copyValues(writes, copies);
     },
     took: (ms) => stalls.took(ms),
-    crash: (error, lastInputs) => parts.crash(error, lastInputs),
+    crash: (error) => parts.crash(error),
   });
   driver.on("event", report);
   driver.on("values-changed", ({ names }) => list.notify((feature) => feature.update?.(names)));

@@ -2,23 +2,20 @@
  * The router's process: `node router/main.ts [FLAGS] [PEER...]`, flags as in `weave launch`. SIGTERM and SIGINT end the
  * router alone, as for an upgrade: the datapath process and containers' traffic go on. Exit statuses are those of
  * `exit-status.ts`: 0 as asked, 1 a failure that a new start may fix, 64 a flag, 69 the host, 70 a broken assertion
- * (the last inputs are dumped next to the log), 73 the state directory, 78 the identity.
+ * (the log has its stack), 73 the state directory, 78 the identity.
  */
 
-import { rmSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { rmSync } from "node:fs";
 import { apiError } from "../api/error.ts";
 import { readOrders } from "../api/launch-orders.ts";
 import { runPaths } from "../api/paths.ts";
 import { version } from "../api/version.ts";
-import { toHex } from "../base/bytes.ts";
 import { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { escapeLines } from "../base/printable.ts";
 import { proxyVariables } from "../base/proxy.ts";
 import { sourceStack } from "../host/source-stack.ts";
 import { type RouterConfig, readConfig } from "./config/config.ts";
-import type { RememberedInput } from "./drive.ts";
 import { exitStatus, exitStatusOf, permanentStatuses } from "./exit-status.ts";
 import { launchRouter } from "./launch.ts";
 import { openLog, type RouterLog } from "./log.ts";
@@ -38,20 +35,17 @@ async function main(): Promise<void> {
   // Other processes could read the password in our environment, and our children would inherit it.
   for (const name of ["WEAVE_PASSWORD", ...proxyVariables]) delete process.env[name];
   const log = openLogOf(config);
-  const crash = (error: unknown, lastInputs: readonly RememberedInput[]) => {
+  const crash = (error: unknown) => {
     // A failing disk, or a full one without a reserve, is not a bug. Nothing may be sent that is not durable, so exit.
     if (error instanceof WeaveError && error.code.startsWith("STORE_")) {
       log.logger.error({ code: error.code, reason: error.message }, "store-failed");
       announceFailure(paths, error);
       process.exit(exitStatus.failed);
     }
-    const folder = config.logFile === undefined ? paths.directory : dirname(config.logFile);
-    const stack = sourceStack(error);
-    const report = writeCrashReport(folder, stack, lastInputs);
-    log.logger.error({ error: stack, report }, "crash");
+    log.logger.error({ error: sourceStack(error) }, "crash");
     process.exit(exitStatus.crash);
   };
-  process.on("uncaughtException", (error) => crash(error, []));
+  process.on("uncaughtException", crash);
   log.logger.info({ version, node: process.version, pid: process.pid }, "launch");
   try {
     const exit = () => {
@@ -83,25 +77,6 @@ function openLogOf(config: RouterConfig): RouterLog {
       cause,
     );
   }
-}
-
-const bytesShown = 256;
-
-/** Writes the error and the last inputs to a file. Returns its path; undefined: the file could not be written. */
-function writeCrashReport(folder: string, error: string, lastInputs: readonly RememberedInput[]): string | undefined {
-  const file = `${folder}/crash-${process.pid}.json`;
-  try {
-    writeFileSync(file, `${JSON.stringify({ error, lastInputs }, showBytes, 2)}\n`, { mode: 0o600 });
-    return file;
-  } catch {
-    return undefined;
-  }
-}
-
-function showBytes(_key: string, value: unknown): unknown {
-  if (!(value instanceof Uint8Array))
-    return value instanceof Map ? [...value] : value instanceof Set ? [...value] : value;
-  return value.length <= bytesShown ? toHex(value) : `${toHex(value.subarray(0, bytesShown))}… (${value.length} bytes)`;
 }
 
 if (import.meta.main)

@@ -14,7 +14,7 @@ import { answerSession, initiateSession } from "../crypto/session-keys.ts";
 import { encodeProbe, probeKeyOf } from "../datapath/probe-wire.ts";
 import { encodeSettings } from "../datapath/session-settings.ts";
 import { encode as encodeSession } from "../datapath/wire.ts";
-import { digestHash } from "../gossip/digest-hash.ts";
+import { digestHash } from "../gossip/channel.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
 import { contentOf, valuesDomain } from "../gossip/shared-values.ts";
 import { signRecord } from "../gossip/signed-record.ts";
@@ -55,7 +55,7 @@ export function protocolVectors(): Vectors {
     session: session(),
     probe: probe(),
     "peer record": peerRecord(),
-    "digest hash": { of: toHex(utf8("weave")), hash: digestHash(utf8("weave")) },
+    "digest hash": { of: toHex(utf8("weave")), hash: digestHash(realCrypto, utf8("weave")) },
     genesis: { encoded: toHex(genesis.bytes), "mesh id": toHex(genesis.meshId) },
     "ring token": { signed: toHex(ringToken()) },
     "shared value": sharedValue(),

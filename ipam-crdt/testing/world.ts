@@ -126,7 +126,6 @@ export class World {
       {
         identity,
         range,
-        rangeExplicit: false,
         founds: node.founds,
         hasTargets: this.nodes.length > 1,
         mode,

@@ -5,11 +5,10 @@
  *
  * A peer that cannot be connected to is replaced by the next one in the same direction, and is still tried. The
  * neighbours in the cycles through all known peers are tried as well, reachable or not: they join the parts of a mesh
- * that was cut. A peer's links matter only for its reachability. Cost: O(peers) when a peer comes or goes, O(cycles) a
- * choice.
+ * that was cut. A peer's links matter only for its reachability. Cost: O(cycles x peers) a choice in a sparse mesh.
  */
 import type { PeerKey } from "../../base/host-id.ts";
-import { RandomCycles } from "./random-cycles.ts";
+import { windowsOf } from "./random-cycles.ts";
 
 /** More cycles make no better graph. */
 const cyclesMax = 64;
@@ -37,15 +36,15 @@ export interface Choice {
 
 export class ConnectionChoice {
   readonly #limit: number;
-  readonly #reached: RandomCycles;
-  readonly #known: RandomCycles;
+  readonly #self: PeerKey;
+  readonly #known = new Set<PeerKey>();
+  #reached: readonly PeerKey[] = [];
   #isSparse = false;
 
   /** `limit`: connections at most, 2 or more. */
   constructor(self: PeerKey, limit: number) {
     this.#limit = limit;
-    this.#reached = new RandomCycles(self, cyclesFor(limit));
-    this.#known = new RandomCycles(self, cyclesFor(limit));
+    this.#self = self;
   }
 
   /** More peers are known than the limit allows. Ends a tenth below the limit, so that one host that comes and goes changes nothing. */
@@ -55,33 +54,30 @@ export class ConnectionChoice {
 
   /** Takes the known peers, without ourselves, and which of them are reachable. True when either changed. */
   update(known: ReadonlySet<PeerKey>, isReached: (peer: PeerKey) => boolean): boolean {
-    const before = this.#reached.size;
-    const knownBefore = this.#known.size;
-    for (const peer of this.#known.members) if (!known.has(peer)) this.#known.delete(peer);
-    for (const peer of this.#reached.members) if (!known.has(peer) || !isReached(peer)) this.#reached.delete(peer);
-    for (const peer of known) {
-      this.#known.add(peer);
-      if (isReached(peer)) this.#reached.add(peer);
-    }
+    const [knownBefore, reachedBefore] = [this.#known.size, this.#reached.length];
+    for (const peer of this.#known) if (!known.has(peer)) this.#known.delete(peer);
+    for (const peer of known) if (peer !== this.#self) this.#known.add(peer);
+    this.#reached = [...this.#known].filter(isReached);
     this.#isSparse = this.#known.size > (this.#isSparse ? Math.floor(0.9 * this.#limit) : this.#limit);
-    return this.#reached.size !== before || this.#known.size !== knownBefore;
+    return this.#reached.length !== reachedBefore || this.#known.size !== knownBefore;
   }
 
   /** `isUnavailable`: the peer cannot be connected to for now. */
   choose(isUnavailable: (peer: PeerKey) => boolean): Choice {
-    if (!this.#isSparse) return { needed: this.#known.members, tried: this.#known.members };
+    if (!this.#isSparse) return { needed: this.#known, tried: this.#known };
+    const reached = new Set(this.#reached);
     const needed = new Set<PeerKey>();
     const tried = new Set<PeerKey>();
-    for (const window of this.#reached.windows())
+    for (const window of windowsOf(this.#self, reached, cyclesFor(this.#limit)))
       for (const peer of window) {
         tried.add(peer);
         if (isUnavailable(peer)) continue;
         needed.add(peer);
         break;
       }
-    for (const window of this.#known.windows())
+    for (const window of windowsOf(this.#self, this.#known, cyclesFor(this.#limit)))
       for (const peer of window) {
-        if (this.#reached.members.has(peer)) break;
+        if (reached.has(peer)) break;
         tried.add(peer);
         if (!isUnavailable(peer)) break;
       }

@@ -92,20 +92,14 @@ export type ConnectionEvent =
   /** The socket must be closed, unless it is already. */
   | { readonly kind: "ended"; readonly end: ConnectionEnd };
 
-export interface ConnectionLimits {
-  /** For each of its two stages: until the peer's proof, and from there until both ends accept.
-   * The measured round trip extends it, but never for a caller that is not authenticated. */
-  readonly handshakeMs: number;
-  readonly backlogBytesMax: number;
-  /** How long bytes may wait for the kernel. */
-  readonly backlogMs: number;
-}
-
-export const defaultConnectionLimits: ConnectionLimits = {
-  handshakeMs: 10_000,
-  backlogBytesMax: 32 * 1_048_576,
-  backlogMs: 30_000,
-};
+/**
+ * For each of the handshake's two stages: until the peer's proof, and from there until both ends accept. The measured round trip
+ * extends it, but never for a caller that is not authenticated.
+ */
+const handshakeMs = 10_000;
+const backlogBytesMax = 32 * 1_048_576;
+/** How long bytes may wait for the kernel. */
+const backlogMs = 30_000;
 
 /** tunnel.ts limits each step, and reports which one failed. */
 const tunnelDialMs = 60_000;
@@ -166,7 +160,6 @@ export class Connection {
   readonly #deps: ConnectionDeps;
   /** The reading, not the difference: a correction of our own clock must count before the next ping. */
   #theirClock: { readonly unixTime: number | undefined; readonly at: Millis } | undefined;
-  readonly #limits: ConnectionLimits;
   /** Set when TLS is finished. */
   #channel: SecureChannel | undefined;
   /** The secret that the peer proved. */
@@ -188,12 +181,10 @@ export class Connection {
       readonly remote: DialTarget;
       readonly dialMs: Millis;
     },
-    limits: ConnectionLimits,
     now: Millis,
   ) {
     this.#deps = deps;
     this.#heartbeat = new Heartbeat(options.outbound);
-    this.#limits = limits;
     this.id = options.id;
     this.outbound = options.outbound;
     this.ownNonce = options.ownNonce;
@@ -338,7 +329,7 @@ export class Connection {
     if (now >= this.waitsUntil) return [{ kind: "waited" }];
     if (this.state !== "active") return now >= this.#deadline ? this.#deadlinePassed() : [];
     const { bytes, since } = this.#backlog;
-    if (bytes > this.#limits.backlogBytesMax || now >= since + this.#limits.backlogMs)
+    if (bytes > backlogBytesMax || now >= since + backlogMs)
       return this.close("slow", "the peer does not take our data");
     const due = this.#heartbeat.wake(now);
     if (due === "dead")
@@ -350,9 +341,9 @@ export class Connection {
   wakeAt(): Millis {
     if (this.state === "ended") return never;
     if (this.state !== "active") return Math.min(this.#deadline, this.waitsUntil);
-    return this.#backlog.bytes > this.#limits.backlogBytesMax
+    return this.#backlog.bytes > backlogBytesMax
       ? 0
-      : Math.min(this.#heartbeat.wakeAt(), this.#backlog.since + this.#limits.backlogMs);
+      : Math.min(this.#heartbeat.wakeAt(), this.#backlog.since + backlogMs);
   }
 
   /** Gossip or datagrams were sent. */
@@ -430,7 +421,7 @@ export class Connection {
   #nextStage(now: Millis): void {
     if (now > this.#stageSince) this.#heartbeat.roundTrip.sample(now - this.#stageSince);
     this.#stageSince = now;
-    this.#deadline = now + this.#limits.handshakeMs + this.marginMs;
+    this.#deadline = now + handshakeMs + this.marginMs;
   }
 
   #deadlinePassed(): readonly ConnectionEvent[] {

@@ -6,8 +6,10 @@
  * Bounds: `ownMax` own endpoints for `ownMs` each, because an attacker on the path could have written that refusal; and the
  * latest `answeredMax` answers.
  */
+
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 
 const ownMax = 64;
@@ -21,11 +23,7 @@ export class DialHistory {
   readonly #answered = new Map<string, PeerKey>();
 
   answered(endpoint: Endpoint, peer: PeerKey): void {
-    const key = formatEndpoint(endpoint);
-    this.#answered.delete(key);
-    this.#answered.set(key, peer);
-    const [oldest] = this.#answered.keys();
-    if (oldest !== undefined && this.#answered.size > answeredMax) this.#answered.delete(oldest);
+    setLatest(this.#answered, formatEndpoint(endpoint), peer, answeredMax);
   }
 
   ledToUs(now: Millis, endpoint: Endpoint): void {

@@ -5,18 +5,19 @@
  *    `weave status connections` would show the reason at that end alone.
  *  - `foreignMeshes`: meshes whose hosts were refused because they were founded apart from ours. With them a person who joined
  *    two meshes by mistake sees that at both ends.
- *  - An event for the log, at a limited rate.
+ *  - An event for the log, which limits its rate.
  *
  * All rows are for display. There are at most `rowsMax` of a kind, and the oldest makes room. Unauthenticated hosts can cause
  * refusals, but not foreign meshes.
  */
+
 import { parseHostPort } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
+import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { type RefusalCode, refusalMeanings } from "../../crypto/refusal.ts";
-import { EventRateLimit } from "../event-rate-limit.ts";
 import type { ConnectionStatus, MeshStatus, OtherMesh } from "../mesh-types.ts";
 import type { Connection, ConnectionEnd } from "./connection.ts";
 import { isPeerFull } from "./destination.ts";
@@ -42,7 +43,6 @@ export class FailedConnections {
   readonly #refusals = new RecentRows<ConnectionStatus>();
   /** By mesh id in hex. */
   readonly #foreignMeshes = new RecentRows<OtherMesh>();
-  readonly #eventRateLimit = new EventRateLimit();
 
   /** Why a mesh refused us in the latest handshake that was about our membership. */
   refusedAs: MeshStatus["refusedAs"];
@@ -70,7 +70,7 @@ export class FailedConnections {
       this.#foreignMeshes.set(now, toHex(meshId), { meshId, id: remote.id, name, address });
     }
     const isHarmless = isUneventful(end) || end.code === "duplicate-connection" || isPeerFull(end);
-    if (isHarmless || !this.#eventRateLimit.allows(now)) return undefined;
+    if (isHarmless) return undefined;
     const facts = { address, code: end.code, message: end.message, byRemote: end.byRemote };
     return event("warn", "connection-refused", facts);
   }
@@ -98,9 +98,7 @@ class RecentRows<Row> {
   readonly #rows = new Map<string, { readonly at: Millis; readonly row: Row }>();
 
   set(now: Millis, key: string, row: Row): void {
-    this.#rows.delete(key);
-    this.#rows.set(key, { at: now, row });
-    if (this.#rows.size > rowsMax) this.#rows.delete(this.#rows.keys().next().value as string);
+    setLatest(this.#rows, key, { at: now, row }, rowsMax);
   }
 
   deleteWhere(matches: (key: string, row: Row) => boolean): void {

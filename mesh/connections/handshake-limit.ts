@@ -6,7 +6,9 @@
  *
  * A few addresses can use up the total. So sources from which members have connected have a total of their own (`HandshakeSlots`).
  */
+
 import { familyOf, masked, parseIp, prefixOf } from "../../base/ip.ts";
+import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 
 export interface HandshakeLimits {
@@ -103,7 +105,7 @@ export class HandshakeSlots {
   readonly #ofMembers = new HandshakeLimit(defaultHandshakeLimits);
   readonly #ofStrangers = new HandshakeLimit(defaultHandshakeLimits);
   /** The latest last. */
-  readonly #memberSources = new Set<string>();
+  readonly #memberSources = new Map<string, true>();
 
   limitFor(host: string): HandshakeLimit {
     return this.#memberSources.has(sourceOf(host)) ? this.#ofMembers : this.#ofStrangers;
@@ -111,11 +113,7 @@ export class HandshakeSlots {
 
   /** A member was connected at this address. */
   addMember(host: string): void {
-    const source = sourceOf(host);
-    this.#memberSources.delete(source);
-    this.#memberSources.add(source);
-    const [oldest] = this.#memberSources;
-    if (this.#memberSources.size > sourcesMax) this.#memberSources.delete(oldest as string);
+    setLatest(this.#memberSources, sourceOf(host), true, sourcesMax);
   }
 }
 

@@ -12,13 +12,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { ConnectionId, MeshOutput, SecureChannel, TunnelCode } from "../mesh-types.ts";
 import type { Need } from "../wire.ts";
-import {
-  Connection,
-  type ConnectionEnd,
-  type ConnectionEvent,
-  type ConnectionLimits,
-  type EndCode,
-} from "./connection.ts";
+import { Connection, type ConnectionEnd, type ConnectionEvent, type EndCode } from "./connection.ts";
 import { compareDuplicates, DuplicateConnections, sameLaunch } from "./duplicate-connections.ts";
 import { Fronts } from "./fronts.ts";
 import { type HandshakeLimit, HandshakeSlots } from "./handshake-limit.ts";
@@ -52,7 +46,7 @@ export interface NeighbourListener {
   proved(connection: Connection, peer: PeerKey): void;
   /** `restarted`: the peer was a neighbour until now, in its earlier launch. */
   up(connection: Connection, peer: PeerKey, restarted: boolean): void;
-  down(peer: PeerKey, end: ConnectionEnd): void;
+  down(connection: Connection, peer: PeerKey, end: ConnectionEnd): void;
   /** Called for every connection, also after `down`. */
   ended(connection: Connection, end: ConnectionEnd): void;
   /** `theirNeed` of a neighbour changed. */
@@ -68,7 +62,6 @@ export interface NeighbourListener {
 export class Neighbours {
   readonly #deps: NeighbourDeps;
   readonly #listener: NeighbourListener;
-  readonly #limits: ConnectionLimits;
   readonly #connections = new Map<ConnectionId, Connection>();
   readonly #active = new Map<PeerKey, Connection>();
   readonly #duplicates: DuplicateConnections;
@@ -86,10 +79,9 @@ export class Neighbours {
   /** A lower bound of the earliest deadline. Most are extended before they pass, so the exact one is computed lazily. */
   #earliest: Millis = never;
 
-  constructor(deps: NeighbourDeps, limits: ConnectionLimits) {
+  constructor(deps: NeighbourDeps) {
     this.#deps = deps;
     this.#listener = deps.listener;
-    this.#limits = limits;
     this.#introductions = new Introductions({
       admission: deps.admission,
       run: (now, connection, events) => this.#run(now, connection, events),
@@ -338,7 +330,7 @@ export class Neighbours {
     const ownNonce = this.#deps.random.bytes(8);
     const { crypto, secrets, launch } = this.#deps;
     const deps = { crypto, secrets, launchProof: () => launch.proof(), clock: this.clock, slowestMs: this.#slowestMs };
-    const connection = new Connection(deps, { id, outbound, remote, ownNonce, dialMs, sessionPeer }, this.#limits, now);
+    const connection = new Connection(deps, { id, outbound, remote, ownNonce, dialMs, sessionPeer }, now);
     this.#connections.set(id, connection);
     return connection;
   }
@@ -446,7 +438,7 @@ export class Neighbours {
     if (peer === undefined) return;
     if (this.#active.get(peer) === connection) {
       this.#active.delete(peer);
-      this.#listener.down(peer, end);
+      this.#listener.down(connection, peer, end);
       if (end.code === "timeout" && !end.byRemote && connection.heardAt >= this.#rollCall.begunAt) this.#callRoll(now);
     }
     this.#duplicates.ended(now, connection);

@@ -5,99 +5,34 @@
  * connected by construction, of low diameter, and hard to cut by losing many peers at once.
  *
  * All routers that know the same peers see the same cycles, so "we are neighbours" is symmetric. A peer that comes or goes
- * changes two positions of each cycle. Computed incrementally: the `windowMax` nearest peers in each direction are kept. Cost:
- * O(cycles) for a peer that comes or goes, and a pass over all peers when a window runs empty.
+ * changes two positions of each cycle. Cost: O(cycles x peers).
  */
+
 import type { PeerKey } from "../../base/host-id.ts";
+import { partitionPoint } from "../../base/lists.ts";
 
 /** The nearest peers that are kept in each direction. */
-export const windowMax = 12;
-const windowMin = 4;
+const windowMax = 12;
 
-interface Entry {
-  readonly peer: PeerKey;
-  readonly distance: number;
-}
-
-interface Window {
-  entries: Entry[];
-  /** Contains all peers. */
-  isComplete: boolean;
-}
-
-export class RandomCycles {
-  readonly #self: PeerKey;
-  readonly #ownPositions: readonly number[];
-  readonly #members = new Set<PeerKey>();
-  /** Cycle i has the peers behind us at 2i and those before us at 2i + 1, nearest first. */
-  readonly #windows: readonly Window[];
-
-  constructor(self: PeerKey, count: number) {
-    const numbers = numbersOf(self);
-    this.#self = self;
-    this.#ownPositions = Array.from({ length: count }, (_, cycle) => positionOf(numbers, cycle));
-    this.#windows = Array.from({ length: 2 * count }, () => ({ entries: [], isComplete: true }));
-  }
-
-  get size(): number {
-    return this.#members.size;
-  }
-
-  get members(): ReadonlySet<PeerKey> {
-    return this.#members;
-  }
-
-  add(peer: PeerKey): void {
-    if (peer === this.#self || this.#members.has(peer)) return;
-    this.#members.add(peer);
-    const numbers = numbersOf(peer);
-    for (const [slot, window] of this.#windows.entries()) this.#insert(window, peer, this.#distanceTo(numbers, slot));
-  }
-
-  delete(peer: PeerKey): void {
-    if (!this.#members.delete(peer)) return;
-    for (const [slot, window] of this.#windows.entries()) {
-      const at = window.entries.findIndex((entry) => entry.peer === peer);
-      if (at < 0) continue;
-      window.entries.splice(at, 1);
-      if (!window.isComplete && window.entries.length < windowMin) this.#refill(window, slot);
+/** The nearest of `peers` in each direction of each cycle, nearest first. */
+export function windowsOf(self: PeerKey, peers: Iterable<PeerKey>, cycles: number): readonly (readonly PeerKey[])[] {
+  const all = Array.from(peers, (peer) => ({ peer, numbers: numbersOf(peer) }));
+  return Array.from({ length: 2 * cycles }, (_, slot) => {
+    const [cycle, direction] = [slot >>> 1, slot % 2 === 0 ? 1 : -1];
+    const ownPosition = positionOf(numbersOf(self), cycle);
+    const window: { readonly peer: PeerKey; readonly distance: number }[] = [];
+    for (const { peer, numbers } of all) {
+      const distance = (direction * (positionOf(numbers, cycle) - ownPosition)) >>> 0;
+      const at = partitionPoint(
+        window,
+        (one) => one.distance < distance || (one.distance === distance && one.peer < peer),
+      );
+      if (at >= windowMax) continue;
+      window.splice(at, 0, { peer, distance });
+      window.splice(windowMax);
     }
-  }
-
-  /** The nearest peers of each cycle in each direction, nearest first. */
-  *windows(): Generator<readonly PeerKey[]> {
-    for (const { entries } of this.#windows) yield entries.map(({ peer }) => peer);
-  }
-
-  #refill(window: Window, slot: number): void {
-    window.entries = [];
-    window.isComplete = true;
-    for (const peer of this.#members) this.#insert(window, peer, this.#distanceTo(numbersOf(peer), slot));
-  }
-
-  #distanceTo(numbers: KeyNumbers, slot: number): number {
-    const cycle = slot >>> 1;
-    const ahead = positionOf(numbers, cycle) - (this.#ownPositions[cycle] as number);
-    return (slot % 2 === 0 ? ahead : -ahead) >>> 0;
-  }
-
-  #insert(window: Window, peer: PeerKey, distance: number): void {
-    const { entries } = window;
-    let at = entries.length;
-    while (at > 0 && isNearer(peer, distance, entries[at - 1] as Entry)) at--;
-    if (at >= windowMax || (at === entries.length && !window.isComplete)) {
-      window.isComplete = false;
-      return;
-    }
-    entries.splice(at, 0, { peer, distance });
-    if (entries.length <= windowMax) return;
-    entries.pop();
-    window.isComplete = false;
-  }
-}
-
-function isNearer(peer: PeerKey, distance: number, than: Entry): boolean {
-  return distance < than.distance || (distance === than.distance && peer < than.peer);
+    return window.map(({ peer }) => peer);
+  });
 }
 
 const affinityCycle = 0xffff;

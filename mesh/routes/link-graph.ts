@@ -5,16 +5,20 @@
  *
  * Peers are ordered by id, then by key, so that routers with the same records compute the same routes.
  */
+
 import type { PeerKey } from "../../base/host-id.ts";
+import { partitionPoint } from "../../base/lists.ts";
 import { datagramLinkIds, linkIdOf } from "../packed-links.ts";
 import { lists, type PeerRecord } from "../peer-record.ts";
-import { LinkRows, type Slot } from "./link-rows.ts";
+
+/** The number of a peer in the graph, as long as it has a record. */
+export type Slot = number;
 
 /** An unchanging copy of the graph. */
 export interface GraphSnapshot {
   readonly slots: ReadonlyMap<PeerKey, Slot>;
   /** By slot: the neighbours, in order. */
-  readonly rows: LinkRows;
+  readonly rows: readonly (readonly Slot[])[];
   /** Hosts that prefer not to relay, like stub routers (RFC 6987). Undefined: none. */
   readonly stubs: ReadonlySet<Slot> | undefined;
 }
@@ -22,19 +26,18 @@ export interface GraphSnapshot {
 const none: readonly PeerKey[] = [];
 
 export class LinkGraph {
-  #slots = new Map<PeerKey, Slot>();
-  #areSlotsShared = false;
+  readonly #slots = new Map<PeerKey, Slot>();
   /** By slot; undefined for a free one. */
   readonly #records: (PeerRecord | undefined)[] = [];
-  readonly #rows = new LinkRows();
+  /** By slot. A change replaces the row, because snapshots share it. */
+  readonly #rows: (readonly Slot[])[] = [];
   readonly #free: Slot[] = [];
   readonly #stubs = new Set<Slot>();
 
-  /** Copies O(links) numbers. */
+  /** O(peers). */
   snapshot(): GraphSnapshot {
-    this.#areSlotsShared = true;
     const stubs = this.#stubs.size > 0 ? new Set(this.#stubs) : undefined;
-    return { slots: this.#slots, rows: new LinkRows(this.#rows), stubs };
+    return { slots: new Map(this.#slots), rows: [...this.#rows], stubs };
   }
 
   /** Takes the newest record of a peer, or the same record again after a peer that it links to became known. */
@@ -46,14 +49,14 @@ export class LinkGraph {
     if (record.isStub) this.#stubs.add(slot);
     else this.#stubs.delete(slot);
     const linked = claimsOf(record);
-    if (before !== linked) this.#mend(slot, key, before, linked);
+    for (const peer of before) if (!lists(linked, peer)) this.#unlink(slot, this.#slots.get(peer));
+    for (const peer of linked) if (!lists(before, peer)) this.#link(slot, this.#slots.get(peer));
   }
 
   remove(key: PeerKey): void {
     const slot = this.#slots.get(key);
     if (slot === undefined) return;
-    for (const neighbour of this.#rows.of(slot).slice()) this.#unlink(slot, neighbour);
-    this.#ownSlots();
+    for (const neighbour of this.#rowOf(slot)) this.#unlink(slot, neighbour);
     this.#slots.delete(key);
     this.#records[slot] = undefined;
     this.#stubs.delete(slot);
@@ -63,7 +66,7 @@ export class LinkGraph {
   /** Peers with which `key` agrees on an established link, in order. */
   neighbours(key: PeerKey): readonly PeerKey[] {
     const slot = this.#slots.get(key);
-    return slot === undefined ? [] : Array.from(this.#rows.of(slot), (neighbour) => this.#keyOf(neighbour));
+    return slot === undefined ? [] : Array.from(this.#rowOf(slot), (neighbour) => this.#keyOf(neighbour));
   }
 
   /**
@@ -73,13 +76,13 @@ export class LinkGraph {
   hasDetour(a: PeerKey, b: PeerKey, counts: (neighbour: PeerKey) => boolean): boolean {
     const [own, from] = [this.#slots.get(a), this.#slots.get(b)];
     if (own === undefined || from === undefined) return false;
-    const goal = new Set(this.#rows.of(own).filter((slot) => counts(this.#keyOf(slot))));
+    const goal = new Set(this.#rowOf(own).filter((slot) => counts(this.#keyOf(slot))));
     goal.delete(from);
     const seen = new Uint8Array(this.#records.length);
     seen[own] = seen[from] = 1;
     const queue: Slot[] = [from];
     for (const slot of queue)
-      for (const neighbour of this.#rows.of(slot)) {
+      for (const neighbour of this.#rowOf(slot)) {
         if (seen[neighbour] === 1) continue;
         if (goal.has(neighbour)) return true;
         seen[neighbour] = 1;
@@ -100,12 +103,12 @@ export class LinkGraph {
     const missing = new Set(peers);
     const own = this.#slots.get(self);
     if (own === undefined || missing.size === 0) return missing;
-    const queue = new Set(this.#rows.of(own).filter((slot) => isTcp(this.#keyOf(slot))));
+    const queue = new Set(this.#rowOf(own).filter((slot) => isTcp(this.#keyOf(slot))));
     for (const slot of queue) {
       if (missing.size === 0) break;
       if (isSilent(this.#keyOf(slot))) continue;
       const byDatagrams = datagramLinkIds((this.#records[slot] as PeerRecord).packed);
-      for (const next of this.#rows.of(slot)) {
+      for (const next of this.#rowOf(slot)) {
         if (next === own || queue.has(next)) continue;
         if (byDatagrams.size > 0 && byDatagrams.has(linkIdOf(this.#keyOf(next)))) continue;
         missing.delete(this.#keyOf(next));
@@ -116,71 +119,33 @@ export class LinkGraph {
   }
 
   #admit(key: PeerKey): Slot {
-    this.#ownSlots();
     const slot = this.#free.pop() ?? this.#records.length;
     this.#slots.set(key, slot);
-    this.#rows.add(slot);
+    this.#rows[slot] = [];
     return slot;
   }
 
-  /** Copies the map before a change if a snapshot shares it. */
-  #ownSlots(): void {
-    if (!this.#areSlotsShared) return;
-    this.#slots = new Map(this.#slots);
-    this.#areSlotsShared = false;
-  }
-
-  /** Applies the difference of two sorted lists, which are mostly equal. */
-  #mend(slot: Slot, key: PeerKey, before: readonly PeerKey[], after: readonly PeerKey[]): void {
-    let old = 0;
-    for (const peer of after) {
-      if (before[old] === peer) {
-        old++;
-        continue;
-      }
-      while (old < before.length && (before[old] as PeerKey) < peer) this.#disclaim(slot, before[old++] as PeerKey);
-      if (before[old] === peer) old++;
-      else this.#claim(slot, key, peer);
-    }
-    while (old < before.length) this.#disclaim(slot, before[old++] as PeerKey);
-  }
-
   /** No edge without its counterpart. */
-  #claim(slot: Slot, key: PeerKey, peer: PeerKey): void {
-    const other = this.#slots.get(peer);
-    if (other === undefined || other === slot) return;
-    if (lists(claimsOf(this.#records[other]), key)) this.#link(slot, other);
-  }
-
-  #disclaim(slot: Slot, peer: PeerKey): void {
-    const other = this.#slots.get(peer);
-    if (other !== undefined) this.#unlink(slot, other);
-  }
-
-  #link(a: Slot, b: Slot): void {
+  #link(a: Slot, b: Slot | undefined): void {
+    if (b === undefined || b === a || !lists(claimsOf(this.#records[b]), this.#keyOf(a))) return;
     this.#insert(a, b);
     this.#insert(b, a);
   }
 
   #insert(into: Slot, slot: Slot): void {
-    const { links, starts, counts } = this.#rows;
-    const record = this.#records[slot] as PeerRecord;
-    const first = starts[into] as number;
-    let low = first;
-    let high = first + (counts[into] as number);
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isBefore(record, this.#records[links[middle] as Slot] as PeerRecord)) high = middle;
-      else low = middle + 1;
-    }
-    this.#rows.insert(into, low - first, slot);
+    const [row, record] = [this.#rowOf(into), this.#records[slot] as PeerRecord];
+    const at = partitionPoint(row, (other) => isBefore(this.#records[other] as PeerRecord, record));
+    this.#rows[into] = row.toSpliced(at, 0, slot);
   }
 
-  #unlink(a: Slot, b: Slot): void {
-    const at = this.#rows.of(a).indexOf(b);
-    if (at < 0) return;
-    this.#rows.remove(a, at);
-    this.#rows.remove(b, this.#rows.of(b).indexOf(a));
+  #unlink(a: Slot, b: Slot | undefined): void {
+    if (b === undefined) return;
+    this.#rows[a] = this.#rowOf(a).filter((slot) => slot !== b);
+    this.#rows[b] = this.#rowOf(b).filter((slot) => slot !== a);
+  }
+
+  #rowOf(slot: Slot): readonly Slot[] {
+    return this.#rows[slot] ?? [];
   }
 
   #keyOf(slot: Slot): PeerKey {

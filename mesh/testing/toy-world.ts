@@ -181,7 +181,7 @@ export class ToyHost {
   /** Asks a neighbour for the records that we lack. */
   #exchange(peer: PeerKey): void {
     const { channelState } = this.mesh;
-    this.#send(peer, 1, channelState.question?.() ?? channelState.digest());
+    this.#send(peer, 1, channelState.digest());
   }
 
   exchangeWithOne(random: Random): void {

@@ -8,6 +8,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { setLatest } from "../../base/maps.ts";
 
 /** Enough to open an ssh tunnel first. */
 const linkMs = 300_000;
@@ -38,10 +39,8 @@ export class MapAccess {
 
   /** Creates a secret that `exchange` accepts once. */
   newLink(): string {
-    const [oldest] = this.#links.keys();
-    if (oldest !== undefined && this.#links.size >= linksMax) this.#links.delete(oldest);
     const link = randomBytes(secretBytes).toString("base64url");
-    this.#links.set(link, this.#now() + linkMs);
+    setLatest(this.#links, link, this.#now() + linkMs, linksMax);
     return link;
   }
 

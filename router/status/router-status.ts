@@ -17,7 +17,6 @@ export interface RouterStatus {
   readonly ipam: IpamStatus;
   readonly datapath: DatapathStatus;
   readonly values: RecordSetStatus;
-  /** Inputs since launch, and the most inner messages that one of them caused. */
-  readonly steps: number;
+  /** The most inner messages that one input caused. */
   readonly innerMessagesMost: number;
 }

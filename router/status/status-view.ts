@@ -29,6 +29,7 @@ import { dropsIn } from "../../base/metric.ts";
 import type { DatapathPeerStatus, DatapathStatus, FastPathProbes } from "../../datapath/datapath-types.ts";
 import type { FastPathCounters } from "../../datapath/kernel/fast-path-entries.ts";
 import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
+import { protocolVersion } from "../../mesh/wire.ts";
 import { duplicateWarnings } from "./duplicate-warnings.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
@@ -126,7 +127,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     );
   return {
     version,
-    protocol: { min: mesh.protocolMin, max: mesh.protocolMax },
+    protocol: { min: protocolVersion, max: protocolVersion },
     id: mesh.id,
     name: mesh.name,
     key: mesh.key,

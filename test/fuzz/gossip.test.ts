@@ -10,7 +10,6 @@ import { seededRandom } from "../../base/random.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { Gossip } from "../../gossip/gossip.ts";
 import { type GossipOutput, type GossipRoutes, gossipDefaults } from "../../gossip/gossip-types.ts";
-import { eventSpacingMs } from "../../gossip/outbox.ts";
 import { identityOfIndex, keyOfIndex } from "../../gossip/testing/neighbours.ts";
 import { ToySet } from "../../gossip/testing/toy-set.ts";
 import { decodeFrame, encodeBroadcast, encodeBroadcastFrame } from "../../gossip/wire.ts";
@@ -51,7 +50,6 @@ it("the corpus decodes, so that mutants get far", () => {
 it(`survives ${runs} mutants from seed ${seed}, bounded, and still serves`, () => {
   const { gossip, set } = machine();
   const random = seededRandom(seed);
-  let events = 0;
   let now = 0;
   for (let i = 0; i < runs; i++) {
     now += stepMs;
@@ -60,15 +58,12 @@ it(`survives ${runs} mutants from seed ${seed}, bounded, and still serves`, () =
     if (gossip.wakeAt() <= now) outputs.push(...gossip.step(now, { kind: "wake" }));
     expect(outputs.length).toBeLessThan(20);
     for (const output of outputs) {
-      if (output.kind === "event") events++;
       if (output.kind === "deliver" && output.channel === "ring") set.merge(output.payload);
     }
   }
   const { counters, neighbours } = gossip.status();
   expect(counters.malformed).toBeGreaterThan(runs / 20);
   expect(neighbours[0]?.malformed).toBe(counters.malformed);
-  // Nine names of events, each logged at most once a second.
-  expect(events).toBeLessThanOrEqual(9 * (Math.floor((runs * stepMs) / eventSpacingMs) + 1));
   const original = encodeBroadcast({
     source: keyOfIndex(2),
     nonce: new Uint8Array(8),

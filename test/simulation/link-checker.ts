@@ -10,7 +10,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { cyclesFor, headroomFor } from "../../mesh/connections/connection-choice.ts";
-import { RandomCycles } from "../../mesh/connections/random-cycles.ts";
+import { windowsOf } from "../../mesh/connections/random-cycles.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 
@@ -161,8 +161,7 @@ function neededBy(host: Host, truth: Graph): ReadonlySet<PeerKey> {
   const limit = host.launch.connectionLimit;
   const reached = reachedFrom(truth, key);
   if (limit === 0 || !(reached.size - 1 > limit || host.router?.status().mesh.sparse)) return hears;
-  const cycles = new RandomCycles(key, cyclesFor(limit));
-  for (const peer of reached) cycles.add(peer);
-  const nearest = [...cycles.windows()].map((window) => window.find((peer) => hears.has(peer)));
+  const others = [...reached].filter((peer) => peer !== key);
+  const nearest = windowsOf(key, others, cyclesFor(limit)).map((window) => window.find((peer) => hears.has(peer)));
   return new Set(nearest.flatMap((peer) => peer ?? []));
 }
