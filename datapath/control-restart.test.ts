@@ -111,7 +111,7 @@ describe("restarts", () => {
       mesh.run(awayMs);
       mesh.startProcess(mesh.hosts[late]!);
       mesh.run(withinMs);
-      const established = mesh.hosts.map((host) => host.router!.status().handshakes.established);
+      const established = mesh.hosts.map((host) => host.events.filter((name) => name === "session-established").length);
       expect([late, awayMs, ...established]).toEqual([late, awayMs, 1, 1]);
     }
   });
@@ -127,7 +127,7 @@ describe("restarts", () => {
       mesh.run(300);
       mesh.showOverlay(mesh.hosts[late]!);
       mesh.run(100);
-      const established = mesh.hosts.map((host) => host.router!.status().handshakes.established);
+      const established = mesh.hosts.map((host) => host.events.filter((name) => name === "session-established").length);
       expect([late, ...established]).toEqual([late, 1, 1]);
     }
   });
@@ -162,7 +162,7 @@ describe("restarts", () => {
     expect(outcomes.at(-1)).toBe("sent");
     mesh.run(10 * 60_000, () => void oneWay());
     expect(outcomes.slice(130).every((outcome) => outcome === "sent")).toBe(true);
-    expect(b.router!.status().handshakes.established).toBeLessThan(12);
+    expect(b.events.filter((name) => name === "session-established").length).toBeLessThan(12);
   });
 
   it("of a process that does not say what it has: it is asked again, and told nothing meanwhile", () => {

@@ -9,7 +9,6 @@ import type {
   DatapathStatus,
   PathMtu,
   PeerTraffic,
-  SessionHandshakeCounters,
 } from "./datapath-types.ts";
 import type { FastPath } from "./fast-path.ts";
 import type { FlappingMac } from "./flapping-macs.ts";
@@ -25,7 +24,6 @@ interface StatusSources extends CandidateSources {
   readonly peersByShortId: ReadonlyMap<number, ControlPeer>;
   readonly counters: Extract<FromProcess, { readonly kind: "counters" }> | undefined;
   readonly countersAt: Millis;
-  readonly handshakes: SessionHandshakeCounters;
   readonly flapping: readonly FlappingMac[];
 }
 
@@ -34,7 +32,7 @@ const nothingRelayed = { relayed: 0, relayedBytes: 0, relayedFor: 0 };
 const noTraffic: PeerTraffic = { ...noFrames, ...nothingRelayed, probes: 0, probesLost: 0, drops: {} };
 
 export function controlStatus(sources: StatusSources): DatapathStatus {
-  const { now, tables, options, peers, counters, handshakes } = sources;
+  const { now, tables, options, peers, counters } = sources;
   const facts = tables.facts;
   return {
     asOf: now,
@@ -52,7 +50,6 @@ export function controlStatus(sources: StatusSources): DatapathStatus {
     totals: counters?.totals ?? {},
     macs: counters?.macs ?? 0,
     flapping: sources.flapping,
-    handshakes,
   };
 }
 

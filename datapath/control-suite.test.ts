@@ -48,8 +48,8 @@ describe("sessions, across restarts with other suites,", () => {
       );
       // Logged once, and retried now and then.
       expect(one.events.filter((name) => name === "session-refused")).toHaveLength(1);
-      expect(one.router!.status().handshakes.refused).toBeGreaterThan(1);
     }
+    expect(mesh.carried.length).toBeGreaterThan(4);
     expect(mesh.carried.length).toBeLessThan(40);
     // As soon as they have one in common, there is a session and the refusal is cleared.
     mesh.killRouter(b);

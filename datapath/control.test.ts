@@ -137,7 +137,7 @@ describe("sessions", () => {
     for (const [i, { process }] of mesh.hosts.entries()) {
       expect(process!.sessions.size).toBeLessThanOrEqual(before[i]! + 1);
     }
-    expect(mesh.hosts[0]!.router!.status().handshakes.dropped).toBeGreaterThan(0);
+    expect(mesh.hosts[0]!.events).toContain("session-message-dropped");
   });
 });
 
@@ -328,7 +328,6 @@ describe("whose datapath answers", () => {
     const status = a.router!.status();
     expect(status).toMatchObject({
       process: { pid: 42, port: 6783 },
-      shortId: a.shortId,
       encrypted: true,
       macs: 3,
     });

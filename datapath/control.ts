@@ -110,7 +110,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       peersByShortId: this.#peersByShortId,
       counters: this.#counters,
       countersAt: this.#countersAt,
-      handshakes: this.#sessions.counts,
       fastPath: this.#fastPath,
       flapping: this.#flapping.at(this.#now),
     });

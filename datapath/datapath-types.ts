@@ -138,27 +138,12 @@ export interface DatapathStatus {
   readonly macs: number;
   /** The MACs that two hosts claim in turn. */
   readonly flapping: readonly FlappingMac[];
-  /** Counts of the control machine since launch. */
-  readonly handshakes: SessionHandshakeCounters;
 }
 
-export interface DatapathProcessStatus {
-  readonly pid: number;
-  readonly port: number;
-  /** Bytes of the largest datagram that it sends, with IP header. */
-  readonly underlayMtu: number;
-  /** Computes AES-256-GCM and ChaCha20-Poly1305. */
-  readonly cryptoLibrary: string;
+export interface DatapathProcessStatus
+  extends Pick<Extract<FromProcess, { kind: "state" }>, "pid" | "port" | "underlayMtu" | "cryptoLibrary"> {
   /** Time since the packet thread's last report of counters, which is due every second; undefined: none yet. */
   readonly answeredMs: number | undefined;
-}
-
-export interface SessionHandshakeCounters {
-  readonly established: number;
-  /** Inits and replies that were repeated, not authentic, from an unknown peer, too frequent, or unexpected. */
-  readonly dropped: number;
-  /** Inits in both directions that were refused because there is no common suite. */
-  readonly refused: number;
 }
 
 /** As the process counts it. */

@@ -16,9 +16,8 @@ export type FastPathPolicy =
 export interface FastPathOptions {
   readonly policy: FastPathPolicy;
   readonly encrypted: boolean;
-  /** The UDP port and the VXLAN network identifier must be the same at both ends. */
+  /** The UDP port must be the same at both ends. */
   readonly port: number;
-  readonly vni: number;
 }
 
 /** The part of `OverlayPeer` (datapath-types.ts) that the fast path needs. */
@@ -44,7 +43,6 @@ export type TunnelAddresses = { readonly [Tunnel in "ipip" | "vxlan"]?: Ipv4 | u
 export interface FastPathOffer {
   /** The sender agrees to use the fast path with the receiver. */
   readonly consents: boolean;
-  readonly vni: number;
   readonly port: number;
   /** The sender's own address in a mesh that routes: probes of the direct route go there. */
   readonly hostAddress?: Ipv4 | undefined;

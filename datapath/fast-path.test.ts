@@ -17,7 +17,7 @@ import type { FastPathEntry, PeerCounters } from "./process-messages.ts";
 import { settleMs } from "./tables.ts";
 import { type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 
-const options: FastPathOptions = { policy: { kind: "all" }, encrypted: false, port: 6784, vni: 6783 };
+const options: FastPathOptions = { policy: { kind: "all" }, encrypted: false, port: 6784 };
 const trusting: FastPathOptions = {
   ...options,
   encrypted: true,
@@ -27,7 +27,7 @@ const trusting: FastPathOptions = {
   },
 };
 const devices = { vxlan: 7, vxlan6: 8, tap: 6, mtu: 1376, mac: "02:00:00:00:00:01" };
-const yes = { consents: true, port: 6784, vni: 6783 };
+const yes = { consents: true, port: 6784 };
 const counters = (shortId: number, fast: PeerCounters["fast"]) => ({ peer: shortId, fast }) as unknown as PeerCounters;
 const live = {
   state: "alive",
@@ -111,7 +111,7 @@ class Testbed {
 describe("a fast path", () => {
   it("is agreed by the words of both ends, then probed, then in use", () => {
     const testbed = new Testbed().begin();
-    expect(testbed.machine.offerTo(keyOf(2))).toEqual({ consents: true, port: 6784, vni: 6783 });
+    expect(testbed.machine.offerTo(keyOf(2))).toEqual({ consents: true, port: 6784 });
     expect(testbed.why(2)).toMatch(/idle: no session/);
     expect(testbed.told.size).toBe(0);
     testbed.offered(2);
@@ -130,8 +130,8 @@ describe("a fast path", () => {
 
   it.each([
     ["a peer without an offer", {}, null, /unavailable: the peer offers no fast path/],
-    ["a peer that does not", {}, { consents: false, port: 6784, vni: 6783 }, /does not agree/],
-    ["another port", {}, { consents: true, port: 7000, vni: 6783 }, /different VXLAN ports/],
+    ["a peer that does not", {}, { consents: false, port: 6784 }, /does not agree/],
+    ["another port", {}, { consents: true, port: 7000 }, /different VXLAN ports/],
     ["an address of one link", { underlay: { host: "fe80::2%eth0", port: 6783 } }, yes, /of this link only/],
     ["a peer whose underlay address is unknown", { hops: [keyOf(3)] }, yes, /underlay address is unknown/],
     ["an address that two have", { underlay: { host: "10.0.0.3", port: 6783 } }, yes, /another peer has/],
@@ -238,7 +238,7 @@ describe("a mesh that routes", () => {
     const routes = new Map([[peerOf(2).id, { state: "in-use", why: "by a plain route" } as const]]);
     testbed.step({ kind: "routes", routes });
     expect(testbed.why(2)).toBe("in-use: by a plain route");
-    testbed.offered(2, { consents: false, port: 6784, vni: 6783 });
+    testbed.offered(2, { consents: false, port: 6784 });
     expect(testbed.why(2)).toMatch(/unavailable: the peer does not agree/);
     testbed.run(200);
     expect(testbed.kernel?.peers.map(({ address }) => address)).toEqual(["10.0.0.3"]);
@@ -249,14 +249,14 @@ describe("a mesh that routes", () => {
     const kernel = { kind: "kernel", devices, unusable: undefined, isRouted: true } as const;
     testbed.step(kernel);
     const said = () => testbed.machine.offerTo(keyOf(2));
-    expect(said()).toEqual({ consents: true, port: 6784, vni: 6783 });
+    expect(said()).toEqual({ consents: true, port: 6784 });
     testbed.step({ ...kernel, hostAddress: 0xfe200001 });
-    expect(said()).toEqual({ consents: true, port: 6784, vni: 6783, hostAddress: 0xfe200001 });
+    expect(said()).toEqual({ consents: true, port: 6784, hostAddress: 0xfe200001 });
     const heard = () => testbed.kernel?.peers.map(({ key, hostAddress }) => [key, hostAddress]);
     testbed.offered(2);
     testbed.run(200);
     expect(heard()).toEqual([[keyOf(2), undefined]]);
-    testbed.offered(2, { consents: true, port: 6784, vni: 6783, hostAddress: 0x0a200007 });
+    testbed.offered(2, { consents: true, port: 6784, hostAddress: 0x0a200007 });
     testbed.run(200);
     expect(heard()).toEqual([[keyOf(2), 0x0a200007]]);
   });

@@ -33,6 +33,8 @@ const spacingMs: Millis = 100;
 /** A path without traffic for this time is probed slowly. */
 const busyForMs: Millis = 60_000;
 
+const none: FastPathOptions = { policy: { kind: "never", why: "this router has none" }, encrypted: true, port: 0 };
+
 interface FastPeer {
   peer: FastPathPeer;
   address: string | undefined;
@@ -48,7 +50,6 @@ type Verdict = { readonly agreed: true } | ({ readonly agreed: false; readonly f
 
 export class FastPath {
   readonly #options: FastPathOptions;
-  readonly #isSilent: boolean;
   readonly #peers = new Map<PeerKey, FastPeer>();
   readonly #byShortId = new Map<number, FastPeer>();
   /** How many peers have each underlay address. */
@@ -66,14 +67,8 @@ export class FastPath {
   #outputs: FastPathOutput[] = [];
 
   /** Without options the machine does nothing and sends no offers. */
-  constructor(options: FastPathOptions | undefined) {
-    this.#isSilent = options === undefined;
-    this.#options = options ?? {
-      policy: { kind: "never", why: "this router has none" },
-      encrypted: true,
-      port: 0,
-      vni: 0,
-    };
+  constructor(options = none) {
+    this.#options = options;
   }
 
   step(now: Millis, input: FastPathInput): readonly FastPathOutput[] {
@@ -96,12 +91,12 @@ export class FastPath {
 
   /** The offer to a peer in a handshake. */
   offerTo(key: PeerKey): FastPathOffer | undefined {
-    if (this.#isSilent) return undefined;
-    const { port, vni } = this.#options;
+    if (this.#options === none) return undefined;
+    const { port } = this.#options;
     const peer = this.#peers.get(key);
     const consents = peer !== undefined && this.#objection(peer) === undefined;
     const { hostAddress, tunnelAddresses } = this.#kernel ?? {};
-    return { consents, port, vni, hostAddress, tunnelAddresses };
+    return { consents, port, hostAddress, tunnelAddresses };
   }
 
   /** The state of the path to a peer, and why. */
@@ -275,8 +270,8 @@ export class FastPath {
     }
     if (offer === "silent") return refused("the peer offers no fast path");
     if (!offer.consents) return refused("the peer does not agree: its own weave status connections says why");
-    const { port, vni } = this.#options;
-    if (offer.port !== port || offer.vni !== vni) {
+    const { port } = this.#options;
+    if (offer.port !== port) {
       return refused(`the two hosts use different VXLAN ports (${port} here, ${offer.port} there)`);
     }
     return { agreed: true };

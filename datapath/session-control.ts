@@ -10,7 +10,7 @@ import { type Random, randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import { pairShareOf } from "../crypto/pair-keys.ts";
 import type { ControlPeer } from "./control-peer.ts";
-import type { DatapathDeps, DatapathOptions, DatapathOutput, SessionHandshakeCounters } from "./datapath-types.ts";
+import type { DatapathDeps, DatapathOptions, DatapathOutput } from "./datapath-types.ts";
 import type { FastPathOffer } from "./fast-path-types.ts";
 import type { SessionEntry } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
@@ -49,7 +49,6 @@ export class SessionControl {
   readonly #offers: FastPathOffers;
   /** By the local index of each session, including inherited ones. */
   readonly #owners = new Map<number, ControlPeer>();
-  readonly #counts = { established: 0, dropped: 0, refused: 0 };
   readonly #pairShare: Uint8Array;
   #meshId: Uint8Array;
   /** Announced in place of the MTU of our containers. */
@@ -69,10 +68,6 @@ export class SessionControl {
     this.#meshId = options.meshId;
     this.#tables = tables;
     this.#emit = emit;
-  }
-
-  get counts(): SessionHandshakeCounters {
-    return { ...this.#counts };
   }
 
   setMeshId(meshId: Uint8Array): void {
@@ -107,9 +102,8 @@ export class SessionControl {
     return peer.handshake.initReceived(now, message.init, index, suites, this.#meshId, this.#settingsFor(peer));
   }
 
-  /** Counts and reports a message that had no effect. */
+  /** Reports a message that had no effect. */
   drop(peer: string, why: string): void {
-    this.#counts.dropped++;
     this.#event("debug", "session-message-dropped", { peer, why });
   }
 
@@ -248,7 +242,6 @@ export class SessionControl {
 
   /** The init may be a replay, so refusing it must not end a session. Only a refusal of our own init does. */
   #refusal(now: Millis, peer: ControlPeer, { payload, theirs }: Extract<HandshakeStep, { kind: "refused" }>): void {
-    this.#counts.refused++;
     if (payload) this.#unicast(peer, payload);
     else this.#close(peer);
     if (!peer.sessions.own) this.#noSuite(peer, theirs);
@@ -305,7 +298,6 @@ export class SessionControl {
     peer.refusedUntil = 0;
     peer.handshakeAt = never;
     peer.trafficAt = now;
-    this.#counts.established++;
     this.#event("info", "session-established", { peer: peer.peer.id, suite, initiator });
   }
 

@@ -5,7 +5,7 @@ import { decodeSettings, encodeSettings, type SessionSettings } from "./session-
 
 const optional = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
 const anAddress = fc.integer({ min: 1, max: 2 ** 32 - 1 });
-const vxlan = { consents: fc.boolean(), vni: fc.nat(2 ** 24 - 1), port: fc.nat(65_535) };
+const vxlan = { consents: fc.boolean(), port: fc.nat(65_535) };
 const tunnelAddresses = optional(fc.record({ vxlan: optional(anAddress), ipip: optional(anAddress) }));
 const someSettings = fc.record<SessionSettings>({
   overlayMtu: optional(fc.integer({ min: 576, max: 65_535 })),

@@ -42,8 +42,8 @@ export function decodeSettings(bytes: Uint8Array): SessionSettings | undefined {
   };
 }
 
-function offerFromWire({ consents, vni, port, hostAddress, tunnels }: wire.FastPath.$Properties): FastPathOffer {
-  const offer = { consents: consents ?? false, vni: vni ?? 0, port: port ?? 0 };
+function offerFromWire({ consents, port, hostAddress, tunnels }: wire.FastPath.$Properties): FastPathOffer {
+  const offer = { consents: consents ?? false, port: port ?? 0 };
   if (!hostAddress) return offer;
   if (!tunnels) return { ...offer, hostAddress };
   const tunnelAddresses = { vxlan: tunnels.vxlan || undefined, ipip: tunnels.ipip || undefined };

@@ -41,7 +41,7 @@ describe("anti-entropy", () => {
     const bytes = questionWith(set.digest());
     const outputs = Array.from({ length: 200 }, () => gossip.step(1, { kind: "received", from: near, bytes })).flat();
     expect(sends(outputs)).toHaveLength(questionBurst);
-    expect(outputs.filter(({ kind }) => kind === "event")).toMatchObject([{ name: "gossip-throttled" }]);
+    expect(outputs.filter(({ kind }) => kind === "event")).toHaveLength(200 - questionBurst);
     expect(gossip.status().counters.throttled).toBe(200 - questionBurst);
   });
 

@@ -123,9 +123,9 @@ describe("unicast", () => {
     const receive = (one: typeof signed) =>
       gossip.step(1, { kind: "received", from: near, bytes: encodeUnicastFrame(one, 5) });
     const outputs = forgeries.flatMap(receive);
-    expect(outputs).toMatchObject([
-      { kind: "event", name: "gossip-unicast-forged", facts: { source: far, from: near } },
-    ]);
+    expect(outputs).toMatchObject(
+      forgeries.map(() => ({ kind: "event", name: "gossip-unicast-forged", facts: { from: near } })),
+    );
     expect(gossip.status().counters.unicastsForged).toBe(forgeries.length);
     expect(receive(signed)).toMatchObject([{ kind: "deliver", source: far }]);
   });

@@ -127,11 +127,13 @@ describe("gossip's wire", () => {
     const row = { channel: "ring", hash: "00".repeat(8) };
     expect(
       refused({ kind: "summary", channels: Array.from({ length: channelsMax + 1 }, () => row), answer: false }),
-    ).toBe("channels");
-    expect(refused({ kind: "summary", channels: [{ channel: "ring", hash: "00" }], answer: false })).toBe("hash");
-    expect(refused({ kind: "digest", channel: "ring", digest: tooLong, round: 1 })).toBe("digest-length");
-    expect(refused({ kind: "digest", channel: "ring", digest: payload, round: 0 })).toBe("round");
-    expect(refused({ kind: "difference", channel: "ring", payload: tooLong, last: true })).toBe("payload-length");
+    ).toBe("summary-channels");
+    expect(refused({ kind: "summary", channels: [{ channel: "ring", hash: "00" }], answer: false })).toBe(
+      "summary-channels",
+    );
+    expect(refused({ kind: "digest", channel: "ring", digest: tooLong, round: 1 })).toBe("digest-digest");
+    expect(refused({ kind: "digest", channel: "ring", digest: payload, round: 0 })).toBe("digest-round");
+    expect(refused({ kind: "difference", channel: "ring", payload: tooLong, last: true })).toBe("difference-payload");
     expect(decodeFrame(new Uint8Array(gossipFrameBytesMax + 1))).toEqual({ ok: false, error: "frame-length" });
   });
 

@@ -10,10 +10,21 @@
  * Relays forward the source's bytes unchanged; only hop limit and root change on the way. Payloads and digests have at most
  * `payloadBytesMax` bytes, names of channels 1 to 32 characters of [a-z0-9-]. Decoding never throws.
  */
-import { bytesEqual, decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
+import * as v from "valibot";
+import { bytesEqual, decodeSafely, fromHex, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { gossip } from "../base/generated/gossip.js";
-import { type PeerKey, peerKeyOf } from "../base/host-id.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
+import {
+  bytesOf,
+  bytesUpTo,
+  caseOf,
+  encodeAs,
+  listOf,
+  numberIn,
+  readCase,
+  unlessDefault,
+} from "../base/wire-fields.ts";
 import { payloadBytesMax } from "./gossip-types.ts";
 
 /** The longest frame that decodes: a payload and its envelope. */
@@ -52,16 +63,6 @@ export interface ChannelHash {
   readonly hash: string;
 }
 
-export type Exchange =
-  | { readonly kind: "summary"; readonly channels: readonly ChannelHash[]; readonly answer: boolean }
-  | { readonly kind: "digest"; readonly channel: string; readonly digest: Uint8Array; readonly round: number }
-  | {
-      readonly kind: "difference";
-      readonly channel: string;
-      readonly payload: Uint8Array | undefined;
-      readonly last: boolean;
-    };
-
 /** `original` are the source's bytes. */
 export type Frame =
   | Exchange
@@ -81,42 +82,27 @@ export type Frame =
   /** A frame of a newer version. It is ignored. */
   | { readonly kind: "unknown" };
 
-export function encodeBroadcast({ source, nonce, channel, payload }: Broadcast): Uint8Array {
-  return plain(gossip.Broadcast.encode({ source: bytesOf(source), nonce, channel, payload }).finish());
+export function encodeBroadcast(broadcast: Broadcast): Uint8Array {
+  return encodeAs(gossip.Broadcast, { ...broadcast, source: keyBytes(broadcast.source) });
 }
 
-export function encodeUnicast({ source, destination, nonce, channel, payload }: Unicast): Uint8Array {
-  const [from, to] = [bytesOf(source), bytesOf(destination)];
-  return plain(gossip.Unicast.encode({ source: from, destination: to, nonce, channel, payload }).finish());
+export function encodeUnicast({ source, destination, ...others }: Unicast): Uint8Array {
+  return encodeAs(gossip.Unicast, { ...others, source: keyBytes(source), destination: keyBytes(destination) });
 }
 
 /** The frame for one more link; `original` is from `encodeBroadcast`, or as received. */
 export function encodeBroadcastFrame(original: Uint8Array, hopLimit: number, root: PeerKey | undefined): Uint8Array {
-  const tree = root === undefined ? {} : { root: bytesOf(root) };
-  return plain(gossip.Envelope.encode({ hopLimit, ...tree, broadcast: original }).finish());
+  return encodeAs(gossip.Envelope, { hopLimit, root: root && keyBytes(root), broadcast: original });
 }
 
 export function encodeUnicastFrame({ original, signature }: SignedUnicast, hopLimit: number): Uint8Array {
-  return plain(gossip.Envelope.encode({ hopLimit, unicast: original, signature }).finish());
+  return encodeAs(gossip.Envelope, { hopLimit, unicast: original, signature });
 }
 
 export function encodeExchange(exchange: Exchange): Uint8Array {
-  return plain(gossip.Envelope.encode(exchangeBody(exchange)).finish());
-}
-
-function exchangeBody(exchange: Exchange): gossip.Envelope.$Properties {
-  switch (exchange.kind) {
-    case "summary": {
-      const channels = exchange.channels.map(({ channel, hash }) => ({ channel, hash: bytesOf(hash) }));
-      return { summary: { channels, answer: exchange.answer } };
-    }
-    case "digest":
-      return { digest: { channel: exchange.channel, digest: exchange.digest, round: exchange.round } };
-    case "difference": {
-      const { channel, payload, last } = exchange;
-      return { difference: payload ? { channel, payload, last } : { channel, last } };
-    }
-  }
+  if (exchange.kind !== "summary") return encodeAs(gossip.Envelope, { [exchange.kind]: exchange });
+  const channels = exchange.channels.map(({ channel, hash }) => ({ channel, hash: fromHex(hash) }));
+  return encodeAs(gossip.Envelope, { summary: { channels, answer: exchange.answer } });
 }
 
 /** The decoded payload is a view of `bytes`, which must not change afterwards. Copy what you keep. */
@@ -127,10 +113,7 @@ export function decodeFrame(bytes: Uint8Array): Result<Frame> {
   const envelope = decoded.value;
   if (envelope.broadcast.length > 0) return decodeBroadcastFrame(envelope);
   if (envelope.unicast.length > 0) return decodeUnicastFrame(envelope);
-  if (envelope.summary) return decodeSummary(envelope.summary);
-  if (envelope.digest) return decodeDigest(envelope.digest);
-  if (envelope.difference) return decodeDifference(envelope.difference);
-  return ok({ kind: "unknown" });
+  return readCase(exchanges, envelope) ?? ok({ kind: "unknown" });
 }
 
 function decodeBroadcastFrame(envelope: gossip.Envelope): Result<Frame> {
@@ -145,7 +128,7 @@ function decodeBroadcastFrame(envelope: gossip.Envelope): Result<Frame> {
   if (nonce.length !== nonceBytes) return failed("nonce");
   if (!isChannelName(channel)) return failed("channel");
   if (payload.length > payloadBytesMax) return failed("payload-length");
-  const broadcast = { source: peerKeyOf(source), nonce, channel, payload: partOf(payload) };
+  const broadcast = { source: peerKeyOf(source), nonce, channel, payload };
   const tree = root.length === 0 ? undefined : peerKeyOf(root);
   return ok({ kind: "broadcast", hopLimit, root: tree, original, broadcast });
 }
@@ -168,49 +151,24 @@ function decodeUnicastFrame(envelope: gossip.Envelope): Result<Frame> {
     destination: peerKeyOf(destination),
     nonce,
     channel,
-    payload: partOf(payload),
+    payload,
   };
   return ok({ kind: "unicast", hopLimit, signed: { original, signature }, unicast });
 }
 
-function decodeSummary(summary: gossip.Summary.$Properties): Result<Frame> {
-  const rows = summary.channels ?? [];
-  if (rows.length > channelsMax) return failed("channels");
-  const channels: ChannelHash[] = [];
-  for (const { channel, hash } of rows) {
-    if (!channel || !isChannelName(channel)) return failed("channel");
-    if (hash?.length !== 8) return failed("hash");
-    channels.push({ channel, hash: toHex(hash) });
-  }
-  return ok({ kind: "summary", channels, answer: summary.answer ?? false });
-}
-
-function decodeDigest({ channel, digest, round }: gossip.Digest.$Properties): Result<Frame> {
-  if (!channel || !isChannelName(channel)) return failed("channel");
-  if (!round || round > roundMax) return failed("round");
-  if ((digest?.length ?? 0) > payloadBytesMax) return failed("digest-length");
-  return ok({ kind: "digest", channel, digest: partOf(digest), round });
-}
-
-function decodeDifference({ channel, payload, last }: gossip.Difference.$Properties): Result<Frame> {
-  if (!channel || !isChannelName(channel)) return failed("channel");
-  if ((payload?.length ?? 0) > payloadBytesMax) return failed("payload-length");
-  const carried = payload && payload.length > 0 ? payload : undefined;
-  return ok({ kind: "difference", channel, payload: carried, last: last ?? false });
-}
+const channelName = v.pipe(v.string(), v.check(isChannelName));
+const channelHash = v.object({ channel: channelName, hash: v.pipe(bytesOf(8), v.transform(toHex)) });
+const exchanges = {
+  summary: caseOf("summary", { channels: listOf(channelHash, channelsMax), answer: v.boolean() }),
+  digest: caseOf("digest", { channel: channelName, digest: bytesUpTo(payloadBytesMax), round: numberIn(1, roundMax) }),
+  difference: caseOf("difference", {
+    channel: channelName,
+    payload: unlessDefault(bytesUpTo(payloadBytesMax)),
+    last: v.boolean(),
+  }),
+};
+export type Exchange = v.InferOutput<(typeof exchanges)[keyof typeof exchanges]>;
 
 export function isChannelName(channel: string): boolean {
   return /^[a-z0-9-]{1,32}$/.test(channel);
-}
-
-const nothing = new Uint8Array(0);
-
-/** The bytes of a field; none when it is absent. */
-function partOf(field: Uint8Array | null | undefined): Uint8Array {
-  return field && field.length > 0 ? field : nothing;
-}
-
-/** Decodes hex text of our own. */
-function bytesOf(hex: string): Uint8Array {
-  return fromHex(hex) ?? nothing;
 }

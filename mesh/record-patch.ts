@@ -6,9 +6,11 @@
  * `base`. A host without any of these versions, or with a patch whose signature is not valid, ignores it, and
  * anti-entropy brings the record. So the result is the same as with whole records, with fewer bytes.
  */
+
 import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
+import { encodeAs } from "../base/wire-fields.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import {
   checkLinks,
@@ -46,17 +48,8 @@ export function patchOf(record: PeerRecord, base: number, touched: ReadonlySet<L
   forEachLink(changed, (at) => gone.delete(idAt(changed, at)));
   const peer = linkIdOf(record.key);
   const signature = record.bytes.slice(0, signatureLength);
-  const bytes = plain(
-    mesh.RecordPatch.encode({
-      peer: record.publicKey.subarray(0, idLength),
-      incarnation,
-      base,
-      version,
-      changed,
-      gone: fromHex([...gone].join("")) ?? null,
-      signature,
-    }).finish(),
-  );
+  const ids = { peer: fromHex(peer), gone: fromHex([...gone].join("")) };
+  const bytes = encodeAs(mesh.RecordPatch, { ...ids, incarnation, base, version, changed, signature });
   return { peer, incarnation, base, version, changed, gone, signature, bytes };
 }
 

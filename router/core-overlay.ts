@@ -52,12 +52,6 @@ export function presentIn(view: TopologyView | undefined): ReadonlySet<PeerKey> 
   return view === undefined ? new Set() : peersOf(view).present;
 }
 
-/** How others know a host, and whether it is away for a while; undefined: the mesh has forgotten it. */
-export function standingOf(view: TopologyView | undefined, peer: PeerKey) {
-  const found = view?.peers.get(peer);
-  return found && { id: found.id, name: found.name, isAway: !isPresent(found) };
-}
-
 /**
  * Where hosts listen for control connections: addresses that this host has connected to, or was called from. Addresses
  * that other hosts report are left out: a member could name any server.

@@ -1,21 +1,17 @@
 /** Inputs and outputs of the router without I/O, for the shell (`drive.ts`) and the simulator. */
 
-import type { Cidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto.ts";
-import type { DatapathInput, DatapathOutput } from "../datapath/datapath-types.ts";
-import type { FastPathOptions } from "../datapath/fast-path-types.ts";
-import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
-import type { DataSuite } from "../datapath/suite.ts";
+import type { DatapathInput, DatapathOptions, DatapathOutput } from "../datapath/datapath-types.ts";
+import type { ToProcess } from "../datapath/process-messages.ts";
 import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../gossip/shared-values.ts";
 import type { SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
-import type { MeshMode } from "../ipam-crdt/genesis.ts";
-import type { IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
+import type { IpamOptions, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
-import type { MeshInput, MeshOutput, TransportInput } from "../mesh/mesh-types.ts";
+import type { MeshInput, MeshOptions, MeshOutput, TransportInput } from "../mesh/mesh-types.ts";
 
 export interface RouterDeps {
   readonly crypto: Crypto;
@@ -27,40 +23,16 @@ export interface RouterDeps {
   readonly isWithinNetworks?: (networks: readonly GrantedNetwork[], name: string, value: Uint8Array) => boolean;
 }
 
-/** Every field is required; defaults live in `config.ts`. */
-export interface RouterOptions {
+/** The options of all machines, without those that `core-machines.ts` derives. Defaults live in `config.ts`. */
+export interface RouterOptions
+  extends Omit<MeshOptions, "identity" | "relays" | "rangeText" | "mode">,
+    Omit<IpamOptions, "identity" | "hasTargets">,
+    Omit<DatapathOptions, "identity" | "encrypted" | "meshId"> {
   readonly name: string;
   /** Ed25519 seed, 32 bytes, from the state directory. */
   readonly identitySeed: Uint8Array;
-  /** Random at each launch, 8 bytes: distinguishes a twin from our own restart. */
-  readonly bootNonce: Uint8Array;
-  /** The allowed suites, best first (`suitePreference`). */
-  readonly suites: readonly DataSuite[];
-  /** MTU of bridge and containers' interfaces; undefined where frames have no length, in simulations. */
-  readonly overlayMtu: number | undefined;
-  /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
-  readonly relayKbits?: number | undefined;
   /** The host's way into a mesh. It may be empty for a host that is a member already. */
   readonly membership: Pick<MembersOptions, "found" | "join" | "password" | "unixMs">;
-  /** TCP and UDP port. */
-  readonly port: number;
-  readonly targets: readonly string[];
-  readonly discovery: boolean;
-  readonly hasProxy?: boolean;
-  /** Connections at most, 0 for no limit. */
-  readonly connectionLimit: number;
-  readonly restartWindowMs: number;
-  readonly range: Cidr;
-  /** The range was set by the user: compared with a peer's where neither has a ring. */
-  readonly rangeExplicit: boolean;
-  /** The mode that the user set; absent: the mesh's, bridged in a new one. */
-  readonly mode?: MeshMode | undefined;
-  /** For requests that name no subnet; absent: the whole range. */
-  readonly defaultSubnet?: Cidr;
-  /** Without a ring this host makes one at its start. Needs `membership.found`. */
-  readonly founds: boolean;
-  /** Absent: no fast path, and none is spoken of. */
-  readonly fastPath?: FastPathOptions;
 }
 
 type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "close" }>;
@@ -80,10 +52,7 @@ export type RouterRequest =
 export type RouterInput =
   | Wake
   | TransportInput
-  | { readonly kind: "process-up" }
-  | { readonly kind: "process-down" }
-  | { readonly kind: "process"; readonly message: FromProcess }
-  | { readonly kind: "probe"; readonly peer: PeerKey }
+  | Extract<DatapathInput, { readonly kind: "process-up" | "process-down" | "process" | "probe" }>
   /** See `MeshContext.check`. */
   | { readonly kind: "check"; readonly hosts: readonly PeerKey[] }
   | Extract<SurveyInput, { readonly kind: "look" | "description" }>

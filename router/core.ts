@@ -16,12 +16,11 @@ import { type Millis, never } from "../base/time.ts";
 import type { DatapathOutput } from "../datapath/datapath-types.ts";
 import type { GossipOutput } from "../gossip/gossip-types.ts";
 import { needsAdmin, type SharedValuesOutput, type SharedValuesView } from "../gossip/shared-values.ts";
-import type { SurveyOutput, SurveyStatus } from "../gossip/survey/survey-types.ts";
+import type { SurveyOutput } from "../gossip/survey/survey-types.ts";
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
-import type { IpamOutput, IpamReply, IpamRequest, Ownership } from "../ipam-crdt/ipam-types.ts";
+import type { IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
 import type { FoundingOutput } from "../mesh/members/founding.ts";
 import type { MembersOutput } from "../mesh/members/members-types.ts";
-import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { MeshOutput, TopologyView } from "../mesh/mesh-types.ts";
 import { type Machines, machinesOf } from "./core-machines.ts";
 import { afterMembersChanged, replyIfExcluded, takeOvers } from "./core-members.ts";
@@ -33,7 +32,7 @@ import {
   messagesOf,
   replyAtOnce,
 } from "./core-messages.ts";
-import { overlayOf, type PeersInput, peersOf, samePeers, standingOf } from "./core-overlay.ts";
+import { overlayOf, type PeersInput, peersOf, samePeers } from "./core-overlay.ts";
 import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core-ownership.ts";
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
 import type { RouterStatus } from "./status/router-status.ts";
@@ -114,6 +113,14 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     };
   }
 
+  /** For reading. Only the core may step them. */
+  get machines(): { readonly [Name in (typeof timedMachines)[number]]: Omit<Machines[Name], "step"> } & Pick<
+    Machines,
+    "self" | "idOf"
+  > {
+    return this.#machines;
+  }
+
   /** Parts of the status, for frequent callers. */
   ipamStatus(): RouterStatus["ipam"] {
     return this.#machines.ipam.status();
@@ -123,65 +130,9 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     return this.#view;
   }
 
-  peerAddresses(): readonly string[] {
-    return this.#machines.datapath.peerAddresses();
-  }
-
-  targets(): ReadonlyMap<string, PeerKey | undefined> {
-    return this.#machines.mesh.targets();
-  }
-
   /** The values that hosts share with the whole mesh. */
   get values(): SharedValuesView {
     return this.#machines.values;
-  }
-
-  isAdmin(peer: PeerKey): boolean {
-    return this.#machines.members.isAdmin(peer);
-  }
-
-  /** The owners of addresses in a routed mesh; the same object while nothing changed. */
-  ownership(): Ownership | undefined {
-    return this.#machines.ipam.ownership();
-  }
-
-  /** Which hosts may use which addresses; undefined without a ring. */
-  addressUsers(): AddressUsers | undefined {
-    return this.#machines.ipam.addressUsers();
-  }
-
-  /** Other hosts' descriptions of themselves. */
-  survey(): SurveyStatus {
-    return this.#machines.survey.status();
-  }
-
-  /** As `MeshContext.host`. The topology forgets a host that is away, and the members do not. */
-  host(key: PeerKey): { readonly id: string; readonly name: string; readonly isAway: boolean } | undefined {
-    const { members, idOf } = this.#machines;
-    const known = standingOf(this.topology(), key);
-    return known ?? (members.isMember(key) ? { id: idOf(key), name: members.nameOf(key), isAway: true } : undefined);
-  }
-
-  isMember(host: PeerKey): boolean {
-    return this.#machines.members.isMember(host);
-  }
-
-  /**
-   * Whether the host is a member that may use the network of this number. Cheap. After an
-   * answer changed, the step has the output `members-changed`.
-   */
-  mayUseNetwork(host: PeerKey, network: number): boolean {
-    return this.#machines.members.mayUseNetwork(host, network);
-  }
-
-  /** The cluster of which the host is a node; undefined: it is not a member, or not a node. */
-  clusterOf(host: PeerKey): string | undefined {
-    return this.#machines.members.clusterOf(host);
-  }
-
-  /** The networks to which an admin confined the host; undefined: it did not. */
-  confinementOf(host: PeerKey): readonly GrantedNetwork[] | undefined {
-    return this.#machines.members.termsOf(host).networks;
   }
 
   /** The first step wakes every machine, whatever it is about. */
@@ -461,7 +412,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   #refreshOwnership(now: Millis): void {
     if (!this.#ownershipDue || now < this.#ownershipPacing.notBefore) return;
     this.#ownershipDue = false;
-    const users = this.addressUsers();
+    const users = this.#machines.ipam.addressUsers();
     if (users === undefined || (users === this.#users && this.#rights !== undefined)) return;
     this.#ownershipPacing.took(now);
     this.#users = users;
@@ -482,7 +433,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       for (const to of ["members", "founding", "ipam", "survey"] as const) this.#post({ to, input: peers });
       this.#post({ to: "outside", output: { kind: "present-changed" } });
     }
-    const overlay = overlayOf(view, (host) => this.confinementOf(host));
+    const overlay = overlayOf(view, (host) => this.#machines.members.termsOf(host).networks);
     if (overlay) this.#post({ to: "datapath", input: overlay });
   }
 }

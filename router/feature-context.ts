@@ -1,5 +1,7 @@
 /** The protocols' part of the features' context. It needs no I/O, so a simulator can use it too. */
+
 import type { MeshContext } from "../features/feature.ts";
+import { isPresent } from "../mesh/topology-view.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
 import { controlEndpoints, presentIn, tunnelledPeers } from "./core-overlay.ts";
@@ -15,7 +17,7 @@ export function meshContextOf(
   { request, feed }: { readonly request: Drive<unknown>["request"]; readonly feed: (input: RouterInput) => void },
   config: Pick<RouterConfig, "range" | "defaultSubnet" | "mode">,
 ): MeshContext {
-  const self = core.status().mesh.key;
+  const { self, idOf, members, ipam } = core.machines;
   let last = { topology: core.topology(), present: presentIn(core.topology()) };
   return {
     self,
@@ -28,8 +30,8 @@ export function meshContextOf(
     },
     request,
     awaitRing: (signal) => request({ kind: "prime" }, ringTimeoutMs, signal),
-    ownership: () => core.ownership(),
-    addressUsers: () => core.addressUsers(),
+    ownership: () => ipam.ownership(),
+    addressUsers: () => ipam.addressUsers(),
     peers: () => core.topology()?.peers,
     present() {
       const topology = core.topology();
@@ -37,7 +39,13 @@ export function meshContextOf(
       return last.present;
     },
     check: (hosts) => feed({ kind: "check", hosts }),
-    host: (key) => core.host(key),
+    host(key) {
+      const peer = core.topology()?.peers.get(key);
+      // The topology forgets a host that is away, and the members do not.
+      return peer || members.isMember(key)
+        ? { id: idOf(key), name: members.nameOf(key), isAway: !isPresent(peer) }
+        : undefined;
+    },
     peerKeyOf: (text) => peerKeyOf(core.status(), text),
     underlayPeers() {
       const { topology, datapath, mesh } = core.status();
@@ -48,10 +56,10 @@ export function meshContextOf(
       const hosts = [...known, ...(topology ? controlEndpoints(topology) : [])].map(({ host }) => host);
       return [...hosts, ...mesh.connections.flatMap(({ through }) => through ?? [])];
     },
-    members: () => core.status().members,
-    isAdmin: (host) => core.isAdmin(host),
-    mayUseNetwork: (host, network) => core.mayUseNetwork(host, network),
-    clusterOf: (host) => core.clusterOf(host),
-    confinement: () => core.confinementOf(self),
+    members: () => members.status(),
+    isAdmin: (host) => members.isAdmin(host),
+    mayUseNetwork: (host, network) => members.mayUseNetwork(host, network),
+    clusterOf: (host) => members.clusterOf(host),
+    confinement: () => members.termsOf(self).networks,
   };
 }

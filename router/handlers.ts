@@ -4,14 +4,13 @@ import { cpus, release, totalmem } from "node:os";
 import { changing } from "../api/changes.ts";
 import { apiError } from "../api/error.ts";
 import type { Handlers } from "../api/routes.ts";
-import type { FloodFilterView, StatusView } from "../api/status.ts";
+import type { StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
 import { type Endpoint, formatCidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { formatTarget } from "../base/dial-target.ts";
 import { keyBytes } from "../base/host-id.ts";
 import { realCrypto } from "../crypto/primitives.ts";
-import type { FastPathCounters } from "../datapath/kernel/fast-path-entries.ts";
 import { gatewayAddressIn, hostAddressIn, isHostExposed } from "../features/containers/owners.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import type { HostAddresses } from "../features/host-addresses/feature.ts";
@@ -32,6 +31,7 @@ import { hostsHandlers } from "./map/hosts-handlers.ts";
 import { meshMap } from "./map/mesh-map.ts";
 import type { SelfFacts } from "./map/self-description.ts";
 import { assertOutsideOverlay } from "./own-traffic.ts";
+import type { packetPathOf } from "./packet-path.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 import { runsAs } from "./same-options.ts";
 import type { Ends } from "./shutdown.ts";
@@ -60,12 +60,7 @@ interface HandlersParts {
   /** The external endpoint of the port mapping. */
   mapped(): Promise<Endpoint | undefined>;
   survey(): SurveyStatus;
-  /** The addresses of the interfaces that lead to other hosts. */
-  underlayAddresses(): readonly string[];
-  datapathStarts(): number;
-  /** The counters of the kernel's own path; undefined without a guard. */
-  fastPath(): Promise<FastPathCounters | undefined>;
-  floodFilter(): Promise<FloodFilterView>;
+  readonly path: ReturnType<typeof packetPathOf>;
   /** The longest stall of the last ten minutes. */
   longestStallMs(): number;
 }
@@ -91,11 +86,11 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       warnings: [...missingProtections(), ...list.warnings(), ...(await refusals()).map(({ text }) => text)],
       sharedAddresses: parts.addresses.view(),
       features: await list.statusLines(),
-      datapathStarts: parts.datapathStarts(),
+      datapathStarts: parts.path.process.starts(),
       longestStallMs: parts.longestStallMs(),
       kernelDrops: await kernelDrops(),
-      floodFilter: await parts.floodFilter(),
-      fastPath: (await parts.fastPath()) ?? null,
+      floodFilter: await parts.path.floodFilter.view(),
+      fastPath: (await parts.path.kernelPath.counters()) ?? null,
     });
   const assertDiallable = async (target: string) => {
     checkTarget(target);
@@ -180,7 +175,12 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       network: (name) => networks.get(name),
       share: (targets) => parts.addresses.invited(targets),
       addresses: async () =>
-        tokenAddressesOf(parts.underlayAddresses(), config.port, drive.status().mesh.connections, await parts.mapped()),
+        tokenAddressesOf(
+          parts.path.underlayAddresses(),
+          config.port,
+          drive.status().mesh.connections,
+          await parts.mapped(),
+        ),
       checkTarget: assertDiallable,
       connect: (target) => drive.request({ kind: "connect", targets: [target], replace: false }),
       storePhrase: (phrase) => storeRecoveryPhrase(config.stateDirectory, phrase),
@@ -205,7 +205,7 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
     overview: features.overview,
     facts: async () => ({
       mtu: context.mtu,
-      fastPath: (await parts.fastPath()) ?? null,
+      fastPath: (await parts.path.kernelPath.counters()) ?? null,
       warnings: (await status()).router.warnings,
       ...(await features.ownReport()),
       ...ownAddressOf(parts),

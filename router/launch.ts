@@ -111,7 +111,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     },
     { ...coreOptions(config, state.identitySeed, mtu, membershipOf(config, store)), fastPath: fastPath.options },
   );
-  assertRoutingChosen(config, core.ipamStatus());
+  const { members, mesh, ipam, survey, datapath } = core.machines;
+  assertRoutingChosen(config, ipam.status());
 
   const clock = systemClock;
   const report = (event: EventOutput) => log.event(clock.now(), event);
@@ -124,7 +125,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     mac: id,
     mtu,
     fastPath: fastPath.settings,
-    routed: core.ownership() && routed,
+    routed: ipam.ownership() && routed,
     isNode: config.expectPolicy,
   });
   for (const warning of config.warnings) log.logger.warn(warning);
@@ -193,10 +194,10 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const mapper = config.mapsPort ? await import("../features/port-mapping/feature.ts") : undefined;
   const portMapping = mapper && new mapper.PortMapping(context, () => driver.status().mesh.connections);
   const addresses = new HostAddresses(context, {
-    targets: () => core.targets(),
+    targets: () => mesh.targets(),
     ownAddresses: path.underlayAddresses,
     mapped: () => portMapping?.external,
-    isMember: (host) => core.isMember(host),
+    isMember: (host) => members.isMember(host),
     feed: (input) => driver.feed(input),
   });
   const servers = new Servers({ ...parts, guard: new PortGuard(context, config) });
@@ -240,13 +241,13 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     // Allocates this host's own address, so it comes after the containers' claims.
     path.kernelPath,
     path.hostNetwork,
-    underlayOf({ targets, peers: () => core.peerAddresses(), changed: path.useUnderlay }),
+    underlayOf({ targets, peers: () => datapath.peerAddresses(), changed: path.useUnderlay }),
     ...(portMapping ? [portMapping] : []),
     // After all that declares rules.
     gateFeature(context, () => features.policy.rewrite()),
     addresses,
     disk,
-    new TokenFile({ config, paths, isMember: () => core.isMember(key), request, report }),
+    new TokenFile({ config, paths, isMember: () => members.isMember(key), request, report }),
     ...(kube ? [kube.kubernetesFeature(config, driver, servers, context)] : []),
     servers,
   );
@@ -284,11 +285,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     ends,
     addresses,
     mapped: async () => portMapping?.current(),
-    survey: () => core.survey(),
-    underlayAddresses: path.underlayAddresses,
-    datapathStarts: () => path.process.starts(),
-    fastPath: () => path.kernelPath.counters(),
-    floodFilter: () => path.floodFilter.view(),
+    survey: () => survey.status(),
+    path,
     longestStallMs: () => stalls.longestMs(),
   });
 

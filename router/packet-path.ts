@@ -65,7 +65,7 @@ export function packetPathOf(parts: PacketPathParts) {
       const given = await parts.request({ kind: "allocate", owner, subnet: undefined });
       return (given.addresses[0] as Cidr).address;
     },
-    ownership: () => core.ownership(),
+    ownership: () => core.machines.ipam.ownership(),
   });
   const ports = new NetworkPorts({
     bridge: network.bridge,
@@ -110,7 +110,7 @@ export function packetPathOf(parts: PacketPathParts) {
   };
   const underlayAddresses = () => (addresses.length > 0 ? addresses : possibleUnderlayAddresses());
   const context: DatapathContext = {
-    status: () => core.status().datapath,
+    status: () => core.machines.datapath.status(),
     send: (message) => process.send(message),
     acceptMtu: (mtu) => driver.feed({ kind: "accept-mtu", mtu }),
     isRouted: () => kernelPath.isRouted,

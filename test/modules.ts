@@ -41,7 +41,7 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "signed records that all hosts share; broadcast, unicast, reconciliation",
     imports: ["base", "crypto"],
     shells: {},
-    packages: [protobuf],
+    packages: [protobuf, "valibot"],
   },
   "mesh/members": {
     job: "who is a member, invitations, admins",

@@ -129,7 +129,6 @@ export namespace weave_session {
         constructor(properties?: weave_session.FastPath.$Properties);
         $unknowns?: Uint8Array[];
         consents: boolean;
-        vni: number;
         port: number;
         hostAddress: number;
         tunnels?: (weave_session.Tunnels.$Properties|null);
@@ -141,7 +140,6 @@ export namespace weave_session {
     namespace FastPath {
         interface $Properties {
             consents?: (boolean|null);
-            vni?: (number|null);
             port?: (number|null);
             hostAddress?: (number|null);
             tunnels?: (weave_session.Tunnels.$Properties|null);

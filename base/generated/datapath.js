@@ -587,7 +587,6 @@ export const weave_session = $root.weave_session = (() => {
         };
 
         FastPath.prototype.consents = false;
-        FastPath.prototype.vni = 0;
         FastPath.prototype.port = 0;
         FastPath.prototype.hostAddress = 0;
         FastPath.prototype.tunnels = null;
@@ -601,8 +600,6 @@ export const weave_session = $root.weave_session = (() => {
                 throw $Error("max depth exceeded");
             if (message.consents != null && $Object.hasOwnProperty.call(message, "consents") && message.consents !== false)
                 writer.uint32(8).bool(message.consents);
-            if (message.vni != null && $Object.hasOwnProperty.call(message, "vni") && message.vni !== 0)
-                writer.uint32(16).uint32(message.vni);
             if (message.port != null && $Object.hasOwnProperty.call(message, "port") && message.port !== 0)
                 writer.uint32(24).uint32(message.port);
             if (message.hostAddress != null && $Object.hasOwnProperty.call(message, "hostAddress") && message.hostAddress !== 0)
@@ -649,15 +646,6 @@ export const weave_session = $root.weave_session = (() => {
                             message.consents = value;
                         else
                             delete message.consents;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.vni = value;
-                        else
-                            delete message.vni;
                         continue;
                     }
                 case 3: {

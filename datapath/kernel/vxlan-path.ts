@@ -20,7 +20,6 @@ import {
   type FastPathSettings,
   type FastPathUnusable,
   hasDevices,
-  overlayVni,
   removeFastPath,
   removeNetworkDevices,
 } from "./fast-path.ts";
@@ -73,7 +72,7 @@ export function fastPathOf(
   const { fastPath: choice } = config;
   const encrypted = !config.open;
   const port = vxlanPortOf(config.port);
-  const common = { encrypted, port, vni: overlayVni };
+  const common = { encrypted, port };
   const of = (mode: FastPathMode, policy: FastPathPolicy) => ({
     settings: { mode, port, controlPort: config.port, mtu },
     options: { ...common, policy },

@@ -13,6 +13,7 @@
  * that reaches all ordinary members: one that is away may still have the ring. A lost admin is not awaited, because only a host with
  * a ring can dismiss it.
  */
+
 import { type Cidr, networkOf } from "../../base/address.ts";
 import { bytesEqual, decodeSafely, plain } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
@@ -20,6 +21,7 @@ import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { Machine, Wake } from "../../base/machine.ts";
 import { isPrintable } from "../../base/printable.ts";
 import { type Millis, never } from "../../base/time.ts";
+import { encodeAs } from "../../base/wire-fields.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 
 export interface FoundingDeps {
@@ -169,7 +171,7 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
     const agrees = (peer: PeerKey) => bytesEqual(this.#reports.get(peer)?.members ?? new Uint8Array(0), own.members);
     const isComplete = reachable.length === members.length && own.silent.length === 0 && others.every(agrees);
     if (isLowest && isComplete && (others.length > 0 || this.#deps.needsRing())) return [this.#found()];
-    const payload = encodeReport(own);
+    const payload = encodeAs(wire.FoundingReport, { ...own, ...own.range });
     return others.flatMap((to) => this.#send(now, to, payload));
   }
 
@@ -206,12 +208,6 @@ export class Founding implements Machine<FoundingInput, FoundingOutput, Founding
     const chosen = rangeExplicit ? range : [...this.#reports.values()].find((report) => report.range)?.range;
     return { kind: "found", range: chosen ?? range };
   }
-}
-
-function encodeReport({ members, silent, answered, range }: Report): Uint8Array {
-  return plain(
-    wire.FoundingReport.encode({ members, silent: [...silent], answered: [...answered], ...range }).finish(),
-  );
 }
 
 /** Undefined: not valid. */

@@ -2,12 +2,14 @@
  * An invitation is a key pair. `weave invite` prints its secret as a token, and the admin publishes its public half.
  * The new host proves that it has the token by a signature over its own key, so the proof is useless to any other host.
  */
+
 import { base64urlnopad } from "@scure/base";
 import { type Cidr, networkOf } from "../../base/address.ts";
 import { concatBytes, decodeSafely, plain, utf8Encode } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
+import { encodeAs } from "../../base/wire-fields.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import type { AdmissionRequest } from "./credentials.ts";
@@ -30,13 +32,8 @@ export const tokenPrefix = "weave-";
 const textLengthMax = 2_048;
 const signedFor = { admission: utf8Encode("weave invitation\0"), ejection: utf8Encode("weave node ejection\0") };
 
-export function formatToken({ recoveryKey, secret, addresses, range }: Token): string {
-  const bytes = wire.Token.encode({
-    recoveryKey: keyBytes(recoveryKey),
-    secret,
-    addresses: [...addresses],
-    ...range,
-  }).finish();
+export function formatToken({ recoveryKey, range, ...others }: Token): string {
+  const bytes = encodeAs(wire.Token, { ...others, ...range, recoveryKey: keyBytes(recoveryKey) });
   return tokenPrefix + base64urlnopad.encode(bytes);
 }
 

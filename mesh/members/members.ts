@@ -54,7 +54,7 @@ import { openKeyOf } from "./password.ts";
 import { expiryText, refusalProof, whyRefuse, withoutDismissed } from "./refusal.ts";
 import { admissionOf, membersKindName, type Statement } from "./statement.ts";
 import { statusOf } from "./status.ts";
-import { noTerms, type Terms } from "./terms.ts";
+import { grantsNetwork, noTerms, type Terms } from "./terms.ts";
 
 const invitationKey = "members/invitation";
 const passwordMeshKey = "members/password-key";
@@ -158,7 +158,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** False if the host is not a member, or is confined to other networks. O(its networks). */
   mayUseNetwork(peer: PeerKey, network: number): boolean {
-    return this.isMember(peer) && (this.termsOf(peer).networks?.some(({ number }) => number === network) ?? true);
+    return this.isMember(peer) && grantsNetwork(this.termsOf(peer).networks, network);
   }
 
   /** O(hosts). */

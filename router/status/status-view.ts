@@ -35,7 +35,6 @@ import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
 import { otherMeshesView, otherMeshWarning } from "./other-meshes-view.ts";
 import { knownHosts, type Named } from "./peer-lookup.ts";
-import { relayWarnings } from "./relay-warnings.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 /** Heartbeats of control connections fail after seconds. */
@@ -120,7 +119,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     warnings.push(
       `several hosts claim the same part of the range; weave ipam ${formatIpv4(disputed.first)} shows which, and what to do`,
     );
-  warnings.push(...flappingTexts(status), ...forgeryTexts(status), ...relayWarnings(status, namesIn(status)));
+  warnings.push(...flappingTexts(status), ...forgeryTexts(status));
   if (facts.longestStallMs >= longStallMs)
     warnings.push(
       `this router was held up for ${(facts.longestStallMs / 1_000).toFixed(1)} s within the last ten minutes: it was suspended, or is short of processor time (weave_router_longest_stall_seconds)`,
