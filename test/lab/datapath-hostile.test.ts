@@ -33,6 +33,7 @@ import {
   testbed,
   until,
 } from "./datapath-testbed.ts";
+import { isFull } from "./steps.ts";
 
 const port = 7000;
 
@@ -428,11 +429,9 @@ describe("a hostile relay", () => {
 
   test("heartbeats that are passed on do not count as relaying, as long as they are few", async () => {
     const relayedFor = async () => (await h1.counters()).peers.find((one) => one.peer === relayId)?.relayedFor;
-    await arrived(11, () => {
-      for (let i = 0; i < 10; i++) handOver(h2.number, typeHeartbeat, 60);
-      handOver(h2.number, typeData, 61);
-    });
-    expect(await relayedFor()).toBe(61);
+    for (let i = 0; i < 10; i++) handOver(h2.number, typeHeartbeat, 60);
+    handOver(h2.number, typeData, 61);
+    expect(await until("the frame", relayedFor)).toBe(61);
     const began = performance.now();
     await arrived(500, () => {
       for (let i = 0; i < 500; i++) handOver(h2.number, typeHeartbeat, 60);
@@ -509,8 +508,7 @@ describe("a hostile relay", () => {
     );
     expect(await dropped()).toBe(before + 1);
     for (let i = 0; i < 500; i++) handOver(h2.number, typeHeartbeat, 300);
-    await sleep(1_000);
-    expect(await dropped()).toBeGreaterThan(before + 400);
+    await h1.countersAbove("dropRelayOff", before + 400);
   });
 });
 
@@ -550,6 +548,13 @@ describe("a datagram that comes from elsewhere", () => {
     for (const end = performance.now() + ms; performance.now() < end; await sleep(20)) for (const one of answers) one();
   }
 
+  /** Repeats the actions until the process sends to this port. */
+  const settlesAt = (wanted: number, ...actions: readonly (() => void)[]) =>
+    until(`port ${wanted}`, async () => {
+      for (const action of actions) action();
+      return (await endpoint())?.port === wanted;
+    });
+
   const isAlive = () => {
     const last = h1.messages.findLast((message) => message.kind === "path" && message.peer === 9);
     return last?.kind === "path" && last.alive;
@@ -571,10 +576,9 @@ describe("a datagram that comes from elsewhere", () => {
     await run(2_500, answerHome, answerElsewhere);
     expect(await endpoint()).toBeUndefined();
     // The peer has moved there.
-    raced();
-    await run(1_500, answerElsewhere);
-    expect(await endpoint()).toEqual({ host: h2.underlay, port: 7001 });
-    // The peer also answers at the configured address, so traffic returns there.
+    await settlesAt(7001, raced, answerElsewhere);
+    if (!isFull) return;
+    // The peer also answers at the configured address, so traffic returns there after 30 s.
     const deadline = performance.now() + 60_000;
     while ((await endpoint()) !== undefined) {
       expect(performance.now()).toBeLessThan(deadline);
@@ -583,23 +587,25 @@ describe("a datagram that comes from elsewhere", () => {
     }
   });
 
-  test("is no worse than the router's word, which is proven as well, and does not make the last address forgotten", async () => {
-    const answerHome = answering(home, new StrangePeer(home, pair, h1.underlay, 50_000));
-    const push = (port: number) => {
-      const entry = { shortId: 9, key: keyOf(9), name: "strange", endpoint: { host: h2.underlay, port }, hops: [9] };
-      h1.send({ kind: "peers", set: [entry], remove: [] });
-    };
-    await run(1_000, answerHome);
-    push(7002);
-    await run(2_000, answerHome);
-    expect(await endpoint()).toEqual({ host: h2.underlay, port: 7000 });
-    expect(isAlive()).toBe(true);
-    await until("the path to be dead", () => !isAlive());
-    push(7003);
-    await run(2_000, answerHome);
-    expect(await endpoint()).toEqual({ host: h2.underlay, port: 7000 });
-    push(7000);
-  });
+  test.runIf(isFull)(
+    "is no worse than the router's word, which is proven as well, and does not make the last address forgotten",
+    async () => {
+      const answerHome = answering(home, new StrangePeer(home, pair, h1.underlay, 50_000));
+      const push = (port: number) => {
+        const entry = { shortId: 9, key: keyOf(9), name: "strange", endpoint: { host: h2.underlay, port }, hops: [9] };
+        h1.send({ kind: "peers", set: [entry], remove: [] });
+      };
+      await run(1_000, answerHome);
+      push(7002);
+      await run(2_000, answerHome);
+      expect(await endpoint()).toEqual({ host: h2.underlay, port: 7000 });
+      expect(isAlive()).toBe(true);
+      await until("the path to be dead", () => !isAlive());
+      push(7003);
+      await settlesAt(7000, answerHome);
+      push(7000);
+    },
+  );
 
   test("sends little to addresses that a peer invented, or that belong to no host", async () => {
     const peer = new StrangePeer(home, pair, h1.underlay, 100_000);
@@ -623,6 +629,8 @@ describe("a datagram that comes from elsewhere", () => {
       const hop = Buffer.from([2, 16, 0, 0, 0, 0, 0, 9, 0, 0, 0, 1]);
       peer.send(peer.datagram(typeData, Buffer.concat([hop, peer.datagram(typeHeartbeat, content)])));
     }
+    await h1.countersAbove("holePunchesIn", (before["holePunchesIn"] ?? 0) + 199);
+    // For the probes that it should not send.
     await sleep(1_000);
     const after = await h1.counters();
     const grown = (name: string) => (after[name] ?? 0) - (before[name] ?? 0);

@@ -34,8 +34,8 @@ export class UnderlayCapture {
   /** Ends it, and removes the file. @throws when it missed a packet, or never ran */
   async end(): Promise<Capture> {
     const tcpdump = await this.#running;
-    // Let tcpdump flush its buffer.
-    await sleep(300);
+    // The kernel gives tcpdump a block that is not full after one or two seconds.
+    await sleep(2_100);
     await stopped(tcpdump, "SIGINT");
     if (!/\b0 packets dropped by kernel/.test(this.#said)) throw new Error(`the capture has holes: ${this.#said}`);
     const bytes = await readFile(join(await this.#folder, "pcap"));

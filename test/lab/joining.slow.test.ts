@@ -178,12 +178,17 @@ describe("with --open", () => {
     await reaches("h3", await lab.hostAddress("h1"));
   });
 
-  test("a host that left is not dialled at the address that the mesh shared, and is refused with another range", async () => {
+  test("a host that left is not dialled at the address that the mesh shared", async () => {
     await weave("h3", "reset", "--force");
     await eventually(() => weave("h2", "status", "targets")).not.toContain(underlayOf("h3"));
-    expect((await tries("h3", "launch", "--open", "--ipalloc-range=10.41.0.0/16", underlayOf("h1"))).status).toBe(5);
-    for (const host of ["h1", "h3"])
-      await eventually(() => weave(host, "status", "connections")).toMatch(/other-(range|mesh)/);
+  });
+
+  test.runIf(isFull)("hosts with different ranges refuse each other before there is a ring", async () => {
+    await resetAll();
+    await weave("h1", "launch", "--open", "--ipalloc-range=10.40.0.0/16");
+    expect((await tries("h2", "launch", "--open", "--ipalloc-range=10.41.0.0/16", underlayOf("h1"))).status).toBe(5);
+    for (const host of ["h1", "h2"])
+      await eventually(() => weave(host, "status", "connections")).toContain("(other-range)");
   });
 });
 

@@ -1,7 +1,7 @@
 /** Links that fail, lose packets or are narrow, while containers talk. Traffic takes a relay or goes on unchanged, and returns. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { ConnectionView } from "../../api/status.ts";
 import { labCut, labSetLine } from "../../weave-cli/lab/link.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
@@ -47,9 +47,9 @@ describe("four hosts", () => {
       }),
     ]);
     await lab.ok("h2", "nft", ["add table inet cut", ...rules].join("\n"));
+    onTestFinished(async () => void (await heal()));
   }
   const heal = () => lab.exec("h2", "nft", "delete", "table", "inet", "cut");
-  afterEach(heal);
 
   /** Ends the pings. None was answered twice. */
   async function outcomeOf(stream: PingStream): Promise<PingCount> {
