@@ -16,7 +16,8 @@ const lab = containerLab({ hosts: 3, ipv6: true });
 const { sh, says } = lab;
 const here = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const dig = (words: string, from: Member = "h1c1") => sh(from, `dig +short +tries=1 +time=4 @${server} ${words}`);
-const status = async (words: string) => /status: (\w+)/.exec(await dig(`+noshort +time=8 ${words}`))?.[1];
+const whole = (words: string) => sh("h1c1", `dig +tries=1 +time=8 @${server} ${words}`);
+const status = async (words: string) => /status: (\w+)/.exec(await whole(words))?.[1];
 const names = () => lab.client("h1").call("GET /v1/names");
 
 /** Starts a program for this test, and waits until it has printed something. */
@@ -204,7 +205,7 @@ test("a member's wildcards and outside addresses count with an approval of that 
   );
   await soon(count).toBe(50);
   expect(await dig("many2.weave.internal x.apps2.weave.internal xapps.weave.internal")).toBe("");
-  expect(await dig("+noshort +ignore +bufsize=700 many.weave.internal")).toMatch(/flags: qr aa tc rd ra/);
+  expect(await whole("+ignore +bufsize=700 many.weave.internal")).toMatch(/flags: qr aa tc rd ra/);
   expect(await dig("x.apps.weave.internal")).toBe("192.0.2.99");
   expect(await dig("_http._tcp.x.apps.weave.internal SRV")).toBe("0 0 8080 x.apps.weave.internal.");
   await sh("h2", "weave dns rm 192.0.2.7 --name many");

@@ -135,7 +135,9 @@ test("containers and the host find a Service's name, the cluster gets no other n
     /\s0\s+IN\s+A\s+10\.96\.0\.3/,
   );
   expect(await dig("printer.cluster.local")).not.toContain("192.0.2.1");
-  expect(await dig("+noshort early.weave.internal example.com", pods["h2"])).toMatch(/IN\s+A\s+10\..*SERVFAIL/s);
+  expect(await says(pods["h2"]!, "dig @169.254.67.83 early.weave.internal example.com")).toMatch(
+    /IN\s+A\s+10\..*SERVFAIL/s,
+  );
   expect(await sh("h1", `weave trace early ${name}:80`)).toContain(`(${services.h3} by the route of`);
   const [script, resolved] = [fileURLToPath(new URL("resolved.sh", import.meta.url)), `${lab.folder}/resolved`];
   await run("sh", ["-ec", 'mkdir "$1"; sh "$0" get "$1"', script, resolved], { timeoutMs: 120_000 });
@@ -170,7 +172,7 @@ test("a container's egress policy applies, and a separate network and a confined
   expect(await fromEarly()).toEqual(["", clients.get(await gateway())]);
   await sh("h1", "weave policy rm early; weave network create apart");
   const apart = await lab.attach("h1", "--network apart");
-  await sh(apart, "ip route add default via 169.254.67.83 dev ethwe onlink");
+  await sh(apart, "ip route add default via 169.254.67.83");
   await lab.hostAddress("h5");
   await sh("h5", `ip route add ${range} via ${await nodeAddress()}`);
   expect(await Promise.all([seenAt(apart, services.h2), seenAt("h5", services.h2)])).toEqual(["", ""]);

@@ -122,29 +122,6 @@ test("a host needs no approval for its own container, but for a replica elsewher
   expect(await get(85)).toBe("");
 });
 
-/** Changes the publishing host's rules as an intruder would, and sends one datagram. Returns whether an answer came. */
-async function isAnsweredAs(source: string, target: string): Promise<boolean> {
-  const out = `chain out { type nat hook postrouting priority 0; ip saddr ${source} snat to ${source}; }`;
-  const counting = `chain in { type filter hook prerouting priority -400; ip daddr ${source} counter; }`;
-  const script = `ip address add ${source}/32 dev lo; nft 'table ip intruder { ${out}; ${counting}; }'
-    dig +tries=1 +time=1 -b ${source} -p 7002 @${target} game.test >/dev/null || true
-    nft list chain ip intruder in; nft delete table ip intruder; ip address del ${source}/32 dev lo`;
-  return !(await sh(vps, script)).includes("packets 0 ");
-}
-
-test("the publishing host gets answers only for public addresses, and only of approved containers", async () => {
-  await sh(home, "ip address add 192.0.2.77/32 dev lo");
-  const echoing = (name: string) => attach(home, `--name=${name}`, [`${folder}/echo.cjs`, name]);
-  const [other, lobby] = [await echoing("lobby2"), await echoing("lobby")];
-  await publish("lobby 7101:7002/udp");
-  await soon(() => isAnsweredAs("198.18.0.1", lobby.address)).toBe(true);
-  for (const source of ["192.168.1.50", "172.31.255.254", "192.0.2.77"])
-    expect(await isAnsweredAs(source, lobby.address), source).toBe(false);
-  expect(await isAnsweredAs("198.18.0.1", other.address)).toBe(false);
-  await sh(home, `weave publish approve --undo ${vps} lobby 7002/udp`);
-  await soon(() => isAnsweredAs("198.18.0.3", lobby.address)).toBe(false);
-});
-
 test("a container gets no packet until it can answer through the publishing host", async () => {
   const late = await attach(office, "--name=late.app.weave.internal");
   await sh(late, "ip link set ethwe down");
@@ -176,6 +153,29 @@ test("an approved name keeps a member's container of the same name from the port
 });
 
 describe.runIf(isFull)("with the other features", () => {
+  /** Changes the publishing host's rules as an intruder would, and sends one datagram. Returns whether an answer came. */
+  async function isAnsweredAs(source: string, target: string): Promise<boolean> {
+    const out = `chain out { type nat hook postrouting priority 0; ip saddr ${source} snat to ${source}; }`;
+    const counting = `chain in { type filter hook prerouting priority -400; ip daddr ${source} counter; }`;
+    const script = `ip address add ${source}/32 dev lo; nft 'table ip intruder { ${out}; ${counting}; }'
+    dig +tries=1 +time=1 -b ${source} -p 7002 @${target} game.test >/dev/null || true
+    nft list chain ip intruder in; nft delete table ip intruder; ip address del ${source}/32 dev lo`;
+    return !(await sh(vps, script)).includes("packets 0 ");
+  }
+
+  test("the publishing host gets answers only for public addresses, and only of approved containers", async () => {
+    await sh(home, "ip address add 192.0.2.77/32 dev lo");
+    for (const name of ["lobby2", "lobby"]) await start(name, "", echo(name));
+    const [other, lobby] = [await lab.known(home, "lobby2"), await lab.known(home, "lobby")];
+    await publish("lobby 7101:7002/udp");
+    await soon(() => isAnsweredAs("198.18.0.1", lobby)).toBe(true);
+    for (const source of ["192.168.1.50", "172.30.0.1", "192.0.2.77"])
+      expect(await isAnsweredAs(source, lobby), source).toBe(false);
+    expect(await isAnsweredAs("198.18.0.1", other)).toBe(false);
+    await sh(home, `weave publish approve --undo ${vps} lobby 7002/udp`);
+    await soon(() => isAnsweredAs("198.18.0.3", lobby)).toBe(false);
+  });
+
   test("a container's own question from a published port leaves by its own host", async () => {
     await start("other", "", echo("other"));
     await publish("other 7200/udp");

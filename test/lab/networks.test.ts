@@ -83,15 +83,16 @@ test("a member that is not an admin creates networks, and all hosts learn them",
 test("no kind of frame reaches another network, on the same host, by the sleeve or by VXLAN", async () => {
   const strangers = [web1, web2, web3, default2];
   const [peer, ...dumps] = await Promise.all([db2, ...strangers].map(capture));
-  const ping = (target: string) => `ping -c1 -W0.2 -I ethwe ${target} || true`;
+  const ping = (target: string, { device } = db1) => `ping -c1 -W0.2 -I ${device} ${target} || true`;
+  const on = `dev ${db1.device}`;
   const groups = ["255.255.255.255", "224.0.0.1", "ff02::1"];
   for (const { address, mac } of [db2, ...strangers])
     for (const to of [address, linkLocalOfMac(mac)])
-      await sh(db1, `ip route replace ${to} dev ethwe; ip neigh replace ${to} lladdr ${mac} dev ethwe; ${ping(to)}`);
+      await sh(db1, `ip route replace ${to} ${on}; ip neigh replace ${to} lladdr ${mac} ${on}; ${ping(to)}`);
   for (const group of groups) await sh(db1, ping(`-b ${group}`));
   for (const to of [db2.address, linkLocalOfMac(db2.mac), ...groups]) await peer?.printed(` > ${to}: ICMP`);
   // These come later by the same ways, and show that the captures work.
-  for (const from of [web1, default2]) await sh(from, ping("-s 99 -b 255.255.255.255"));
+  for (const from of [web1, default2]) await sh(from, ping("-s 99 -b 255.255.255.255", from));
   for (const dump of dumps) await dump.printed("length 107");
   for (const dump of dumps) expect(dump.stdout()).not.toContain(`${db1.mac} >`);
 });
@@ -100,7 +101,7 @@ test("a MAC that two networks use stays in each", async () => {
   const mac = "02:00:5e:10:00:02";
   const chosen = async (host: string, network: string) => {
     const box = await attach(host, `--network ${network} --allow-address ${mac}`);
-    return sh(box, `ip link set ethwe address ${mac}`).then(() => box);
+    return sh(box, `ip link set ${box.device} address ${mac}`).then(() => box);
   };
   const first = await chosen("h1", "db");
   // On the host of the MAC's first owner, and on the other one.
@@ -135,7 +136,7 @@ test("a container on two networks reaches both, finds the first one's names firs
   await attach("h1", "--network db", both);
   await Promise.all([reaches(both, db2.address), reaches(both, web2.address)]);
   expect([await finds(both, "store"), await finds(both, "front")]).toEqual([db2.address, web1.address]);
-  await expect(attach("h1", "--network db --interface ethwe", both)).rejects.toThrow("ethwe is on another network");
+  await expect(attach("h1", `--network db --interface ${both.device}`, both)).rejects.toThrow("is on another network");
   await expect(attach("h1", "10.33.7.9/12")).rejects.toThrow("belongs to network web");
   expect(await says("h1", "weave expose net:10.33.7.0/24")).toContain("belongs to network web");
   await sh("h1", `weave detach --network db ${both.path}`);
@@ -163,7 +164,7 @@ test("a container on Docker's bridge cannot make the DNS server send into a netw
 });
 
 test("a container of a separate network cannot forge its address, and policies apply to it", async () => {
-  await sh(web1, "ip address add 10.33.7.250/24 dev ethwe");
+  await sh(web1, `ip address add 10.33.7.250/24 dev ${web1.device}`);
   expect(await pings(web1, `-I 10.33.7.250 ${web2.address}`)).toBe(false);
   await lab.apply(networkPolicy("default/closed", selecting("h1", "weave.host")));
   await reaches(db1, db2.address);
