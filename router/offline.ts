@@ -31,10 +31,6 @@ import { takeDownNetwork } from "./network.ts";
 import { clearLeftOver, clearRunDirectory } from "./run-directory.ts";
 import { removeState } from "./state-dir.ts";
 
-async function check(): Promise<void> {
-  readConfig({ ...parseOrders(await text(process.stdin), "standard input"), environment: {} });
-}
-
 /** Ignores mistakes in other lines, because `weave reset` is a way out of them. */
 function stateDirectory(): string {
   const lines = readIfAny(configFile).split("\n").map(splitLine);
@@ -42,7 +38,8 @@ function stateDirectory(): string {
 }
 
 async function main(what: string | undefined): Promise<void> {
-  if (what === "check") return check();
+  if (what === "check")
+    return void readConfig({ ...parseOrders(await text(process.stdin), "standard input"), environment: {} });
   const paths = runPaths(process.env);
   await stopProcess(paths.datapathSocket).catch((error: unknown) => {
     // A removal must not end halfway. The command reports the process afterwards.

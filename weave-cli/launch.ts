@@ -30,8 +30,8 @@ import { awaitDockerNetwork } from "./launch-docker.ts";
 import { showRecoveryPhrase } from "./members.ts";
 import { note, print } from "./output.ts";
 import { hasLostSupervisor } from "./processes.ts";
-import { checkOrders, routerEnvironment, runningRouter, runsAs, startRouter } from "./router-service.ts";
-import { offline, stopRouter } from "./stop.ts";
+import { checkOrders, offline, routerEnvironment, runningRouter, runsAs, startRouter } from "./router-service.ts";
+import { stopRouter } from "./stop.ts";
 import { adoptProxy, inheritsProxy, proxyDraft } from "./stored-proxy.ts";
 import { type Changes, readSettings, storedValue, withChanges } from "./stored-settings.ts";
 import { installUnits, isPackaged, isRouterUnit, isSystemd, ownsMachine, startAtBoot, stopUnits } from "./systemd.ts";
@@ -70,7 +70,7 @@ export async function launch(words: readonly string[], options: Readonly<Record<
     await startAtBoot(false);
     note("weave: deleting this host's identity and addresses. Restart its containers afterwards, or attach them again");
     // Unlike `weave reset` this hands no addresses over, because they belong to the original.
-    await offline("discard-identity", ...(flags.has("state-dir") ? [`--state-dir=${flags.get("state-dir")}`] : []));
+    await offline(["discard-identity", ...(flags.has("state-dir") ? [`--state-dir=${flags.get("state-dir")}`] : [])]);
   }
   const orders = { configuration, arguments: argumentsOf(withTokenInFile(flags), peers) };
   const started = await startRouter(orders).catch(async (error: unknown) => {

@@ -9,8 +9,8 @@ import { unlinkPodmanPlugin } from "../host/cni-files.ts";
 import { hasDockerPlugin, listDockerNetworks } from "../host/docker-network.ts";
 import { assertRoot, cliError } from "./error.ts";
 import { note, print } from "./output.ts";
-import { runningRouter } from "./router-service.ts";
-import { cleanUpMsMax, endRunning, killHungRouter, offline } from "./stop.ts";
+import { cleanUpMsMax, offline, runningRouter } from "./router-service.ts";
+import { endRunning, killHungRouter } from "./stop.ts";
 import { storeWithProxy } from "./stored-proxy.ts";
 import { hasIdentity, readSettings, withoutSettings } from "./stored-settings.ts";
 import { isSystemd, ownsMachine, removeUnits, startAtBoot } from "./systemd.ts";
@@ -39,7 +39,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   const wasRunning = await endRunning((client) => client.call("POST /v1/leave", { force }, cleanUpMsMax));
   // Before all that may fail: a router without state would found a new mesh at the next boot.
   const wasEnabled = await startAtBoot(false);
-  if (!wasRunning) await offline("reset");
+  if (!wasRunning) await offline(["reset"]);
   const removed = [
     ...(wasInMesh ? ["this host's identity, interfaces and rules"] : []),
     ...networks.map((name) => `Docker's network ${name}`),

@@ -11,13 +11,15 @@ import { WeaveError } from "../base/error.ts";
 import { parseJson } from "../base/fields.ts";
 import { placeFile } from "../host/place-file.ts";
 import { installation, routerProgram } from "../host/program.ts";
-import { type RunOptions, run, runInBackground } from "../host/run.ts";
+import { run, runInBackground } from "../host/run.ts";
 import { readText } from "../host/text-file.ts";
 import { cliError } from "./error.ts";
 import { endRouterProcesses, hasLostSupervisor, isAlive, supervisorPid } from "./processes.ts";
 import { storeWithProxy } from "./stored-proxy.ts";
 import { controlRouterUnit, isSystemd } from "./systemd.ts";
 
+/** Docker takes up to a second to disconnect a container. */
+export const cleanUpMsMax = 300_000;
 const readySeconds = 60;
 const pollMs = 50;
 const supervisorLog = "/var/log/weave/supervisor.log";
@@ -37,13 +39,13 @@ export async function runsAs(orders: LaunchOrders): Promise<boolean> {
 
 /** Checks the values without disturbing a router that runs. @throws CONFIG_INVALID, CONFIG_FILE_UNREADABLE */
 export function checkOrders(orders: LaunchOrders): Promise<void> {
-  return runOffline(["check"], { input: JSON.stringify(orders), timeoutMs: 60_000 });
+  return offline(["check"], JSON.stringify(orders));
 }
 
 /** Runs `router/offline.ts`. @throws its error */
-export async function runOffline(words: readonly string[], options: RunOptions): Promise<void> {
-  const program = [...routerProgram("offline"), ...words];
-  const { status, stdout, stderr } = await run(process.execPath, program, { ...options, acceptStatus: [0, 1] });
+export async function offline(words: readonly string[], input = ""): Promise<void> {
+  const options = { input, timeoutMs: cleanUpMsMax, acceptStatus: [0, 1] };
+  const { status, stdout, stderr } = await run(process.execPath, [...routerProgram("offline"), ...words], options);
   if (status !== 0)
     throw errorIn(stdout) ?? new WeaveError("ROUTER_FAULT", `router/offline ${words[0]} failed: ${stderr}`);
 }

@@ -9,11 +9,9 @@ import { containersOn, listDockerNetworks } from "../host/docker-network.ts";
 import { assertRoot } from "./error.ts";
 import { note, print, reportError } from "./output.ts";
 import { endRouterProcesses, routerPid } from "./processes.ts";
-import { runOffline } from "./router-service.ts";
+import { offline } from "./router-service.ts";
 import { isRouterUnit, isSystemd, stopUnits } from "./systemd.ts";
 
-/** Docker takes up to a second to disconnect a container. */
-export const cleanUpMsMax = 300_000;
 /** The router waits up to 10 s for the datapath process. */
 const stopMsMax = 20_000;
 
@@ -42,14 +40,14 @@ async function leaveDocker(): Promise<void> {
     note(`weave: disconnecting ${containers} from Docker's network ${name}`);
     note(`weave: if you install weave again, create them again or run docker network connect ${name} CONTAINER`);
   }
-  await offline("uninstall");
+  await offline(["uninstall"]);
 }
 
 /** Ends router and datapath process. Returns false if no router was running. */
 export async function stopRouter(): Promise<boolean> {
   const hasProcess = routerPid(runPaths(process.env)) !== undefined;
   const answered = await endRunning((client) => client.call("POST /v1/stop", {}, stopMsMax));
-  if (!answered) await offline("stop");
+  if (!answered) await offline(["stop"]);
   return answered || hasProcess;
 }
 
@@ -77,11 +75,4 @@ export async function killHungRouter(error: WeaveError): Promise<undefined> {
   const paths = runPaths(process.env);
   if (error.code !== "API_TIMEOUT" || routerPid(paths) === undefined) throw error;
   await endRouterProcesses(paths, 0);
-}
-
-export async function offline(
-  what: "stop" | "uninstall" | "reset" | "discard-identity",
-  ...flags: string[]
-): Promise<void> {
-  await runOffline([what, ...flags], { timeoutMs: cleanUpMsMax });
 }
