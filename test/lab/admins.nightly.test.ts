@@ -1,3 +1,7 @@
+/**
+ * A mesh gets another admin, and then a new recovery phrase. Hosts that were away meanwhile find
+ * their way back, or report why they cannot. A policy stays in force through all of it.
+ */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";

@@ -23,7 +23,7 @@ export function addressOf(lab: MeshLab, host: string): string {
 }
 
 /** VXLAN datagrams that a host sent to an underlay address, since it is agreed with it. */
-export async function sentTo(lab: MeshLab, host: string, address: string): Promise<number> {
+async function sentTo(lab: MeshLab, host: string, address: string): Promise<number> {
   const set = address.includes(":") ? "receivers6" : "receivers";
   const words = ["-j", "list", "set", "inet", "weave_fast_path", set];
   const { stdout, status } = await run("nft", words, { netns: netnsOf(lab, host), acceptStatus: [0, 1] });
