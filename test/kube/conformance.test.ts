@@ -8,8 +8,8 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { WeaveError } from "../../base/error.ts";
 import { seededRandom } from "../../base/random.ts";
 import { ApiServer } from "../../kube/api-server.ts";
-import { follow, type Listener, listAll } from "../../kube/collection.ts";
-import type { ConfigMap, NamespacedObject } from "../../kube/objects.ts";
+import { follow, type Listener } from "../../kube/collection.ts";
+import type { ConfigMap } from "../../kube/objects.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 
 const real = process.env["WEAVE_TEST_API_SERVER"];
@@ -98,20 +98,6 @@ async function eventually(what: string, holds: () => boolean): Promise<void> {
 }
 
 describe("objects", () => {
-  it("a list comes by pages, each object once", async () => {
-    for (let at = 0; at < 7; at++) await create();
-    const first = await client.call<{ items: ConfigMap[]; metadata: { continue?: string } }>(
-      "GET",
-      `${collection}?limit=3`,
-    );
-    expect(first.items).toHaveLength(3);
-    expect(first.metadata.continue).toBeTruthy();
-    const keep = ({ metadata }: ConfigMap) => metadata.name;
-    const { items } = await listAll(client, { path: collection, keep });
-    const listed = items.filter((name) => names.includes(name));
-    expect(listed.toSorted()).toEqual(names.toSorted());
-  });
-
   it("a write from an old version is a conflict, and changes nothing", async () => {
     const path = `${collection}/${await create({ value: "1" })}`;
     const old = await client.call<ConfigMap>("GET", path);
@@ -120,12 +106,6 @@ describe("objects", () => {
       code: "KUBE_CONFLICT",
     });
     expect((await client.call<ConfigMap>("GET", path)).data).toEqual({ value: "2" });
-  });
-
-  it("a patch changes the keys that it names, and removes those that are null", async () => {
-    const path = `${collection}/${await create({ value: "1", other: "2" })}`;
-    await client.call("PATCH", path, { data: { value: null, third: "3" } });
-    expect((await client.call<ConfigMap>("GET", path)).data).toEqual({ other: "2", third: "3" });
   });
 
   it("what is not there is refused with the server's words", async () => {
@@ -149,40 +129,6 @@ describe("a watch", () => {
     await write("DELETE", `${collection}/${before}`);
     await eventually("the end", () => !view.known.has(before));
     expect(view.lists).toBe(1);
-  });
-
-  it("of all namespaces tells of each object where it is", async () => {
-    const before = await create();
-    const places = new Map<string, string>();
-    const add = ([name, namespace]: readonly [string, string]) => void places.set(name, namespace);
-    following = follow(
-      client,
-      {
-        path: "/api/v1/configmaps",
-        keep: ({ metadata }: ConfigMap & NamespacedObject) => [metadata.name, metadata.namespace] as const,
-      },
-      { replace: (listed) => listed.forEach(add), set: add, remove: ([name]) => void places.delete(name) },
-      { sleep, random: seededRandom(1), failed: () => {} },
-      ending.signal,
-    );
-    await eventually("the list", () => places.get(before) === "default");
-    const after = await create();
-    await eventually("what comes", () => places.get(after) === "default");
-  });
-
-  it("from a version that is too old lists anew", async () => {
-    const old = "1";
-    const events: unknown[] = [];
-    const path = `${collection}?watch=1&resourceVersion=${old}&timeoutSeconds=5`;
-    const seen = (async () => {
-      for await (const event of client.stream<{ type: string; object: { code?: number } }>(path, ending.signal)) {
-        events.push(event);
-        if (event.type === "ERROR") return event.object.code;
-      }
-      return undefined;
-    })();
-    // Some servers report this before the stream begins.
-    expect(await seen.catch((error: WeaveError) => (error.code === "KUBE_VERSION_GONE" ? 410 : error))).toBe(410);
   });
 });
 

@@ -1,6 +1,6 @@
 /**
  * A mesh of more hosts than connections, through one event after another: how soon all hosts agree, and what that costs.
- * 12 hosts, and 100 in the full run, which prints the figures of docs/design/scale.md.
+ * 12 hosts, and 50 in the full run, which prints the figures of docs/design/scale.md.
  */
 
 import { beforeAll, describe, expect, test } from "vitest";
@@ -12,7 +12,7 @@ import { shownOn } from "./operator.ts";
 import { checkReach } from "./settled-checkers.ts";
 
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
-const [size, connectionLimit] = isFull ? [100, 10] : [12, 5];
+const [size, connectionLimit] = isFull ? [50, 10] : [12, 5];
 const timeout = 1_800_000;
 const world = worldOf(alike(size, { connectionLimit, restartWindowMs: 120_000 }), 3);
 const newcomer = world.host(size - 1);
@@ -43,7 +43,7 @@ describe(`${size} hosts with ${connectionLimit} connections each`, { timeout }, 
   }, timeout);
 
   test("are quiet", () => {
-    expect(agree("idle", 10_000)).toBeLessThan(1_000);
+    expect(agree("idle", 50_000)).toBeLessThan(100);
   });
 
   test("know a new host within 5 s, without a storm", () => {

@@ -1,7 +1,7 @@
 /**
  * `./test/simulate`: plays seeds and reports violations. One line a seed that fails, with the command that plays it
- * again, and one line in the end; `--json` prints one object a seed instead. Exit
- * status 1 on a violation, 64 on a wrong call.
+ * again, and one line in the end; `--json` prints one object a seed instead.
+ * Exit status 1 on a violation, 64 on a wrong call.
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
