@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { type IncomingMessage, request, type Server } from "node:http";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { WeaveClient } from "../client.ts";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { WeaveClient, watchEvents } from "../client.ts";
 import { apiError, isProblem } from "../error.ts";
 import { openApi } from "../generate-openapi.ts";
 import type { EventView } from "../mesh-map.ts";
@@ -82,6 +82,19 @@ test("events arrive, until the caller hangs up", async () => {
   response.on("error", () => {});
   stop.abort();
   await expect.poll(() => listeners.size).toBe(0);
+});
+
+test("no text of another host breaks the line of an event", async () => {
+  vi.stubEnv("WEAVE_RUN_DIR", folder);
+  const taken: EventView[] = [];
+  const watching = watchEvents((one) => taken.push(one));
+  vi.unstubAllEnvs();
+  await expect.poll(() => listeners.size).toBe(1);
+  const event = { time: 1, level: "warn", name: "refused", facts: { theirs: "a\nb\rc\u2028d\u2029e\u0085f" } } as const;
+  for (const take of listeners) take(event);
+  await expect.poll(() => taken).toEqual([event]);
+  server.closeAllConnections();
+  await watching;
 });
 
 describe("a request", () => {

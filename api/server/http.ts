@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { chmodSync, chownSync, readFileSync, rmSync } from "node:fs";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { WeaveError } from "../../base/error.ts";
+import { escapeControls } from "../../base/printable.ts";
 import { isServed } from "../../base/unix-socket.ts";
 import { apiError, httpStatusOf, problemOf } from "../error.ts";
 import { type Handlers, type HttpReply, type Route, type RouteName, routes, type Subscribe } from "../routes.ts";
@@ -115,7 +116,8 @@ function sendEvents(response: ServerResponse, subscribe: Subscribe<{ readonly na
     if (response.writableLength > unreadBytesMax) response.destroy();
     else response.write(text);
   };
-  const stop = subscribe((event) => write(`event: ${event.name}\ndata: ${JSON.stringify(event)}\n\n`));
+  // JSON does not escape U+2028, at which some readers end a line.
+  const stop = subscribe((event) => write(`event: ${event.name}\ndata: ${escapeControls(JSON.stringify(event))}\n\n`));
   // Finds connections that broke silently. The first comment shows the client that it gets events from now on.
   const beat = setInterval(() => write(":\n\n"), beatMs);
   write(":\n\n");
