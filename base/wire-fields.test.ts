@@ -17,6 +17,13 @@ test.each<[string, v.GenericSchema, unknown[], unknown[]]>([
   expect(wrong.filter((value) => readAs(schema, value, "field").ok)).toEqual([]);
 });
 
+test("a list that is too long costs no work for its items", () => {
+  let checked = 0;
+  const item = v.custom<number>(() => ++checked > 0);
+  expect(readAs(listOf(item, 2), [1, 2, 3], "field").ok).toBe(false);
+  expect(checked).toBe(0);
+});
+
 test("the result shares no memory with the input", () => {
   const input = Buffer.of(1);
   const read = v.parse(anyBytes, input);

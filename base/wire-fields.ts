@@ -41,8 +41,10 @@ export function printableUpTo(bytesMax: number) {
   return v.pipe(v.string(), v.check(isRight));
 }
 
+/** Checks the length first, because a small message can hold a great many empty items. */
 export function listOf<Item extends v.GenericSchema>(item: Item, lengthMax: number) {
-  return v.pipe(v.array(item), v.maxLength(lengthMax), v.readonly());
+  const list = v.custom<v.InferInput<Item>[]>(Array.isArray);
+  return v.pipe(list, v.maxLength(lengthMax), v.array(item), v.readonly());
 }
 
 /** Reads the default of the field's type as undefined. */
