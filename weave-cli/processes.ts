@@ -35,25 +35,31 @@ export function hasLostSupervisor(paths: RunPaths): boolean {
  * @throws ROUTER_DOES_NOT_END
  */
 export async function endRouterProcesses(paths: RunPaths, patienceMs = endMsMax): Promise<void> {
-  const [supervisor, router] = [supervisorPid(paths), routerPid(paths)];
-  const pids = [supervisor, router].filter((pid) => pid !== undefined);
+  const supervisor = supervisorPid(paths);
+  const pids = [supervisor, routerPid(paths)].filter((pid) => pid !== undefined);
   // A supervisor passes the signal on.
   if (pids[0] !== undefined) signalProcess(pids[0], "SIGTERM");
-  if (await haveEnded(pids, patienceMs)) return;
+  const hung = await survivorsOf(pids, patienceMs);
+  if (hung.length === 0) return;
   note("weave: warning: killing the router, because it hangs");
-  // Its process group includes a router that hangs before it has written its id.
-  if (supervisor !== undefined) signalProcess(-supervisor, "SIGKILL");
-  for (const pid of pids) signalProcess(pid, "SIGKILL");
-  if (await haveEnded(pids, killMsMax)) return;
-  const pid = pids.at(-1);
+  // The supervisor's process group includes a router that hangs before it has written its id.
+  if (supervisor !== undefined && hung.includes(supervisor)) signalProcess(-supervisor, "SIGKILL");
+  for (const pid of hung) signalProcess(pid, "SIGKILL");
+  const pid = (await survivorsOf(hung, killMsMax)).at(-1);
+  if (pid === undefined) return;
   const text = `process ${pid} hangs in the kernel, and cannot be killed. Look for a failing disk with dmesg, or reboot`;
   throw cliError("ROUTER_DOES_NOT_END", text, { pid });
 }
 
-async function haveEnded(pids: readonly number[], withinMs: number): Promise<boolean> {
-  for (const deadline = performance.now() + withinMs; pids.some(isAlive); await sleep(pollMs))
-    if (performance.now() >= deadline) return false;
-  return true;
+/** Waits for the processes to end. It forgets each id at once, because the kernel may give it to another process. */
+async function survivorsOf(pids: readonly number[], withinMs: number): Promise<readonly number[]> {
+  const deadline = performance.now() + withinMs;
+  let left = pids.filter(isAlive);
+  while (left.length > 0 && performance.now() < deadline) {
+    await sleep(pollMs);
+    left = left.filter(isAlive);
+  }
+  return left;
 }
 
 function pidIn(file: string, program: string): number | undefined {
