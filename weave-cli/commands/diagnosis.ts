@@ -90,9 +90,9 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "map",
-    summary: "Open a map of the mesh in a browser",
+    summary: "Print a link to a map of the mesh",
     details:
-      "Prints a link for a browser on this host. It works once, within five minutes. For a browser on another machine, first run `ssh -N -L 6785:127.0.0.1:6785 HOST` there.",
+      "The link is for a browser on this host. It works once, within five minutes. For a browser on another machine, first run `ssh -N -L 6785:127.0.0.1:6785 HOST` there.",
     examples: [["map", ""]],
   }).action(lazily(async () => (await import("../map.ts")).map));
 
