@@ -1,3 +1,4 @@
+/** Flows are counted packet by packet on the hosts of both ends, on every path. */
 import { execPath } from "node:process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
