@@ -117,7 +117,7 @@ test("the demonstration shows a direct path, a relayed one, a new name without t
 test.runIf(isFull).each([
   ["the demonstration", [], "making 3 hosts", "SIGINT", 130],
   ["the demonstration", [], "starting routers", "SIGTERM", 143],
-  ["the demonstration", [], "lab t", "SIGINT", 130],
+  ["the demonstration", [], "lab wt", "SIGINT", 130],
   ["lab up", ["up"], "waiting for connections", "SIGINT", 130],
 ] as const)("%s %j, interrupted at '%s' by %s, leaves nothing", async (_, words, after, signal, status) => {
   const child = spawn(weave, ["lab", ...words, "--name", name]);
