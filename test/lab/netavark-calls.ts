@@ -1,6 +1,6 @@
 /**
  * Calls podman's plugin as netavark does: the real executable, on the first host of a lab. There is no podman then, so a script
- * answers the router's questions about the containers. runtimes.test.ts has podman itself.
+ * answers the router's questions about the containers. runtimes.slow.test.ts has podman itself.
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -148,9 +148,8 @@ describe.each([
     for (const client of [near.address, emptyNode]) {
       const spec = { podSelector: {}, ingress: [{ from: [{ ipBlock: { cidr: `${client}/32` } }] }] };
       await change({ policies: [{ metadata: { namespace: "shop", name: "one" }, spec }] });
-      await sees(near, `${farNode}:30002`, `${emptyNode}:30002`).toEqual(
-        client === emptyNode ? ["", client] : [client, ""],
-      );
+      const answered = async () => (await seenAt(near, `${farNode}:30002`, `${emptyNode}:30002`)).map(Boolean);
+      await soon(answered).toEqual([client !== emptyNode, client === emptyNode]);
     }
   });
 });

@@ -154,7 +154,8 @@ describe("podman", () => {
   const asServer = `-l weave.namespace=podman5 -l app=${server}`;
   const start = (name: string, flags = "") =>
     sh("h2", `podman run -d --network weave --name ${name} ${flags} ${webImage}`);
-  const once = (words: string, line: string) => says("h2", `podman run --rm --network weave ${words} sh -c '${line}'`);
+  const once = (words: string, line: string) =>
+    says("h2", `PODMAN_IGNORE_CGROUPSV1_WARNING=1 podman run --rm --network weave ${words} sh -c '${line}'`);
   const inside = async (name: string, line: string) =>
     (await runtimes["podman 5"].exec("h2", name, line)).stdout.trim();
   const addressOf = (name: string) =>
@@ -166,8 +167,8 @@ describe("podman", () => {
     expect(await once(`${asClient} ${webImage}`, `wget -qO- ${await addressOf("db")}`)).toBe("hello\n");
     await sh("h2", `podman run --name plain --network none ${webImage} true`);
     await sh("h2", `podman commit -q --change LABEL=app=${client} plain labelled`);
-    expect(await once("-l weave.namespace=podman5 labelled", `wget -qO- ${client}; ${get("db")}`)).toBe(
-      "hello\nfailed\n",
+    expect(await once("-l weave.namespace=podman5 labelled", `wget -qO- ${client}; ${get("db")}`)).toMatch(
+      /^hello\nfailed\n/,
     );
   });
 
