@@ -26,7 +26,8 @@ void Flooder::send(uint16_t network, const uint8_t *body, size_t length) {
     const Peer *hop = peers_.find(shortId);
     if (hop == nullptr || !hop->endpoint.isSet()) continue;
     const size_t wrapping = hop->path.state == PathState::dead ? relayOverhead - directOverhead : 0;
-    mtu = std::min(mtu, (isRelayed ? relayedMtu(hop->mtu) : hop->mtu.size()) - wrapping);
+    // The paths behind the first hop are unknown, and no host on them cuts a fragment again.
+    mtu = std::min(mtu, (isRelayed ? std::min(hop->mtu.size(), PathMtu::base) : hop->mtu.size()) - wrapping);
   }
   const Fragmentation fragments(length, mtu - floodOverhead);
   const uint32_t frame = sender_.takeFrameId();

@@ -1,9 +1,6 @@
 // How a frame is cut into fragments, and the headers of a fragment in a datagram.
 #pragma once
-#include <algorithm>
-
 #include "bytes.h"
-#include "path_mtu.h"
 #include "wire.h"
 
 namespace weave {
@@ -13,10 +10,6 @@ constexpr size_t directOverhead = underlayHeaderBytes + headerBytes + hopDirectB
 constexpr size_t floodOverhead = underlayHeaderBytes + headerBytes + hopFloodBytes + fragmentHeaderBytes + tagBytes;
 constexpr size_t relayOverhead = directOverhead + headerBytes + hopRelayBytes + tagBytes;
 static_assert(relayOverhead + bodyBytesMax / fragmentsMax < underlayMtuMin, "the smallest MTU carries any frame");
-
-// The paths behind the first hop are unknown, and no host on them can cut a fragment again: a relay cannot read it, and IPv6
-// routers do not fragment.
-inline size_t relayedMtu(const PathMtu &firstHop) { return std::min(firstHop.size(), PathMtu::base); }
 
 struct Fragmentation {
   // `length`: the size of the body in bytes.

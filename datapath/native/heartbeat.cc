@@ -57,7 +57,7 @@ void Heartbeats::receive(Session &session, const uint8_t *content, size_t length
   paths_.sendEcho(session, content, length, from);
 }
 
-void Heartbeats::receiveRelayed(Session &session, Peer &via, const uint8_t *content, size_t length) {
+void Heartbeats::receiveRelayed(Session &session, Peer &via, uint16_t mtu, const uint8_t *content, size_t length) {
   if (length < heartbeatBytes) return counters_.add(Counter::dropMalformed);
   counters_.add(Counter::heartbeatsIn);
   if (content[0] == heartbeatEcho) {
@@ -65,13 +65,14 @@ void Heartbeats::receiveRelayed(Session &session, Peer &via, const uint8_t *cont
     const Micros now = monotonicMicros();
     if (sent > now || now - sent > roundTripMax) return;
     counters_.add(Counter::echoesIn);
-    return session.owner->relays.answered(load32(content + 4), sent, now_, now - sent);
+    return session.owner->relays.answered(load32(content + 4), sent, now_, now - sent, load16(content + 2));
   }
   if (content[0] != heartbeatRequest) return counters_.add(Counter::dropVersion);
   if (length > heartbeatBytes) return holePunching_.receive(session, content, length);
   if (via.current == nullptr || !via.endpoint.isSet()) return;
   uint8_t echo[heartbeatBytes] = {};
   echo[0] = heartbeatEcho;
+  store16(echo + 2, mtu);
   memcpy(echo + 4, content + 4, heartbeatBytes - 4);
   datagrams_.sendHeartbeatBy(via, session, echo, heartbeatBytes);
 }

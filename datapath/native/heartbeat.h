@@ -36,7 +36,8 @@ class Heartbeats {
   // For a heartbeat that arrived directly.
   void receive(Session &session, const uint8_t *content, size_t length, const Address &from);
   // For a heartbeat that `via` relayed to us. The answer takes the same way. It proves nothing about the direct path.
-  void receiveRelayed(Session &session, Peer &via, const uint8_t *content, size_t length);
+  // `mtu`: as the relays wrote it into the hop header.
+  void receiveRelayed(Session &session, Peer &via, uint16_t mtu, const uint8_t *content, size_t length);
   // Call it when data of the peer came through a relay.
   void noteRelayedData(Peer &peer);
   void sendSegment(uint32_t shortId, const std::vector<uint8_t> &payload);

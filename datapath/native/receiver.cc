@@ -71,22 +71,23 @@ void Receiver::receiveRelay(Session &session, uint8_t *content, size_t length) {
   const uint32_t destination = load32(content + 8);
   if (source == peers_.ownId()) return counters_.add(Counter::dropOwnSource);
   Peer &from = *session.owner;
-  if (destination == peers_.ownId()) return receiveInner(source, from, content + hopRelayBytes, length - hopRelayBytes);
+  if (destination == peers_.ownId()) return receiveInner(source, from, content, length);
   relay_.forward(from, destination, content, length);
 }
 
 // A datagram that came through a relay, sealed end to end. If the source uses a session that we lack, we ask for a new one. The
 // source would not notice by itself.
-void Receiver::receiveInner(uint32_t source, Peer &via, uint8_t *datagram, size_t length) {
+void Receiver::receiveInner(uint32_t source, Peer &via, uint8_t *outer, size_t length) {
+  uint8_t *datagram = outer + hopRelayBytes;
   size_t content = 0;
-  Session *session = authenticator_.open(datagram, length, nullptr, &content);
+  Session *session = authenticator_.open(datagram, length - hopRelayBytes, nullptr, &content);
   if (session == nullptr) {
     Peer *peer = peers_.find(source);
     if (peer != nullptr && peer->current == nullptr) hops_.wantSession(*peer);
     return;
   }
   uint8_t *at = datagram + headerBytes;
-  if (datagram[1] == datagramHeartbeat) return heartbeats_.receiveRelayed(*session, via, at, content);
+  if (datagram[1] == datagramHeartbeat) return heartbeats_.receiveRelayed(*session, via, load16(outer + hopMtuAt), at, content);
   if (content < hopDirectBytes) return counters_.add(Counter::dropMalformed);
   if (at[0] != hopDirect && at[0] != hopFlood) return counters_.add(Counter::dropVersion);
   heartbeats_.noteRelayedData(*session->owner);

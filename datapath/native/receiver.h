@@ -40,7 +40,7 @@ class Receiver {
   void receiveHop(Session &session, uint8_t *content, size_t length);
   void receiveDirect(Peer &source, const uint8_t *content, size_t length);
   void receiveRelay(Session &session, uint8_t *content, size_t length);
-  void receiveInner(uint32_t source, Peer &via, uint8_t *datagram, size_t length);
+  void receiveInner(uint32_t source, Peer &via, uint8_t *outer, size_t length);
   void receiveFlood(Session &session, uint8_t *content, size_t length);
 
   const Micros &now_;

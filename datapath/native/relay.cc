@@ -27,6 +27,8 @@ void Relay::forward(Peer &from, uint32_t destination, uint8_t *content, size_t l
     count(from, *hop, length);
   }
   content[1]--;
+  const size_t mtu = load16(content + hopMtuAt);
+  if (mtu == 0 || hop->mtu.size() < mtu) store16(content + hopMtuAt, static_cast<uint16_t>(hop->mtu.size()));
   datagrams_.sendData(*hop, content, length);
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "liveness.h"
+#include "path_mtu.h"
 
 namespace weave {
 
@@ -40,6 +41,8 @@ struct RelayWay : Liveness {
   uint32_t hop = 0;
   // The relay's own load, at the last check.
   unsigned load = 0;
+  // The smallest path MTU behind the relay, as the last answer reported it.
+  size_t mtu = PathMtu::base;
   // Smoothed; there is one once `lastEcho` is set.
   Micros smoothed = 0;
   // The share of lost requests, while the relay answers.
@@ -172,15 +175,21 @@ class RelayChoice {
     inUse_ = best->hop;
   }
 
-  // `sent`: when the request left, according to the answer.
-  void answered(uint32_t hop, Micros sent, Micros now, Micros roundTrip) {
+  // `sent`: when the request left, according to the answer. `mtu` is the relays' claim.
+  void answered(uint32_t hop, Micros sent, Micros now, Micros roundTrip, size_t mtu) {
     RelayWay *way = find(hop);
     if (way == nullptr || !way->takeAnswer(sent)) return;
     const bool isFirst = way->lastEcho == 0 || way->state == PathState::dead;
     way->smoothed = isFirst ? roundTrip : (3 * way->smoothed + roundTrip) / 4;
     way->answeredAfter(now, roundTrip);
+    way->mtu = std::max(mtu, underlayMtuMin);
     way->echoesInRow = std::min(way->echoesInRow + 1, echoesToTrust);
     way->state = PathState::alive;
+  }
+
+  size_t mtuBehind(uint32_t hop) {
+    const RelayWay *way = find(hop);
+    return way == nullptr ? PathMtu::base : way->mtu;
   }
 
   void pardon(Micros late, Micros now) {

@@ -29,6 +29,11 @@ size_t directStride(const Peer &peer) {
   return aligned >= bodyHeaderBytes + ethernetBytes + peer.current->peerMtu ? aligned : most;
 }
 
+// The same through a relay, which cannot cut a fragment again. Each datagram may be lost, so TCP is faster with fewer.
+size_t relayedStride(Peer &peer, const Peer &relay) {
+  return std::min(relay.mtu.size(), peer.relays.mtuBehind(relay.shortId)) - relayOverhead;
+}
+
 void noteUnicast(Peer &peer, size_t bytes) {
   peer.traffic.framesOut++;
   peer.traffic.bytesOut += bytes;
@@ -129,7 +134,7 @@ void Sender::sendUnicast(Peer &peer, uint16_t network, const uint8_t *body, size
   hop->path.lastUse = now_;
   const bool direct = hop == &peer;
   if (direct) zeroCopyPeer_ = &peer;
-  const Fragmentation fragments(length, direct ? directStride(peer) : relayedMtu(hop->mtu) - relayOverhead);
+  const Fragmentation fragments(length, direct ? directStride(peer) : relayedStride(peer, *hop));
   const uint32_t frame = nextFrame_++;
   for (size_t i = 0; i < fragments.count; i++) {
     const size_t bytes = fragments.bytesOf(i);

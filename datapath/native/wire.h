@@ -5,11 +5,12 @@
 // one complete inner datagram (relay). The content of a heartbeat datagram is a heartbeat. All numbers are big-endian.
 //
 //   header      0 version, 1 type, 2 reserved, 4 receiver's session index, 8 counter
-//   hop header  0 kind, 1 hop limit, 2 network (relay: reserved); relay: 4 source, 8 destination; flood: 4 source, 8 sequence
+//   hop header  0 kind, 1 hop limit, 2 network (relay: MTU); relay: 4 source, 8 destination; flood: 4 source, 8 sequence
 //   fragment       0 frame id, 4 index, 5 count, 6 length of every fragment's bytes but the last one's
 //   body        the joined fragments: 0 flags, 1 offload kind, 2 segment size, 4 the Ethernet frame
 //   heartbeat   0 kind; 1 request through a relay: flags, echo: its sender's load as a relay; 2 request: seconds to delay the
-//               echo, echo: length of the request's datagram; 4 id; 8 requester's clock in microseconds; 16 padding or addresses
+//               echo, echo: length of the request's datagram (through a relay: the MTU in the request's hop header); 4 id;
+//               8 requester's clock in microseconds; 16 padding or addresses
 //   addresses   0 count, then for each 16 bytes IPv6 or mapped IPv4, and 2 bytes port
 #pragma once
 #include <cstddef>
@@ -34,6 +35,8 @@ constexpr size_t hopFloodBytes = 16;
 // A host forwards the frames of every network, and delivers those of the networks that it has.
 constexpr size_t hopNetworkAt = 2;
 constexpr uint16_t defaultNetwork = 0;
+// The smallest path MTU with which a relay has sent the datagram on; 0 from its source.
+constexpr size_t hopMtuAt = 2;
 
 constexpr size_t fragmentHeaderBytes = 8;
 constexpr size_t bodyHeaderBytes = 4;

@@ -292,7 +292,7 @@ napi_value relaysDue(napi_env env, const Values &values) {
 // relayAnswered(short id, when it was asked, now, round trip in microseconds)
 napi_value relayAnswered(napi_env env, const Values &values) {
   relays.answered(numberOf(env, values.at(0)), numberOf(env, values.at(1)) * 1000ULL, numberOf(env, values.at(2)) * 1000ULL,
-                  numberOf(env, values.at(3)));
+                  numberOf(env, values.at(3)), PathMtu::base);
   return nullptr;
 }
 
