@@ -1,11 +1,10 @@
 // The router's addon for the datapath process. Node itself cannot open a TAP device, send descriptors, or name a socket's peer.
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <csignal>
 
 #include "addon_values.h"
+#include "descriptors.h"
 #include "socket_holder.h"
 #include "tap_handover.h"
 
@@ -20,15 +19,10 @@ napi_value handOver(napi_env env, const Values &values) {
 
 // killListener(socket): returns an error message, or "". The kernel names the process, which might lie about its id.
 napi_value killListener(napi_env env, const Values &values) {
-  sockaddr_un address = {AF_UNIX, {}};
-  textOf(env, values.at(0)).copy(address.sun_path, sizeof address.sun_path - 1);
+  const int fd = unixSocketAt(textOf(env, values.at(0)), SOCK_STREAM, connect);
   ucred listener = {};
   socklen_t length = sizeof listener;
-  const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0) return toText(env, "cannot open a socket");
-  if (connect(fd, reinterpret_cast<sockaddr *>(&address), sizeof address) == 0) {
-    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &length);
-  }
+  getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &length);
   close(fd);
   // The id is 0 for a process outside our PID namespace.
   return toText(env, listener.pid > 0 && kill(listener.pid, SIGKILL) == 0 ? "" : "cannot kill it from here");
@@ -36,7 +30,7 @@ napi_value killListener(napi_env env, const Values &values) {
 
 // connectToHolder(socket): returns a list with the connection's descriptor, or an empty one.
 napi_value connectHolder(napi_env env, const Values &values) {
-  const int connection = connectToHolder(textOf(env, values.at(0)));
+  const int connection = unixSocketAt(textOf(env, values.at(0)), SOCK_SEQPACKET, connect);
   return connection < 0 ? toNumbers(env, {}) : toNumbers(env, {static_cast<size_t>(connection)});
 }
 

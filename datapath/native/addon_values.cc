@@ -20,12 +20,6 @@ uint32_t numberOf(napi_env env, napi_value value) {
   return number;
 }
 
-bool truthOf(napi_env env, napi_value value) {
-  bool truth = false;
-  check(napi_get_value_bool(env, value, &truth));
-  return truth;
-}
-
 std::vector<uint32_t> numbersOf(napi_env env, napi_value value) {
   uint32_t length = 0;
   check(napi_get_array_length(env, value, &length));
@@ -36,14 +30,6 @@ std::vector<uint32_t> numbersOf(napi_env env, napi_value value) {
     numbers.push_back(numberOf(env, item));
   }
   return numbers;
-}
-
-std::vector<uint8_t> bufferOf(napi_env env, napi_value value) {
-  void *data = nullptr;
-  size_t length = 0;
-  check(napi_get_buffer_info(env, value, &data, &length));
-  const auto *bytes = static_cast<const uint8_t *>(data);
-  return {bytes, bytes + length};
 }
 
 napi_value toText(napi_env env, const std::string &text) {

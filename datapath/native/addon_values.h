@@ -13,10 +13,7 @@ using Values = std::vector<napi_value>;
 void check(napi_status status);
 std::string textOf(napi_env env, napi_value value);
 uint32_t numberOf(napi_env env, napi_value value);
-bool truthOf(napi_env env, napi_value value);
 std::vector<uint32_t> numbersOf(napi_env env, napi_value value);
-// Copies a Uint8Array.
-std::vector<uint8_t> bufferOf(napi_env env, napi_value value);
 
 napi_value toText(napi_env env, const std::string &text);
 napi_value toNumbers(napi_env env, const std::vector<size_t> &numbers);

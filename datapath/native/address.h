@@ -1,5 +1,4 @@
-// An underlay address: IPv6, or IPv4 in its mapped form, with a port. The dual-stack socket takes it as it is; the
-// IPv4 socket (hosts with IPv6 switched off) takes the last four bytes.
+// An underlay address: IPv6, or IPv4 in its mapped form, with a port.
 #pragma once
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -83,9 +82,9 @@ inline std::string formatHost(const Address &address) {
   return text;
 }
 
-// Fills `storage` for the socket's family and returns its length.
-inline socklen_t toSocketAddress(const Address &address, bool dualStack, sockaddr_in6 *storage) {
-  if (dualStack) {
+// Fills `storage` and returns its length. A dual-stack socket takes both families.
+inline socklen_t toSocketAddress(const Address &address, sockaddr_in6 *storage) {
+  if (!isMapped(address)) {
     *storage = {};
     storage->sin6_family = AF_INET6;
     storage->sin6_port = htons(address.port);

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "address.h"
-#include "bytes.h"
+#include "token_bucket.h"
 
 namespace weave {
 
@@ -69,7 +69,7 @@ class Candidates {
   void remove(const Address &address);
   // The candidate with the shortest round trip that answered since `since`, or null. The TCP fallback is the last resort.
   const Candidate *best(Micros since) const;
-  bool isEmpty() const { return candidates_.empty(); }
+  const std::vector<Candidate> &all() const { return candidates_; }
   // Whether a request may still be due.
   bool isProbing() const;
 
@@ -89,54 +89,32 @@ class Candidates {
     }
   }
 
-  template <typename Each>
-  void forEach(Each each) const {
-    for (const Candidate &candidate : candidates_) each(candidate);
-  }
-
  private:
   std::vector<Candidate> candidates_;
 };
 
-// Rate limit for datagrams to addresses that never answered, so that no member can make this host flood others: `burst` at once,
-// then `perSecond`.
-class ProbeBudget {
- public:
-  ProbeBudget(double burst, double perSecond) : burst_(burst), perSecond_(perSecond) {}
+// Rate limits for datagrams to addresses that never answered, so that no member can make this host flood others. One is for each
+// peer and one for all together, so that a peer that invents addresses uses up its own budget first. One hole punch takes at most
+// a peer's whole burst.
+constexpr uint64_t peerProbesPerSecond = 8, probesPerSecond = 32;
+constexpr Micros peerProbesBurst = 10_s, probesBurst = 8_s;
 
-  bool isLeft(Micros now) {
-    left_ = std::min(burst_, left_ + static_cast<double>(now - at_) / 1e6 * perSecond_);
-    at_ = now;
-    return left_ >= 1;
-  }
-  void take() { left_ -= 1; }
-  void giveBack(unsigned probes) { left_ = std::min(burst_, left_ + probes); }
+// False when no such datagram may be sent now.
+inline bool takeProbe(TokenBucket &ofPeer, TokenBucket &ofAll, Micros now) {
+  return ofAll.has(1, probesPerSecond, probesBurst, now) && ofPeer.takeOne(peerProbesPerSecond, peerProbesBurst, now) &&
+         ofAll.takeOne(probesPerSecond, probesBurst, now);
+}
 
- private:
-  const double burst_;
-  const double perSecond_;
-  double left_ = burst_;
-  Micros at_ = 0;
-};
-
-// For each peer, and for all together, so that a peer that invents addresses uses up its own budget first. One hole punch
-// takes at most a peer's whole burst.
-constexpr double peerProbesBurst = 80, peerProbesPerSecond = 8;
-constexpr double probesBurst = 256, probesPerSecond = 32;
-
-// False when no request may be sent to the candidate now.
-inline bool takeProbe(Candidate &candidate, ProbeBudget &ofPeer, ProbeBudget &ofAll, Micros now) {
-  if (!ofPeer.isLeft(now) || !ofAll.isLeft(now)) return false;
-  ofPeer.take();
-  ofAll.take();
+inline bool takeProbe(Candidate &candidate, TokenBucket &ofPeer, TokenBucket &ofAll, Micros now) {
+  if (!takeProbe(ofPeer, ofAll, now)) return false;
   candidate.charged++;
   return true;
 }
 
 // An address that answers refunds the budget of its requests, once, so that a forming mesh is not slowed down.
-inline void returnProbes(Candidate &candidate, ProbeBudget &ofPeer, ProbeBudget &ofAll) {
-  ofPeer.giveBack(candidate.charged);
-  ofAll.giveBack(candidate.charged);
+inline void returnProbes(Candidate &candidate, TokenBucket &ofPeer, TokenBucket &ofAll) {
+  ofPeer.giveBack(candidate.charged, peerProbesPerSecond);
+  ofAll.giveBack(candidate.charged, probesPerSecond);
   candidate.charged = 0;
 }
 

@@ -3,20 +3,18 @@
 #include <cstring>
 
 #include "bytes.h"
-#include "tap_writer.h"
+#include "taps.h"
 
 namespace weave {
 namespace {
 
-constexpr size_t ip4Bytes = 20;
-constexpr size_t ip6Bytes = 40;
 constexpr size_t udpBytes = 8;
 constexpr size_t ipPacketMax = 65535;
 constexpr uint16_t dontFragment = 0x4000;
 
 bool isUdpWithoutOptions(const Transport &transport) {
   const size_t header = transport.start - transport.network;
-  return transport.checksumOffset == 6 && header == (transport.ipVersion == 4 ? ip4Bytes : ip6Bytes);
+  return transport.checksumOffset == 6 && header == (transport.ipVersion == 4 ? ipv4Bytes : ipv6Bytes);
 }
 
 bool isSameFlow(const uint8_t *a, const uint8_t *b, const Transport &transport) {
@@ -99,7 +97,7 @@ void Coalescer::write(Flow &flow) {
   flow.count = 0;
   VnetHeader vnet;
   if (!deriveVnet(offload, flow.first, flow.parts[1].iov_len, bytes, &vnet)) return;
-  tapWriter_.write(flow.network, vnet, flow.parts, frames + 1, frames, bytes);
+  taps_.write(flow.network, vnet, flow.parts, frames + 1, frames, bytes);
 }
 
 }  // namespace weave

@@ -10,11 +10,11 @@
 
 namespace weave {
 
-class TapWriter;
+class Taps;
 
 class Coalescer {
  public:
-  explicit Coalescer(TapWriter &tapWriter) : tapWriter_(tapWriter) {}
+  explicit Coalescer(Taps &taps) : taps_(taps) {}
 
   // Takes a frame whose UDP checksum is not computed yet. Returns false if it cannot be joined: then the caller writes it, and
   // any waiting frames that it must not overtake are already written.
@@ -39,7 +39,7 @@ class Coalescer {
   bool continues(const Flow &flow, const uint8_t *frame, const Transport &transport, size_t payload) const;
   void write(Flow &flow);
 
-  TapWriter &tapWriter_;
+  Taps &taps_;
   Flow flows_[flowsMax];
   unsigned next_ = 0;  // The slot that a new flow replaces: the oldest one.
 };

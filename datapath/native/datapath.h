@@ -42,7 +42,6 @@
 #include "sender.h"
 #include "sessions.h"
 #include "solicitations.h"
-#include "tap_writer.h"
 #include "taps.h"
 #include "tcp_fallback.h"
 #include "udp.h"
@@ -96,8 +95,7 @@ class Datapath {
   Peers peers{options.underlayMtu};
   Ownership ownership;
   Poller poller;
-  Taps taps{poller};
-  TapWriter tapWriter{counters, taps};
+  Taps taps{counters, poller};
   TcpFallback tcpFallback{now, counters, events};
   Udp udp{counters, tcpFallback};
   Outbox outbox{udp, counters};
@@ -108,11 +106,11 @@ class Datapath {
   Sender sender{now, counters, peers, outbox, datagrams, hops};
   Flooder flooder{now, counters, peers, floodTime, sender};
   MacLearning macs{now, counters, events, peers};
-  Multicast multicast{now, counters, events, peers, tapWriter, floodTime, hops, sender, flooder};
+  Multicast multicast{now, counters, events, peers, taps, floodTime, hops, sender, flooder};
   Networks networks{events, taps, macs, multicast};
   Solicitations solicitations{now};
-  Forwarder forwarder{counters, peers, ownership, tapWriter, sender, flooder, macs, multicast, solicitations};
-  Delivery delivery{now, counters, peers, ownership, taps, tapWriter, macs, multicast, solicitations};
+  Forwarder forwarder{counters, peers, ownership, taps, sender, flooder, macs, multicast, solicitations};
+  Delivery delivery{now, counters, peers, ownership, taps, macs, multicast, solicitations};
   LossRecovery recovery{now, counters, peers, delivery};
   Assembler assembler{now, counters, taps, delivery, recovery};
   Relay relay{now, counters, peers, datagrams, hops};
@@ -121,7 +119,7 @@ class Datapath {
   Endpoints endpoints{now, counters, events, peers, udp, sender, natMappings, paths};
   HolePunching holePunching{now, counters, peers, udp, datagrams, hops, natMappings, paths, endpoints, options.port};
   NatKeepalive keepalive{now, events, peers, datagrams, paths};
-  MtuProber mtuProber{now, counters, events, outbox};
+  MtuProber mtuProber{now, counters, events, udp};
   Heartbeats heartbeats{now, counters, events, peers, datagrams, paths, endpoints, holePunching, keepalive, mtuProber};
   Authenticator authenticator{now, counters, sessions, endpoints, keepalive};
   Probes probes{counters, events, udp};

@@ -9,7 +9,6 @@
 #include "peers.h"
 #include "run.h"
 #include "solicitations.h"
-#include "tap_writer.h"
 #include "taps.h"
 
 namespace weave {
@@ -76,7 +75,7 @@ bool Delivery::deliverRun(Run &run) {
   if (!isPlain) return false;
   if (!isTcp(offload)) coalescer_.flush();
   noteDelivered(source, run.network(), frame, bytes);
-  tapWriter_.write(run.network(), vnet, run.frameParts(), run.partsTotal(), 1, bytes);
+  taps_.write(run.network(), vnet, run.frameParts(), run.partsTotal(), 1, bytes);
   return true;
 }
 
@@ -91,10 +90,10 @@ void Delivery::write(Peer &source, uint16_t network, const Offload &offload, uin
   noteDelivered(source, network, frame, bytes);
   if (vnet.gsoType != 0 && offload.kind == offloadUdp && !taps_.hasUso()) {
     segmentUdp(frame, bytes, vnet, scratch_.get(),
-               [&](uint8_t *segment, size_t segmentBytes) { tapWriter_.write(network, VnetHeader{}, segment, segmentBytes); });
+               [&](uint8_t *segment, size_t segmentBytes) { taps_.write(network, VnetHeader{}, segment, segmentBytes); });
     return;
   }
-  tapWriter_.write(network, vnet, frame, bytes);
+  taps_.write(network, vnet, frame, bytes);
 }
 
 void Delivery::deliverHeld() {

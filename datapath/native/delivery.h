@@ -20,17 +20,16 @@ class Multicast;
 class Peers;
 class Run;
 class Solicitations;
-class TapWriter;
 class Taps;
 struct Ownership;
 struct Peer;
 
 class Delivery {
  public:
-  Delivery(const Micros &now, Counters &counters, const Peers &peers, const Ownership &ownership, const Taps &taps,
-           TapWriter &tapWriter, MacLearning &macs, Multicast &multicast, Solicitations &solicitations)
-      : now_(now), counters_(counters), peers_(peers), ownership_(ownership), taps_(taps), tapWriter_(tapWriter), macs_(macs),
-        multicast_(multicast), solicitations_(solicitations) {}
+  Delivery(const Micros &now, Counters &counters, const Peers &peers, const Ownership &ownership, Taps &taps, MacLearning &macs,
+           Multicast &multicast, Solicitations &solicitations)
+      : now_(now), counters_(counters), peers_(peers), ownership_(ownership), taps_(taps), macs_(macs), multicast_(multicast),
+        solicitations_(solicitations) {}
 
   // `floodedBy`: the neighbour that a flood came from; 0 for unicast. `stays`: the memory is valid until `flush`.
   void deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8_t *body, size_t length, bool stays);
@@ -70,14 +69,13 @@ class Delivery {
   Counters &counters_;
   const Peers &peers_;
   const Ownership &ownership_;
-  const Taps &taps_;
-  TapWriter &tapWriter_;
+  Taps &taps_;
   MacLearning &macs_;
   Multicast &multicast_;
   Solicitations &solicitations_;
   // Oldest first.
   std::deque<HeldFrame> held_;
-  Coalescer coalescer_{tapWriter_};
+  Coalescer coalescer_{taps_};
   // For UDP frames that are cut without USO.
   std::unique_ptr<uint8_t[]> scratch_{new uint8_t[bodyBytesMax]};
 };

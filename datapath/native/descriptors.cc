@@ -1,10 +1,10 @@
 #include "descriptors.h"
 
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <cstring>
+#include <stdexcept>
 
 namespace weave {
 namespace {
@@ -35,6 +35,14 @@ int unixSocketAt(const std::string &path, int type, int (*join)(int, const socka
   const int problem = errno;
   close(fd);
   return errno = problem, -1;
+}
+
+int listenAt(const std::string &path, int type) {
+  unlink(path.c_str());
+  const int fd = unixSocketAt(path, type, bind);
+  if (fd < 0 || chmod(path.c_str(), 0600) < 0 || listen(fd, SOMAXCONN) < 0)
+    throw std::runtime_error(failure("listen on " + path));
+  return fd;
 }
 
 bool sendDescriptors(int socket, const void *bytes, size_t length, const std::vector<int> &descriptors) {

@@ -2,6 +2,8 @@
 #pragma once
 #include <sys/socket.h>
 
+#include <cerrno>
+#include <cstring>
 #include <string>
 #include <vector>
 
@@ -10,8 +12,14 @@ namespace weave {
 // The kernel's limit for one message.
 constexpr size_t descriptorsMax = 253;
 
+// An error message: what failed, and errno's text.
+inline std::string failure(const std::string &what) { return what + ": " + strerror(errno); }
+
 // A socket that does not block, after `bind` or `connect`; -1, with errno, when that failed.
 int unixSocketAt(const std::string &path, int type, int (*join)(int, const sockaddr *, socklen_t));
+
+// Listens at `path`, for root only, and replaces the file there. Throws std::exception if it cannot.
+int listenAt(const std::string &path, int type);
 
 // False, with errno, if the message was not sent.
 bool sendDescriptors(int socket, const void *bytes, size_t length, const std::vector<int> &descriptors);

@@ -19,17 +19,10 @@ constexpr unsigned echoesToRevive = 2;
 
 void DirectPaths::sendRequest(Peer &peer) {
   DirectPath &path = peer.path;
-  path.lastRequest = now_;
-  if (path.unansweredSince == 0) path.unansweredSince = now_;
-  // A request that left a moment ago, because the router asked for it, may still be answered.
-  if (path.isOverdue(now_)) {
-    path.probesLost++;
+  if (path.noteRequest(now_)) {
     path.lostAt = now_;
-    path.echoesInRow = 0;
     if (path.state == PathState::alive) events_.notePathNews();
   }
-  path.probes++;
-  path.unanswered++;
   while (path.id == 0) path.id = randombytes_random();
   natMappings_.addEndpoint(peer);
   uint8_t heartbeat[heartbeatBytes] = {};

@@ -73,7 +73,7 @@ void Endpoints::update(Peer &peer) {
   if (peer.configured.isSet() && peer.endpoint != peer.configured && (!peer.isReachedByUdp() || mayReturn)) {
     peer.candidates.add(peer.configured, false, now_);
   }
-  if (peer.candidates.isEmpty()) return;
+  if (peer.candidates.all().empty()) return;
   probeCandidates(peer);
   select(peer);
 }
@@ -119,12 +119,7 @@ void Endpoints::receiveEcho(Peer &peer, uint32_t id, Micros sent, const Address 
   select(peer);
 }
 
-bool Endpoints::takeBudget(Peer &peer) {
-  if (!peer.probeBudget.isLeft(now_) || !probeBudget_.isLeft(now_)) return false;
-  peer.probeBudget.take();
-  probeBudget_.take();
-  return true;
-}
+bool Endpoints::takeBudget(Peer &peer) { return takeProbe(peer.probeBudget, probeBudget_, now_); }
 
 // Probes the endpoint as well, so that its silence shows soon if the peer has left it.
 void Endpoints::addCandidate(Peer &peer, const Address &address, bool isUrgent) {

@@ -52,7 +52,7 @@ class Endpoints {
   Sender &sender_;
   NatMappings &natMappings_;
   DirectPaths &paths_;
-  ProbeBudget probeBudget_{probesBurst, probesPerSecond};
+  TokenBucket probeBudget_;
 };
 
 }  // namespace weave

@@ -40,6 +40,11 @@ std::string groupText(const Group &group) {
 
 Json toJson(const Address &address) { return {{"host", formatHost(address)}, {"port", address.port}}; }
 
+std::string hexOf(const uint8_t *bytes, size_t length) {
+  std::vector<char> text(2 * length + 1);
+  return sodium_bin2hex(text.data(), text.size(), bytes, length);
+}
+
 void Events::send(Json &&event) {
   if (!emit_(std::move(event))) counters_.add(Counter::eventsLost);
 }
@@ -72,15 +77,11 @@ void Events::segment(uint32_t peer, const uint8_t *payload, size_t length) {
   if (++segmentsOf_[peer] > segmentsOfPeerPerSecondMax || ++segments_ > segmentsPerSecondMax) {
     return counters_.add(Counter::eventsLost);
   }
-  std::string hex(2 * length + 1, '\0');
-  sodium_bin2hex(&hex[0], hex.size(), payload, length);
-  hex.pop_back();
-  send({{"kind", "segment"}, {"peer", peer}, {"payload", std::move(hex)}});
+  send({{"kind", "segment"}, {"peer", peer}, {"payload", hexOf(payload, length)}});
 }
 
 void Events::probe(const Address &from, const uint8_t *datagram, size_t length) {
-  char hex[2 * probeBytesMax + 1];
-  Json event = {{"kind", "probe"}, {"endpoint", toJson(from)}, {"datagram", sodium_bin2hex(hex, sizeof hex, datagram, length)}};
+  Json event = {{"kind", "probe"}, {"endpoint", toJson(from)}, {"datagram", hexOf(datagram, length)}};
   Address local;
   memcpy(local.ip, from.local.data(), from.local.size());
   if (from.hasLocal()) event["local"] = formatHost(local);

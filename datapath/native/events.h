@@ -14,6 +14,7 @@ namespace weave {
 class Counters;
 
 nlohmann::json toJson(const Address &address);
+std::string hexOf(const uint8_t *bytes, size_t length);
 
 // Peers are given by their short ids.
 class Events {

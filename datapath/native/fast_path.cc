@@ -1,6 +1,10 @@
 #include "fast_path.h"
 
+#include <linux/if_packet.h>
+#include <sys/socket.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <cmath>
 
 #include "authenticator.h"
@@ -41,12 +45,18 @@ unsigned echoesNeeded(const FastPath &fast, Micros now) {
   return echoesMin << static_cast<unsigned>(std::clamp(doublings, 0.0, static_cast<double>(doublingsMax)));
 }
 
+// False, with errno, if the frame did not leave.
+bool sendFrame(int socket, uint32_t interface, const uint8_t *frame, size_t length) {
+  sockaddr_ll to = {};
+  to.sll_family = AF_PACKET;
+  to.sll_ifindex = static_cast<int>(interface);
+  return sendto(socket, frame, length, 0, reinterpret_cast<sockaddr *>(&to), sizeof to) >= 0;
+}
+
 }  // namespace
 
-void FastPaths::setDevices(FastDevices devices) {
-  if (devices.mtu > fastMtuMax) return;
-  devices_ = devices;
-}
+// For frames of one type only, so that no other packet of the host costs anything.
+void FastPaths::open() { socket_ = socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, htons(probeEtherType)); }
 
 void FastPaths::set(const FastPathEntry &entry) {
   Peer *peer = peers_.find(entry.peer);
@@ -67,7 +77,7 @@ void FastPaths::remove(uint32_t shortId) {
 
 void FastPaths::beat(Peer &peer) {
   FastPath &fast = peer.fast;
-  if (!fast.agreed || !packets_.isOpen() || deviceOf(fast) == 0) return;
+  if (!fast.agreed || socket_ < 0 || deviceOf(fast) == 0) return;
   if (peer.current == nullptr) {
     // The path cannot be probed without a session, so its state is unknown. One that an earlier process used may get its
     // session in a moment.
@@ -93,9 +103,9 @@ void FastPaths::beat(Peer &peer) {
 
 void FastPaths::drain() {
   for (unsigned frames = 0; frames < framesPerRound; frames++) {
-    const size_t length = packets_.receive(frame_.get(), fastFrameBytesMax);
-    if (length == 0) return;
-    if (length > ethernetBytes) receive(frame_.get() + ethernetBytes, length - ethernetBytes);
+    const ssize_t length = recv(socket_, frame_.get(), fastFrameBytesMax, 0);
+    if (length <= 0) return;
+    if (static_cast<size_t>(length) > ethernetBytes) receive(frame_.get() + ethernetBytes, length - ethernetBytes);
   }
 }
 
@@ -130,15 +140,7 @@ bool FastPaths::mayRest(const Peer &peer) const {
 // A full-size request that also reports our state to the peer.
 void FastPaths::request(Peer &peer) {
   FastPath &fast = peer.fast;
-  fast.lastRequest = now_;
-  if (fast.unansweredSince == 0) fast.unansweredSince = now_;
-  if (fast.isOverdue(now_)) {
-    fast.probesLost++;
-    if (fast.state == PathState::alive) events_.notePathNews();
-    fast.echoesInRow = 0;
-  }
-  fast.unanswered++;
-  fast.probes++;
+  if (fast.noteRequest(now_) && fast.state == PathState::alive) events_.notePathNews();
   send(peer, *peer.current, heartbeatFastRequest, now_, devices_.mtu - headerBytes - tagBytes);
 }
 
@@ -183,12 +185,12 @@ void FastPaths::decide(Peer &peer) {
 
 // True when the kernel's rules took the frame, which is then dropped there.
 bool FastPaths::flip(uint32_t shortId, bool live) {
-  if (!packets_.isOpen() || devices_.tap == 0) return false;
+  if (socket_ < 0 || devices_.tap == 0) return false;
   uint8_t frame[flipFrameBytes] = {0x03, 0, 0, 0, 0, 0, 0x02, 0, 0, 0, 0, static_cast<uint8_t>(live ? 1 : 2)};
   store16(frame + 12, flipEtherType);
   // In the machine's own order: the rules load it into a mark as it is.
   memcpy(frame + ethernetBytes, &shortId, sizeof shortId);
-  return packets_.send(devices_.tap, frame, sizeof frame) == FrameSent::refused;
+  return !sendFrame(socket_, devices_.tap, frame, sizeof frame) && errno == ENOBUFS;
 }
 
 // `content`: bytes of the heartbeat with its padding, so that the frame is as long as any that a container sends.
@@ -206,7 +208,7 @@ void FastPaths::send(Peer &peer, Session &session, HeartbeatKind kind, Micros se
   store64(heartbeat + 8, sent);
   finishDatagram(datagram, session, datagramHeartbeat, content);
   counters_.add(Counter::fastProbesOut);
-  packets_.send(deviceOf(fast), frame, ethernetBytes + headerBytes + content + tagBytes);
+  sendFrame(socket_, deviceOf(fast), frame, ethernetBytes + headerBytes + content + tagBytes);
 }
 
 void FastPaths::receive(uint8_t *datagram, size_t length) {

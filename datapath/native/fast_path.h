@@ -12,7 +12,6 @@
 #include <memory>
 
 #include "bytes.h"
-#include "packet_socket.h"
 #include "wire.h"
 
 namespace weave {
@@ -52,11 +51,12 @@ class FastPaths {
   FastPaths(const Micros &now, Counters &counters, Events &events, const Peers &peers, Authenticator &authenticator)
       : now_(now), counters_(counters), events_(events), peers_(peers), authenticator_(authenticator) {}
 
-  // Opens the packet socket. Without it no path is used.
-  void open() { packets_.open(); }
+  // Opens the packet socket, which needs a right; sending and receiving need none. Without it no path is used.
+  void open();
   // Readable when a probe waits; negative without the socket.
-  int descriptor() const { return packets_.descriptor(); }
-  void setDevices(FastDevices devices);
+  int descriptor() const { return socket_; }
+  // Their MTU must not exceed `fastMtuMax`.
+  void setDevices(FastDevices devices) { devices_ = devices; }
   void set(const FastPathEntry &entry);
   void remove(uint32_t shortId);
 
@@ -85,7 +85,7 @@ class FastPaths {
   Events &events_;
   const Peers &peers_;
   Authenticator &authenticator_;
-  PacketSocket packets_;
+  int socket_ = -1;
   FastDevices devices_;
   // Buffer for one probe, sent or received.
   std::unique_ptr<uint8_t[]> frame_{new uint8_t[fastFrameBytesMax]};

@@ -12,7 +12,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "bytes.h"
+#include "token_bucket.h"
 
 namespace weave {
 
@@ -30,24 +30,6 @@ constexpr size_t floodCopiesCountedMax = 64;
 constexpr uint64_t trickleFramesPerSecond = 20;
 constexpr Micros trickleBurst = 5_s;
 constexpr size_t trickleFrameBytesMax = 600;
-
-// A token bucket (the generic cell rate algorithm): all it keeps is when it will be full again.
-class TokenBucket {
- public:
-  // Whether there is enough; a full one has enough for anything.
-  bool has(uint64_t tokens, uint64_t perSecond, Micros burst, Micros now) const {
-    const uint64_t nowNanos = now * 1000;
-    return fullAt_ <= nowNanos || fullAt_ - nowNanos + costOf(tokens, perSecond) <= burst * 1000;
-  }
-  void take(uint64_t tokens, uint64_t perSecond, Micros now) {
-    fullAt_ = std::max(fullAt_, now * 1000) + costOf(tokens, perSecond);
-  }
-
- private:
-  static uint64_t costOf(uint64_t tokens, uint64_t perSecond) { return tokens * 1'000'000'000 / perSecond; }
-
-  uint64_t fullAt_ = 0;  // Nanoseconds.
-};
 
 // Limits the time that the thread spends on floods.
 class FloodTime {
@@ -78,9 +60,7 @@ class FloodRateLimit {
     if (bytes > trickleFrameBytesMax) return false;
     if (trickles_.empty()) trickles_.resize(rates_.slots);
     TokenBucket &trickle = trickles_[(mac * factor_ >> 40) & (rates_.slots - 1)];
-    if (!trickle.has(1, trickleFramesPerSecond, trickleBurst, now)) return false;
-    trickle.take(1, trickleFramesPerSecond, now);
-    return true;
+    return trickle.takeOne(trickleFramesPerSecond, trickleBurst, now);
   }
 
  private:

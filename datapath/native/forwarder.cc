@@ -5,11 +5,10 @@
 #include "mac_learning.h"
 #include "multicast.h"
 #include "ownership.h"
-#include "packet_socket.h"
 #include "peers.h"
 #include "sender.h"
 #include "solicitations.h"
-#include "tap_writer.h"
+#include "taps.h"
 #include "too_big.h"
 
 namespace weave {
@@ -23,7 +22,7 @@ bool isForRules(const uint8_t *frame) { return load16(frame + 12) == flipEtherTy
 
 // Each host answers its own containers at 169.254.67.83 (host/bridge.ts).
 bool asksForOwnHost(const uint8_t *frame, const FrameAddresses &addresses) {
-  return addresses.kind == FrameKind::solicitation && load16(frame + 12) == 0x0806 && load32(frame + 38) == 0xa9fe4353;
+  return addresses.kind == FrameKind::solicitation && load16(frame + 12) == etherArp && load32(frame + 38) == 0xa9fe4353;
 }
 
 }  // namespace
@@ -156,7 +155,7 @@ bool Forwarder::refuseTooBig(Peer &peer, uint16_t network, const uint8_t *body, 
   const size_t answerBytes = answerTooBig(frame, bytes, mtu, answer);
   if (answerBytes == 0) return true;
   counters_.add(Counter::tooBigAnswered);
-  tapWriter_.write(network, VnetHeader{}, answer, answerBytes);
+  taps_.write(network, VnetHeader{}, answer, answerBytes);
   return true;
 }
 

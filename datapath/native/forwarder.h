@@ -16,16 +16,16 @@ class Multicast;
 class Peers;
 class Sender;
 class Solicitations;
-class TapWriter;
+class Taps;
 struct Ownership;
 struct Peer;
 
 class Forwarder {
  public:
-  Forwarder(Counters &counters, const Peers &peers, const Ownership &ownership, TapWriter &tapWriter, Sender &sender,
-            Flooder &flooder, MacLearning &macs, Multicast &multicast, Solicitations &solicitations)
-      : counters_(counters), peers_(peers), ownership_(ownership), tapWriter_(tapWriter), sender_(sender), flooder_(flooder),
-        macs_(macs), multicast_(multicast), solicitations_(solicitations) {}
+  Forwarder(Counters &counters, const Peers &peers, const Ownership &ownership, Taps &taps, Sender &sender, Flooder &flooder,
+            MacLearning &macs, Multicast &multicast, Solicitations &solicitations)
+      : counters_(counters), peers_(peers), ownership_(ownership), taps_(taps), sender_(sender), flooder_(flooder), macs_(macs),
+        multicast_(multicast), solicitations_(solicitations) {}
 
   // Forwards the frame of `length` bytes that was read into the sender's slots.
   void forwardSlots(uint16_t network, VnetHeader &vnet, size_t length);
@@ -47,7 +47,7 @@ class Forwarder {
   Counters &counters_;
   const Peers &peers_;
   const Ownership &ownership_;
-  TapWriter &tapWriter_;
+  Taps &taps_;
   Sender &sender_;
   Flooder &flooder_;
   MacLearning &macs_;

@@ -9,8 +9,8 @@
 namespace weave {
 namespace {
 
-constexpr uint16_t etherIpv4 = 0x0800, etherArp = 0x0806, etherIpv6 = 0x86dd, etherVlan = 0x8100, etherOuterVlan = 0x88a8;
-constexpr size_t ipv4Bytes = 20, ipv6Bytes = 40, arpBytes = 28;
+constexpr uint16_t etherVlan = 0x8100, etherOuterVlan = 0x88a8;
+constexpr size_t arpBytes = 28;
 constexpr unsigned extensionHeadersMax = 8;
 enum Discovery : uint8_t {
   routerSolicitation = 133,

@@ -7,10 +7,6 @@
 namespace weave {
 namespace {
 
-constexpr uint16_t etherIpv4 = 0x0800, etherIpv6 = 0x86dd;
-constexpr size_t ipv4Bytes = 20, ipv6Bytes = 40;
-constexpr uint8_t hopByHop = 0, protocolIgmp = 2, protocolUdp = 17, protocolIcmp6 = 58;
-
 struct MessageTypes {
   uint8_t query, oldestReport, oldReport, leave, report;
 };
@@ -35,11 +31,6 @@ bool isTracked(const uint8_t *address, size_t bytes) {
   return address[0] == 0xff && address[1] > 2;
 }
 
-void storeChecksum(uint8_t *at, uint64_t sum) {
-  const uint16_t checksum = static_cast<uint16_t>(~foldSum(sum));
-  memcpy(at, &checksum, 2);
-}
-
 size_t writeIgmpQuery(const Group &group, Micros answerWithin, uint8_t *frame) {
   constexpr size_t header = ipv4Bytes + 4, message = 12;
   const uint32_t to = group == allGroups4 ? 0xe0000001 : load32(group.data() + 12);
@@ -50,17 +41,17 @@ size_t writeIgmpQuery(const Group &group, Micros answerWithin, uint8_t *frame) {
   uint8_t *ip = frame + ethernetBytes;
   store32(ip, 0x46c00000 | (header + message));
   ip[8] = 1;
-  ip[9] = protocolIgmp;
+  ip[9] = IPPROTO_IGMP;
   store32(ip + 16, to);
   store32(ip + ipv4Bytes, 0x94040000);  // Router alert.
-  storeChecksum(ip + 10, addWords(0, ip, header));
+  storeChecksum(ip + 10, ip, header);
   uint8_t *query = ip + header;
   query[0] = igmp.query;
   query[1] = static_cast<uint8_t>(answerWithin / 100_ms);
   memcpy(query + 4, group.data() + 12, 4);
   query[8] = robustness;
   query[9] = queryInterval / 1_s;
-  storeChecksum(query + 2, addWords(0, query, message));
+  storeChecksum(query + 2, query, message);
   return ethernetBytes + header + message;
 }
 
@@ -79,7 +70,7 @@ size_t writeMldQuery(const Group &group, Micros answerWithin, uint8_t *frame) {
   memset(ip + 16, 0xff, 8);
   const Group to = group == allGroups6 ? Group{0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1} : group;
   memcpy(ip + 24, to.data(), to.size());
-  const uint8_t routerAlert[options] = {protocolIcmp6, 0, 5, 2, 0, 0, 1, 0};
+  const uint8_t routerAlert[options] = {IPPROTO_ICMPV6, 0, 5, 2, 0, 0, 1, 0};
   memcpy(ip + ipv6Bytes, routerAlert, options);
   uint8_t *query = ip + ipv6Bytes + options;
   query[0] = mld.query;
@@ -87,10 +78,7 @@ size_t writeMldQuery(const Group &group, Micros answerWithin, uint8_t *frame) {
   memcpy(query + 8, group.data(), group.size());
   query[24] = robustness;
   query[25] = queryInterval / 1_s;
-  Transport transport;
-  transport.ipVersion = 6;
-  transport.protocol = protocolIcmp6;
-  storeChecksum(query + 2, addWords(pseudoHeaderSum(ip, transport, message), query, message));
+  storeChecksum(query + 2, query, message, pseudoHeaderSum(ip, IPPROTO_ICMPV6, message));
   return ethernetBytes + ipv6Bytes + options + message;
 }
 
@@ -102,7 +90,7 @@ GroupFrame classifyGroupFrame(const uint8_t *frame, size_t length, Group *group)
   const bool isIpv6 = length > ethernetBytes + ipv6Bytes && load16(frame + 12) == etherIpv6;
   if (!isIpv4 && !isIpv6) return GroupFrame::flooded;
   // MLD begins with hop-by-hop options. The bridge finds it behind any further headers, so only UDP is known to be something else.
-  if (isIpv4 ? ip[9] == protocolIgmp : ip[6] == hopByHop && ip[ipv6Bytes] != protocolUdp) return GroupFrame::membership;
+  if (isIpv4 ? ip[9] == IPPROTO_IGMP : ip[6] == IPPROTO_HOPOPTS && ip[ipv6Bytes] != IPPROTO_UDP) return GroupFrame::membership;
   const uint8_t *destination = ip + (isIpv4 ? 16 : 24);
   const size_t bytes = isIpv4 ? 4 : 16;
   if (!isTracked(destination, bytes)) return GroupFrame::flooded;
@@ -114,7 +102,7 @@ void readReport(const uint8_t *frame, size_t length, const std::function<void(co
   const uint8_t *ip = frame + ethernetBytes;
   const bool isIpv4 = load16(frame + 12) == etherIpv4;
   const size_t end = std::min<size_t>(length - ethernetBytes, isIpv4 ? load16(ip + 2) : ipv6Bytes + load16(ip + 4));
-  if (!isIpv4 && (end < ipv6Bytes + 2 || ip[ipv6Bytes] != protocolIcmp6)) return;
+  if (!isIpv4 && (end < ipv6Bytes + 2 || ip[ipv6Bytes] != IPPROTO_ICMPV6)) return;
   const size_t start = isIpv4 ? (ip[0] & 15u) * 4 : ipv6Bytes + (ip[ipv6Bytes + 1] + 1u) * 8;
   if (start + 8 > end) return;
   const size_t bytes = isIpv4 ? 4 : 16;

@@ -180,7 +180,7 @@ std::vector<Address> HolePunching::ownCandidates(Peer &peer) {
   // The ports from which we probed it before.
   const uint64_t before = peer.path.natMapping;
   for (uint64_t skipped = 0; before != 0 && skipped <= portsSkippedMax; skipped++) add(prediction.predict(before + skipped));
-  peer.candidates.forEach([&](const Candidate &candidate) { add(prediction.predict(candidate.natMapping)); });
+  for (const Candidate &candidate : peer.candidates.all()) add(prediction.predict(candidate.natMapping));
   return candidates;
 }
 

@@ -59,6 +59,18 @@ struct Liveness {
     return state != PathState::dead && isSilent(now) && now - lastEcho >= silenceMax() + busyInterval;
   }
 
+  // Counts a request that leaves now. True if an earlier one is lost; one that left a moment ago may still be answered.
+  bool noteRequest(Micros now) {
+    lastRequest = now;
+    if (unansweredSince == 0) unansweredSince = now;
+    probes++;
+    unanswered++;
+    if (!isOverdue(now)) return false;
+    probesLost++;
+    echoesInRow = 0;
+    return true;
+  }
+
   void answered(Micros now, Micros sent) { answeredAfter(now, monotonicMicros() - sent); }
 
   void answeredAfter(Micros now, Micros time) {

@@ -52,7 +52,7 @@ void MacLearning::rename(const Peer &peer, const std::string &name) {
 }
 
 void MacLearning::forget(const Peer &peer) {
-  table_.forgetOwner(peer.shortId);
+  table_.forgetWhere([&](uint64_t, uint32_t owner, Micros) { return owner == peer.shortId; });
   auto named = names_.find(macNamed(peer.name));
   if (named != names_.end() && named->second == peer.shortId) names_.erase(named);
 }
@@ -60,10 +60,11 @@ void MacLearning::forget(const Peer &peer) {
 template <typename Predicate>
 void MacLearning::forgetAndReport(Predicate isForgotten) {
   std::vector<std::pair<uint64_t, uint32_t>> forgotten;
-  table_.forEach([&](uint64_t mac, uint32_t owner) {
-    if (isForgotten(mac, owner)) forgotten.emplace_back(mac, 0);
+  table_.forgetWhere([&](uint64_t mac, uint32_t owner, Micros) {
+    if (!isForgotten(mac, owner)) return false;
+    forgotten.emplace_back(mac, 0);
+    return true;
   });
-  for (const auto &entry : forgotten) table_.forget(entry.first);
   events_.macs(forgotten);
 }
 
@@ -80,10 +81,10 @@ void MacLearning::forgetMoved(const Ownership &ownership) {
 }
 
 void MacLearning::expire() {
-  table_.expire(now_, [this](uint32_t owner) {
-    // The kernel receives the frames of such a peer.
+  table_.forgetWhere([this](uint64_t, uint32_t owner, Micros seen) {
+    // The kernel receives the frames of a peer with a fast path.
     const Peer *peer = peers_.find(owner);
-    return peer != nullptr && peer->fast.live;
+    return now_ - seen > macLifetime && (peer == nullptr || !peer->fast.live);
   });
 }
 

@@ -92,27 +92,20 @@ class MacTable {
     return found != entries_.end() && found->second.owner == 0 && now - found->second.seen < macLocalHold;
   }
 
-  // Entries whose owner `isKept` stay.
-  template <typename Predicate>
-  void expire(Micros now, Predicate isKept) {
-    eraseWhere([&](uint64_t, const Entry &entry) { return now - entry.seen > macLifetime && !isKept(entry.owner); });
-  }
-
   // Calls `each(mac, owner)`.
   template <typename Each>
   void forEach(Each each) const {
     for (const auto &[mac, entry] : entries_) each(mac, entry.owner);
   }
 
-  void forgetOwner(uint32_t owner) {
-    eraseWhere([owner](uint64_t, const Entry &entry) { return entry.owner == owner; });
-  }
-
-  void forget(uint64_t mac) {
-    const auto found = entries_.find(mac);
-    if (found == entries_.end()) return;
-    release(found->second.owner);
-    entries_.erase(found);
+  // Removes the entries for which `isForgotten(mac, owner, seen)` is true.
+  template <typename Predicate>
+  void forgetWhere(Predicate isForgotten) {
+    for (auto at = entries_.begin(); at != entries_.end();) {
+      const bool isGone = isForgotten(at->first, at->second.owner, at->second.seen);
+      if (isGone) release(at->second.owner);
+      at = isGone ? entries_.erase(at) : std::next(at);
+    }
   }
 
   size_t size() const { return entries_.size(); }
@@ -145,18 +138,6 @@ class MacTable {
     if (flapped && now - entry.told < macFlapsToldEach) return false;
     entry.told = now;
     return true;
-  }
-
-  template <typename Predicate>
-  void eraseWhere(Predicate predicate) {
-    for (auto at = entries_.begin(); at != entries_.end();) {
-      if (predicate(at->first, at->second)) {
-        release(at->second.owner);
-        at = entries_.erase(at);
-      } else {
-        ++at;
-      }
-    }
   }
 
   void release(uint32_t owner) {

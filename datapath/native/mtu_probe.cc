@@ -3,8 +3,8 @@
 #include "counters.h"
 #include "datagram.h"
 #include "events.h"
-#include "outbox.h"
 #include "peer.h"
+#include "udp.h"
 
 namespace weave {
 namespace {
@@ -42,13 +42,10 @@ void MtuProber::receiveEcho(Peer &peer, size_t datagramBytes, Micros sent) {
 bool MtuProber::sendPadded(Peer &peer, size_t size) {
   const size_t datagramSize = size - headersTo(peer.endpoint);
   const size_t content = datagramSize - headerBytes - tagBytes;
-  outbox_.flush();
-  uint8_t *datagram = outbox_.reserve(peer.endpoint, datagramSize);
-  uint8_t *heartbeat = datagram + headerBytes;
-  memset(heartbeat, 0, content);
-  writeRequest(heartbeat, 0, now_);
+  uint8_t datagram[underlayMtuMax] = {};
+  writeRequest(datagram + headerBytes, 0, now_);
   finishDatagram(datagram, *peer.current, datagramHeartbeat, content);
-  return outbox_.flushUnfragmented();
+  return udp_.sendUnfragmented(peer.endpoint, datagram, datagramSize);
 }
 
 // Reports a new path MTU to the router.

@@ -7,13 +7,13 @@ namespace weave {
 
 class Counters;
 class Events;
-class Outbox;
+class Udp;
 struct Peer;
 
 class MtuProber {
  public:
-  MtuProber(const Micros &now, Counters &counters, Events &events, Outbox &outbox)
-      : now_(now), counters_(counters), events_(events), outbox_(outbox) {}
+  MtuProber(const Micros &now, Counters &counters, Events &events, Udp &udp)
+      : now_(now), counters_(counters), events_(events), udp_(udp) {}
 
   // Call it every tick for every peer with an address and a session.
   void probe(Peer &peer);
@@ -27,7 +27,7 @@ class MtuProber {
   const Micros &now_;
   Counters &counters_;
   Events &events_;
-  Outbox &outbox_;
+  Udp &udp_;
 };
 
 }  // namespace weave

@@ -8,7 +8,7 @@
 #include "mac_table.h"
 #include "peers.h"
 #include "sender.h"
-#include "tap_writer.h"
+#include "taps.h"
 
 namespace weave {
 namespace {
@@ -86,7 +86,7 @@ void Multicast::tick() {
   for (auto &entry : queriers_) {
     entry.second.tick(now_, [&](const Group &group, Micros answerWithin) {
       uint8_t query[queryBytesMax];
-      tapWriter_.write(entry.first, VnetHeader{}, query, writeQuery(group, answerWithin, query));
+      taps_.write(entry.first, VnetHeader{}, query, writeQuery(group, answerWithin, query));
     });
   }
   reportGroups();

@@ -19,14 +19,14 @@ class Flooder;
 class HopSelector;
 class Peers;
 class Sender;
-class TapWriter;
+class Taps;
 struct Peer;
 
 class Multicast {
  public:
-  Multicast(const Micros &now, Counters &counters, Events &events, const Peers &peers, TapWriter &tapWriter, FloodTime &floodTime,
+  Multicast(const Micros &now, Counters &counters, Events &events, const Peers &peers, Taps &taps, FloodTime &floodTime,
             HopSelector &hops, Sender &sender, Flooder &flooder)
-      : now_(now), counters_(counters), events_(events), peers_(peers), tapWriter_(tapWriter), floodTime_(floodTime), hops_(hops),
+      : now_(now), counters_(counters), events_(events), peers_(peers), taps_(taps), floodTime_(floodTime), hops_(hops),
         sender_(sender), flooder_(flooder) {}
 
   // Until this is called all frames to groups are flooded, also IGMP and MLD.
@@ -55,7 +55,7 @@ class Multicast {
   Counters &counters_;
   Events &events_;
   const Peers &peers_;
-  TapWriter &tapWriter_;
+  Taps &taps_;
   FloodTime &floodTime_;
   HopSelector &hops_;
   Sender &sender_;

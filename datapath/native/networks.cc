@@ -1,15 +1,34 @@
 #include "networks.h"
 
+#include <unistd.h>
+
+#include "descriptors.h"
 #include "events.h"
 #include "mac_learning.h"
 #include "multicast.h"
+#include "tap_device.h"
 #include "taps.h"
 
 namespace weave {
 
+std::string Networks::open(const std::string &socketPath) {
+  unlink(socketPath.c_str());
+  inbox_ = unixSocketAt(socketPath, SOCK_DGRAM, bind);
+  return inbox_ < 0 ? failure("bind " + socketPath) : "";
+}
+
 void Networks::takeTaps() {
-  uint16_t network;
-  for (std::vector<int> queues; inbox_.take(&network, &queues);) {
+  for (;;) {
+    uint8_t number[2] = {};
+    std::vector<int> queues;
+    const ssize_t length = receiveDescriptors(inbox_, number, sizeof number, &queues);
+    if (length < 0) break;
+    const uint16_t network = load16(number);
+    // At the limit of descriptors the device has fewer queues.
+    if (length != sizeof number || network == defaultNetwork || queues.empty() || queues.size() > separateNetworkQueues) {
+      closeAll(&queues);
+      continue;
+    }
     taps_.add(network, queues);
     if (taps_.has(network)) multicast_.addNetwork(network);
   }

@@ -1,9 +1,8 @@
 // The networks that this host has: takes the TAP devices of separate networks from the router (tap_handover.h), and forgets a
 // network whose device is gone.
 #pragma once
+#include <cstdint>
 #include <string>
-
-#include "tap_handover.h"
 
 namespace weave {
 
@@ -18,7 +17,7 @@ class Networks {
       : events_(events), taps_(taps), macs_(macs), multicast_(multicast) {}
 
   // Opens the socket that receives the devices. Returns an error message, or "".
-  std::string open(const std::string &socketPath) { return inbox_.open(socketPath); }
+  std::string open(const std::string &socketPath);
   // Takes the devices that wait there. Always reports, because the router waits for the result.
   void takeTaps();
   void remove(uint16_t network);
@@ -28,7 +27,7 @@ class Networks {
   Taps &taps_;
   MacLearning &macs_;
   Multicast &multicast_;
-  TapInbox inbox_;
+  int inbox_ = -1;
 };
 
 }  // namespace weave

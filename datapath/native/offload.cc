@@ -1,7 +1,5 @@
 #include "offload.h"
 
-#include <netinet/in.h>
-
 #include <algorithm>
 #include <cstring>
 
@@ -16,8 +14,6 @@ constexpr uint8_t vnetTcp6 = 4;
 constexpr uint8_t vnetUdp = 5;
 constexpr uint8_t vnetEcn = 0x80;
 
-constexpr uint8_t protocolTcp = 6;
-constexpr uint8_t protocolUdp = 17;
 constexpr uint8_t tcpFlagCwr = 0x80;
 constexpr unsigned extensionHeadersMax = 4;
 
@@ -38,7 +34,7 @@ bool findIpPayload(const uint8_t *frame, size_t available, size_t length, Transp
   const uint16_t type = load16(frame + 12);
   const uint8_t *ip = frame + ethernetBytes;
   found->network = ethernetBytes;
-  if (type == 0x0800) {
+  if (type == etherIpv4) {
     if (ethernetBytes + 20 > available || ip[0] >> 4 != 4) return false;
     const size_t header = static_cast<size_t>(ip[0] & 15) * 4;
     const size_t total = load16(ip + 2);
@@ -48,7 +44,7 @@ bool findIpPayload(const uint8_t *frame, size_t available, size_t length, Transp
     found->end = ethernetBytes + total;
     return header >= 20 && total >= header && found->end <= length && (load16(ip + 6) & 0x3fff) == 0;
   }
-  if (type != 0x86dd || ethernetBytes + 40 > available || ip[0] >> 4 != 6) return false;
+  if (type != etherIpv6 || ethernetBytes + 40 > available || ip[0] >> 4 != 6) return false;
   found->ipVersion = 6;
   found->protocol = ip[6];
   found->start = ethernetBytes + 40;
@@ -97,17 +93,21 @@ uint16_t foldSum(uint64_t sum) {
   return static_cast<uint16_t>(sum);
 }
 
-uint64_t pseudoHeaderSum(const uint8_t *frame, const Transport &transport, size_t transportLength) {
-  const uint8_t *ip = frame + transport.network;
-  uint64_t sum = transport.ipVersion == 4 ? addWords(0, ip + 12, 8) : addWords(0, ip + 8, 32);
+void storeChecksum(uint8_t *at, const uint8_t *bytes, size_t length, uint64_t sum) {
+  const uint16_t checksum = static_cast<uint16_t>(~foldSum(addWords(sum, bytes, length)));
+  memcpy(at, &checksum, 2);
+}
+
+uint64_t pseudoHeaderSum(const uint8_t *ip, uint8_t protocol, size_t length) {
+  const uint64_t sum = ip[0] >> 4 == 4 ? addWords(0, ip + 12, 8) : addWords(0, ip + 8, 32);
   uint8_t tail[8] = {};
-  store32(tail, static_cast<uint32_t>(transportLength));
-  tail[7] = transport.protocol;
+  store32(tail, static_cast<uint32_t>(length));
+  tail[7] = protocol;
   return addWords(sum, tail, 8);
 }
 
 OffloadKind kindOf(const Transport &transport) {
-  if (transport.protocol == protocolUdp) return offloadUdp;
+  if (transport.protocol == IPPROTO_UDP) return offloadUdp;
   return transport.ipVersion == 4 ? offloadTcp4 : offloadTcp6;
 }
 
@@ -144,9 +144,9 @@ bool describeOffload(VnetHeader &vnet, uint8_t *frame, size_t available, size_t 
     // chose the offset, so it must not overwrite bytes that rules have read.
     const size_t at = static_cast<size_t>(vnet.checksumStart) + vnet.checksumOffset;
     if (available < length || vnet.checksumStart >= length || at + 2 > length || !isBehindRules(frame, length, at)) return false;
-    uint16_t sum = static_cast<uint16_t>(~foldSum(addWords(0, frame + vnet.checksumStart, length - vnet.checksumStart)));
-    if (sum == 0) sum = 0xffff;  // To UDP a zero means that there is none; elsewhere both mean the same.
-    memcpy(frame + at, &sum, 2);
+    storeChecksum(frame + at, frame + vnet.checksumStart, length - vnet.checksumStart);
+    if (load16(frame + at) == 0)
+      store16(frame + at, 0xffff);  // To UDP a zero means that there is none; elsewhere both are equal.
     vnet.flags &= static_cast<uint8_t>(~vnetNeedsChecksum);
     return true;
   }
@@ -168,7 +168,7 @@ bool deriveVnet(const Offload &offload, uint8_t *frame, size_t available, size_t
   vnet->flags = vnetNeedsChecksum;
   vnet->checksumStart = static_cast<uint16_t>(transport.start);
   vnet->checksumOffset = static_cast<uint16_t>(transport.checksumOffset);
-  const uint16_t pseudo = foldSum(pseudoHeaderSum(frame, transport, length - transport.start));
+  const uint16_t pseudo = foldSum(pseudoHeaderSum(frame + transport.network, transport.protocol, length - transport.start));
   memcpy(frame + transport.start + transport.checksumOffset, &pseudo, 2);
   if (offload.kind == offloadNone) return true;
 
@@ -188,12 +188,11 @@ void storeLengths(uint8_t *frame, const Transport &transport, size_t length) {
   if (transport.ipVersion == 4) {
     store16(ip + 2, static_cast<uint16_t>(length - transport.network));
     store16(ip + 10, 0);
-    const uint16_t sum = static_cast<uint16_t>(~foldSum(addWords(0, ip, static_cast<size_t>(ip[0] & 15) * 4)));
-    memcpy(ip + 10, &sum, 2);
+    storeChecksum(ip + 10, ip, static_cast<size_t>(ip[0] & 15) * 4);
   } else {
     store16(ip + 4, static_cast<uint16_t>(length - transport.network - 40));
   }
-  if (transport.protocol == protocolUdp) {
+  if (transport.protocol == IPPROTO_UDP) {
     store16(frame + transport.start + 4, static_cast<uint16_t>(length - transport.start));
   }
 }
@@ -213,10 +212,8 @@ void segmentUdp(const uint8_t *frame, size_t length, const VnetHeader &vnet, uin
     if (transport.ipVersion == 4) store16(ip + 4, identification++);
     storeLengths(scratch, transport, end);
     store16(udp + 6, 0);
-    uint64_t sum = pseudoHeaderSum(scratch, transport, end - transport.start);
-    uint16_t checksum = static_cast<uint16_t>(~foldSum(addWords(sum, udp, end - transport.start)));
-    if (checksum == 0) checksum = 0xffff;
-    memcpy(udp + 6, &checksum, 2);
+    storeChecksum(udp + 6, udp, end - transport.start, pseudoHeaderSum(ip, IPPROTO_UDP, end - transport.start));
+    if (load16(udp + 6) == 0) store16(udp + 6, 0xffff);
     each(scratch, end);
   }
 }
@@ -224,13 +221,13 @@ void segmentUdp(const uint8_t *frame, size_t length, const VnetHeader &vnet, uin
 bool findTransport(const uint8_t *frame, size_t available, size_t length, Transport *found) {
   if (!findIpPayload(frame, available, length, found)) return false;
   const uint8_t *transport = frame + found->start;
-  if (found->protocol == protocolTcp) {
+  if (found->protocol == IPPROTO_TCP) {
     if (found->start + 20 > found->end || found->start + 20 > available) return false;
     found->payload = found->start + static_cast<size_t>(transport[12] >> 4) * 4;
     found->checksumOffset = 16;
     return found->payload >= found->start + 20 && found->payload <= found->end;
   }
-  if (found->protocol != protocolUdp || found->start + 8 > found->end || found->start + 8 > available) {
+  if (found->protocol != IPPROTO_UDP || found->start + 8 > found->end || found->start + 8 > available) {
     return false;
   }
   found->payload = found->start + 8;

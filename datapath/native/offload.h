@@ -3,6 +3,8 @@
 // receiver parses the frame, takes positions and kind from the headers, writes the pseudo-header sum anew, and drops the frame
 // when the claim does not fit.
 #pragma once
+#include <netinet/in.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -47,10 +49,13 @@ struct Transport {
 // the frame's `length` bytes are looked at; false when the headers reach beyond them.
 bool findTransport(const uint8_t *frame, size_t available, size_t length, Transport *found);
 
-// The Internet checksum (RFC 1071): the sum of words in memory order, and its 16 bits.
+// The Internet checksum (RFC 1071) of `length` bytes, and of a pseudo-header's `sum`.
+void storeChecksum(uint8_t *at, const uint8_t *bytes, size_t length, uint64_t sum = 0);
+// For a transport header and payload of `length` bytes behind the IPv4 or IPv6 header `ip`.
+uint64_t pseudoHeaderSum(const uint8_t *ip, uint8_t protocol, size_t length);
+// The sum of words in memory order, and its 16 bits.
 uint64_t addWords(uint64_t sum, const uint8_t *bytes, size_t length);
 uint16_t foldSum(uint64_t sum);
-uint64_t pseudoHeaderSum(const uint8_t *frame, const Transport &transport, size_t transportLength);
 
 OffloadKind kindOf(const Transport &transport);
 

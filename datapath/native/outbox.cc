@@ -47,31 +47,20 @@ void Outbox::take(const Address &to, size_t segment, size_t size) {
 
 void Outbox::flush() {
   if (count_ == 0) return;
-  count();
+  counters_.add(Counter::datagramsOut, count_);
+  counters_.add(Counter::bytesOut, used_);
   // A frame of the largest size takes two sends.
   const size_t most = segment_ * std::min<size_t>(segmentsMax, Udp::datagramBytesMax / segment_);
   for (size_t at = 0; at < used_; at += most) send(bytes_.get() + begin_ + at, std::min(used_ - at, most));
-  clear();
-}
-
-bool Outbox::flushUnfragmented() {
-  count();
-  const bool isSent = udp_.sendUnfragmented(to_, bytes_.get() + begin_, used_);
-  const bool isRefused = !isSent && errno == EMSGSIZE;
-  if (!isSent && !isRefused) counters_.add(Counter::dropSend);
-  clear();
-  return !isRefused;
+  count_ = 0;
+  begin_ = used_ = 0;
+  closed_ = false;
 }
 
 void Outbox::flushFragmented(size_t mtu) {
   udp_.limitFragments(to_, mtu);
   flush();
   udp_.limitFragments(to_, 0);
-}
-
-void Outbox::count() {
-  counters_.add(Counter::datagramsOut, count_);
-  counters_.add(Counter::bytesOut, used_);
 }
 
 // At most as many segments as the kernel takes at once.
@@ -85,13 +74,6 @@ void Outbox::send(const uint8_t *bytes, size_t length) {
   for (size_t at = 0; at < length; at += segment_) {
     if (!udp_.send(to_, bytes + at, std::min(length - at, segment_), 0)) counters_.add(Counter::dropSend);
   }
-}
-
-void Outbox::clear() {
-  count_ = 0;
-  begin_ = 0;
-  used_ = 0;
-  closed_ = false;
 }
 
 }  // namespace weave

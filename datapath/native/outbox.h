@@ -22,9 +22,6 @@ class Outbox {
   // Whether no further datagram can join the waiting send.
   bool isClosed() const { return closed_ || count_ >= segmentsMax; }
   void flush();
-  // Instead of `flush`, for the one datagram reserved since: sends it with "don't fragment". False when our own interface is
-  // too narrow for it.
-  bool flushUnfragmented();
   // Instead of `flush`, for one reserved datagram that exceeds the MTU of an IPv6 path: sends it in fragments of at most `mtu`
   // bytes, because IPv6 routers do not fragment. Over IPv4 it is sent normally.
   void flushFragmented(size_t mtu);
@@ -36,9 +33,7 @@ class Outbox {
   static constexpr unsigned segmentsMax = 64;
 
   bool mayShare(const Address &to, size_t segment, size_t size) const;
-  void count();
   void send(const uint8_t *bytes, size_t length);
-  void clear();
 
   Udp &udp_;
   Counters &counters_;

@@ -172,13 +172,4 @@ void PathMtu::fallBack(size_t size) {
   state_ = MtuState::base;
 }
 
-const char *mtuStateName(MtuState state) {
-  switch (state) {
-    case MtuState::base: return "base";
-    case MtuState::searching: return "searching";
-    case MtuState::complete: return "complete";
-  }
-  return "";
-}
-
 }  // namespace weave

@@ -86,6 +86,4 @@ class PathMtu {
   uint64_t blackHoles_ = 0;
 };
 
-const char *mtuStateName(MtuState state);
-
 }  // namespace weave

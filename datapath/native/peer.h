@@ -88,7 +88,8 @@ struct PeerTraffic {
 };
 
 struct Peer {
-  Peer(size_t &unfinishedBytes, PendingTotal &pendingTotal);  // peers.cc
+  Peer(size_t &unfinishedBytes, size_t &pendingBytes)
+      : pending(pendingBytes), reassembly(unfinishedBytes), floodReassembly(unfinishedBytes) {}
 
   // Whether the direct path is alive, and not by the TCP fallback.
   bool isReachedByUdp() const { return path.state == PathState::alive && !endpoint.isTcpFallback; }
@@ -107,7 +108,7 @@ struct Peer {
   std::optional<PeerGroups> groups;
 
   // --- Sessions
-  std::vector<Session *> sessions;
+  std::vector<Session *> sessions;  // Oldest first.
   // The newest session for sending; never an unsealed one while sealing is required.
   Session *current = nullptr;
 
@@ -122,7 +123,7 @@ struct Peer {
   Address lastFrom;
   Micros lastFromAt = 0;
   Candidates candidates;
-  ProbeBudget probeBudget{peerProbesBurst, peerProbesPerSecond};
+  TokenBucket probeBudget;
   // When a candidate last replaced `endpoint`; 0 never.
   Micros endpointChangedAt = 0;
 

@@ -4,9 +4,6 @@
 
 namespace weave {
 
-Peer::Peer(size_t &unfinishedBytes, PendingTotal &pendingTotal)
-    : pending(pendingTotal), reassembly(unfinishedBytes), floodReassembly(unfinishedBytes) {}
-
 void Peers::setUnderlayMtu(size_t mtu) {
   underlayMtu_ = mtu;
   for (const auto &entry : peers_) entry.second->mtu.setCeiling(mtu);
@@ -25,7 +22,7 @@ Peer *Peers::find(const HostKey &key) const {
 Peer *Peers::add(uint32_t shortId, const HostKey &key) {
   if (Peer *known = find(shortId)) return byKey_[key] = known;
   if (peers_.size() >= peersMax) return nullptr;
-  std::unique_ptr<Peer> &peer = peers_[shortId] = std::make_unique<Peer>(unfinishedBytes_, pendingTotal_);
+  std::unique_ptr<Peer> &peer = peers_[shortId] = std::make_unique<Peer>(unfinishedBytes_, pendingBytes_);
   peer->shortId = shortId;
   peer->key = key;
   peer->mtu.setCeiling(underlayMtu_);

@@ -49,14 +49,14 @@ class Peers {
 
   // Totals over all peers: bytes of frames that lack fragments, and of frames that wait to be sent.
   size_t unfinishedBytes() const { return unfinishedBytes_; }
-  size_t pendingBytes() const { return pendingTotal_.bytes; }
+  size_t pendingBytes() const { return pendingBytes_; }
 
  private:
   uint32_t ownId_ = 0;
   size_t underlayMtu_;
   // Both outlive the peers, which count in them.
   size_t unfinishedBytes_ = 0;
-  PendingTotal pendingTotal_;
+  size_t pendingBytes_ = 0;
   PeerTable peers_;
   std::unordered_map<HostKey, Peer *, HostKeyHash> byKey_;
   FloodTable floods_;

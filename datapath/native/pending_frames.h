@@ -1,8 +1,9 @@
 // Queues of frames that wait for a session with their peer, oldest first, with a limit for each peer and one in bytes for all
-// peers. When all bytes are used, a peer with less than an equal part still gets room: the oldest frames of a peer with more are
-// dropped. So peers that do not answer cannot keep out the others.
+// peers. Beyond that, each peer still has room for the first packets of connections. So peers that do not answer cannot keep out
+// the others.
 #pragma once
 #include <deque>
+#include <utility>
 #include <vector>
 
 #include "bytes.h"
@@ -13,7 +14,7 @@ constexpr size_t pendingFramesMax = 64;
 constexpr size_t pendingBytesMax = 1 << 20;
 // For all peers together.
 constexpr size_t pendingBytesTotalMax = 64 << 20;
-constexpr Micros pendingLifetime = 1_s;
+constexpr size_t pendingBytesReserved = 4 << 10;
 
 // The body, or for a flood hop header and fragment.
 struct PendingFrame {
@@ -23,44 +24,50 @@ struct PendingFrame {
   uint16_t network = 0;
 };
 
-class PendingFrames;
-
-// Totals over all peers.
-struct PendingTotal {
-  size_t bytes = 0;
-  // The peers with frames, in no order. The search for one to evict continues at `hand`.
-  std::vector<PendingFrames *> peers;
-  size_t hand = 0;
-};
-
 class PendingFrames {
  public:
-  explicit PendingFrames(PendingTotal &total) : total_(total) {}
-  ~PendingFrames() { take(); }
+  // `totalBytes`: of all peers' frames.
+  explicit PendingFrames(size_t &totalBytes) : totalBytes_(totalBytes) {}
+  ~PendingFrames() { totalBytes_ -= bytes_; }
   PendingFrames(const PendingFrames &) = delete;
   PendingFrames &operator=(const PendingFrames &) = delete;
 
   // False when there is no room for it.
-  bool add(PendingFrame frame);
+  bool add(PendingFrame frame) {
+    const size_t length = frame.bytes.size();
+    const size_t room = totalBytes_ + length > pendingBytesTotalMax ? pendingBytesReserved : pendingBytesMax;
+    if (frames_.size() >= pendingFramesMax || bytes_ + length > room) return false;
+    bytes_ += length;
+    totalBytes_ += length;
+    frames_.push_back(std::move(frame));
+    return true;
+  }
+
   // Removes and returns all frames.
-  std::deque<PendingFrame> take();
+  std::deque<PendingFrame> take() {
+    totalBytes_ -= std::exchange(bytes_, 0);
+    return std::exchange(frames_, {});
+  }
+
   // Drops frames older than `lifetime`, and returns their number.
-  size_t expire(Micros now, Micros lifetime = pendingLifetime);
-  // How many gave way to other peers' frames since this was asked last.
-  size_t displaced();
+  size_t expire(Micros now, Micros lifetime) {
+    size_t expired = 0;
+    for (; !frames_.empty() && now - frames_.front().since > lifetime; expired++) {
+      bytes_ -= frames_.front().bytes.size();
+      totalBytes_ -= frames_.front().bytes.size();
+      frames_.pop_front();
+    }
+    return expired;
+  }
+
   bool isEmpty() const { return frames_.empty(); }
   size_t bytes() const { return bytes_; }
   size_t size() const { return frames_.size(); }
 
  private:
-  void dropOldest();
-  bool makeRoom(size_t length);
-  void leave();
-
-  PendingTotal &total_;
+  size_t &totalBytes_;
   std::deque<PendingFrame> frames_;
   size_t bytes_ = 0;
-  size_t displaced_ = 0;
 };
 
 }  // namespace weave

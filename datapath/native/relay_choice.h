@@ -197,7 +197,11 @@ class RelayChoice {
   }
 
  private:
-  Micros drawBetterFor();
+  // A linear congruential generator is random enough.
+  Micros drawBetterFor() {
+    seed_ = seed_ * 1'664'525 + 1'013'904'223;
+    return betterForMin + ((betterForMax - betterForMin) * seed_ >> 32);
+  }
 
   RelayWay *find(uint32_t hop) {
     for (RelayWay &way : ways_) {

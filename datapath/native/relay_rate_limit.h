@@ -6,7 +6,7 @@
 #pragma once
 #include <algorithm>
 
-#include "flood_rate_limit.h"
+#include "token_bucket.h"
 
 namespace weave {
 
@@ -24,17 +24,8 @@ struct RelayShare {
   uint64_t second = 0;  // The last second in which it sent traffic.
 
   // Whether one more heartbeat is free. Its length and one byte distinguish it from data, which any host can fake.
-  bool takeHeartbeat(Micros now) {
-    if (!heartbeats.has(1, freeHeartbeatsPerSecond, 1_s, now)) return false;
-    heartbeats.take(1, freeHeartbeatsPerSecond, now);
-    return true;
-  }
-
-  bool takeHolePunch(Micros now) {
-    if (!holePunches.has(1, freeHolePunchesPerSecond, holePunchBurst, now)) return false;
-    holePunches.take(1, freeHolePunchesPerSecond, now);
-    return true;
-  }
+  bool takeHeartbeat(Micros now) { return heartbeats.takeOne(freeHeartbeatsPerSecond, 1_s, now); }
+  bool takeHolePunch(Micros now) { return holePunches.takeOne(freeHolePunchesPerSecond, holePunchBurst, now); }
 };
 
 class RelayRateLimit {

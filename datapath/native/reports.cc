@@ -28,13 +28,12 @@ const char *nameOf(PathState state) {
   return state == PathState::alive ? "alive" : state == PathState::dead ? "dead" : "unknown";
 }
 
+const char *nameOf(MtuState state) {
+  return state == MtuState::base ? "base" : state == MtuState::searching ? "searching" : "complete";
+}
+
 // -1: never.
 int64_t millisSince(Micros at, Micros now) { return at == 0 ? -1 : static_cast<int64_t>((now - at) / 1_ms); }
-
-std::string hexOf(const HostKey &key) {
-  char text[2 * sizeof key + 1];
-  return sodium_bin2hex(text, sizeof text, key.data(), key.size());
-}
 
 // The relays that were probed, with the round trip from end to end.
 Json relaysOf(const RelayChoice &relays) {
@@ -55,7 +54,8 @@ void Reports::reportState() {
     for (const Session *session : peer->sessions) {
       sessions.push_back({{"localIndex", session->localIndex}, {"peer", shortId}, {"sending", session->sending}});
     }
-    Json entry = {{"shortId", shortId}, {"name", peer->name}, {"key", hexOf(peer->key)}, {"hops", peer->hops}};
+    Json entry = {
+        {"shortId", shortId}, {"name", peer->name}, {"key", hexOf(peer->key.data(), peer->key.size())}, {"hops", peer->hops}};
     if (peer->networks.has_value()) entry["networks"] = *peer->networks;
     if (peer->configured.isSet()) entry["endpoint"] = toJson(peer->configured);
     peers.push_back(std::move(entry));
@@ -111,7 +111,7 @@ nlohmann::json Reports::countersOf(const Peer &peer) const {
                    {"heardMs", millisSince(peer.path.heard, now_)},
                    {"echoMs", millisSince(peer.path.lastEcho, now_)},
                    {"mtu", peer.mtu.size()},
-                   {"mtuState", mtuStateName(peer.mtu.state())},
+                   {"mtuState", nameOf(peer.mtu.state())},
                    {"probes", peer.path.probes},
                    {"probesLost", peer.path.probesLost},
                    {"drops", std::move(drops)},

@@ -1,12 +1,9 @@
 #include "router_socket.h"
 
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
+#include <stdexcept>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "log.h"
@@ -23,15 +20,6 @@ constexpr size_t unsentBytesMax = 8 << 20;
 constexpr size_t unsentBytesOfBatchesMax = 256 << 10;
 constexpr size_t connectionsMax = 8;
 
-int newSocket() { return socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); }
-
-sockaddr_un addressOf(const std::string &path) {
-  sockaddr_un address = {AF_UNIX, ""};
-  if (path.size() >= sizeof address.sun_path) throw std::length_error("the path " + path + " is too long for a socket");
-  path.copy(address.sun_path, path.size());
-  return address;
-}
-
 // Also frees the memory of a long message.
 void removeFront(std::string &buffer, size_t bytes) {
   buffer.erase(0, bytes);
@@ -41,20 +29,10 @@ void removeFront(std::string &buffer, size_t bytes) {
 }  // namespace
 
 bool RouterSocket::isServed(const std::string &path) {
-  const sockaddr_un address = addressOf(path);
-  const int fd = newSocket();
-  const bool isListening = connect(fd, reinterpret_cast<const sockaddr *>(&address), sizeof address) == 0 || errno == EAGAIN;
+  const int fd = unixSocketAt(path, SOCK_STREAM, connect);
+  const bool isListening = fd >= 0 || errno == EAGAIN;
   close(fd);
   return isListening;
-}
-
-RouterSocket::RouterSocket(const std::string &path, Handlers handlers) : handlers_(std::move(handlers)), listener_(newSocket()) {
-  const sockaddr_un address = addressOf(path);
-  unlink(path.c_str());
-  if (bind(listener_, reinterpret_cast<const sockaddr *>(&address), sizeof address) < 0 || chmod(path.c_str(), 0600) < 0 ||
-      listen(listener_, SOMAXCONN) < 0) {
-    throw std::system_error(errno, std::generic_category(), "listen on " + path);
-  }
 }
 
 void RouterSocket::sendLine(const std::string &line) {

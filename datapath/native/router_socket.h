@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "bytes.h"
+#include "descriptors.h"
 
 namespace weave {
 
@@ -24,7 +25,8 @@ class RouterSocket {
   static bool isServed(const std::string &path);
 
   // Replaces the file at `path`. Throws std::exception if it cannot listen.
-  RouterSocket(const std::string &path, Handlers handlers);
+  RouterSocket(const std::string &path, Handlers handlers)
+      : handlers_(std::move(handlers)), listener_(listenAt(path, SOCK_STREAM)) {}
 
   // Without a router these do nothing. If it reads too slowly, batches are dropped; if it does not read, it is disconnected.
   void sendLine(const std::string &line);

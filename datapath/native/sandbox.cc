@@ -13,10 +13,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstddef>
-#include <cstring>
 #include <vector>
+
+#include "descriptors.h"
 
 namespace weave {
 namespace {
@@ -100,8 +100,6 @@ std::vector<sock_filter> filter() {
   program.push_back(answer(deny));
   return program;
 }
-
-std::string failure(const char *what) { return std::string(what) + ": " + strerror(errno); }
 
 std::string install(const std::vector<sock_filter> &instructions) {
   const sock_fprog program = {static_cast<unsigned short>(instructions.size()), const_cast<sock_filter *>(instructions.data())};

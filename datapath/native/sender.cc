@@ -79,10 +79,8 @@ void Sender::sendPending(Peer &peer) {
 }
 
 void Sender::expirePending(Peer &peer) {
-  if (!peer.pending.isEmpty()) {
-    counters_.drop(Counter::dropQueueExpired, peer.drops, peer.pending.expire(now_, hops_.exchangeTime(peer)));
-  }
-  counters_.drop(Counter::dropQueueFull, peer.drops, peer.pending.displaced());
+  if (peer.pending.isEmpty()) return;
+  counters_.drop(Counter::dropQueueExpired, peer.drops, peer.pending.expire(now_, hops_.exchangeTime(peer)));
 }
 
 void Sender::prepareSlots() {

@@ -28,8 +28,6 @@ struct Session {
   Micros expires = 0;
   Micros lastProbe = 0;
   uint64_t sent = 0;
-  // A later session has a larger number.
-  uint64_t order = 0;
   Window window;
 };
 

@@ -35,7 +35,6 @@ void Sessions::set(std::unique_ptr<Session> session) {
   remove(session->localIndex);
   if (peer->sessions.size() >= sessionsPerPeerMax) remove(peer->sessions.front()->localIndex);
   session->expires = now_ + session->lifetime;
-  session->order = ++order_;
   session->owner = peer;
   const bool sending = session->sending;
   session->sending = false;
@@ -61,20 +60,16 @@ void Sessions::remove(uint32_t localIndex) {
     peer.mtu.restart();
     peer.path.lastUse = lastUse;
   }
-  lastSession_ = nullptr;
   sessions_.erase(found);
 }
 
 void Sessions::forget(const Peer &peer) {
   for (const Session *session : peer.sessions) sessions_.erase(uint32_t{session->localIndex});
-  lastSession_ = nullptr;
 }
 
-// Successive datagrams mostly have the same session.
 Session *Sessions::find(uint32_t localIndex) {
-  if (lastSession_ != nullptr && lastSession_->localIndex == localIndex) return lastSession_;
   auto found = sessions_.find(localIndex);
-  return found == sessions_.end() ? nullptr : lastSession_ = found->second.get();
+  return found == sessions_.end() ? nullptr : found->second.get();
 }
 
 void Sessions::requireSealing(bool isRequired) {
@@ -116,8 +111,7 @@ void Sessions::startSending(Session &session) {
 void Sessions::chooseCurrent(Peer &peer) {
   peer.current = nullptr;
   for (Session *session : peer.sessions) {
-    const bool mayCarry = session->sending && !(requireSealed_ && session->suite == Suite::none);
-    if (mayCarry && (peer.current == nullptr || session->order > peer.current->order)) peer.current = session;
+    if (session->sending && !(requireSealed_ && session->suite == Suite::none)) peer.current = session;
   }
 }
 

@@ -56,8 +56,6 @@ class Sessions {
   NatMappings &natMappings_;
   DirectPaths &paths_;
   std::unordered_map<uint32_t, std::unique_ptr<Session>> sessions_;
-  Session *lastSession_ = nullptr;
-  uint64_t order_ = 0;
   UsedKeys usedKeys_;
   bool requireSealed_ = true;
 };

@@ -3,11 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <system_error>
 #include <utility>
-
-#include "descriptors.h"
 
 namespace weave {
 namespace {
@@ -23,8 +19,6 @@ constexpr std::chrono::seconds fetchTimeMax{1};
 constexpr size_t socketsMax = 16'384;
 
 }  // namespace
-
-int connectToHolder(const std::string &path) { return unixSocketAt(path, SOCK_SEQPACKET, connect); }
 
 std::vector<int> fetchSockets(int connection) {
   std::vector<int> sockets;
@@ -47,13 +41,6 @@ bool depositSockets(int connection, const std::vector<int> &sockets) {
     if (kind == Kind::last) return true;
     from = to;
   }
-}
-
-SocketHolder::SocketHolder(const std::string &path) {
-  unlink(path.c_str());
-  listener_ = unixSocketAt(path, SOCK_SEQPACKET, bind);
-  if (listener_ < 0 || listen(listener_, SOMAXCONN) < 0)
-    throw std::system_error(errno, std::generic_category(), "listen on " + path);
 }
 
 const timespec *SocketHolder::watch(std::vector<pollfd> *watched) const {

@@ -9,13 +9,12 @@
 
 #include <chrono>
 #include <optional>
-#include <string>
-#include <vector>
+
+#include "descriptors.h"
 
 namespace weave {
 
-// These run in the router. `connection`: of `connectToHolder`, which returns -1 if no process listens.
-int connectToHolder(const std::string &path);
+// These run in the router, with its connection to the holder's socket.
 // Blocks for a second at most. The caller owns the descriptors, and must not trust them.
 std::vector<int> fetchSockets(int connection);
 // False: the connection is of no use any more.
@@ -25,7 +24,7 @@ bool depositSockets(int connection, const std::vector<int> &sockets);
 class SocketHolder {
  public:
   // Replaces the file at `path`. Throws std::exception if it cannot listen.
-  explicit SocketHolder(const std::string &path);
+  explicit SocketHolder(const std::string &path) : listener_(listenAt(path, SOCK_SEQPACKET)) {}
 
   // Appends two entries for `poll`. Returns how long it may wait; null: without a limit.
   const timespec *watch(std::vector<pollfd> *watched) const;
@@ -36,7 +35,7 @@ class SocketHolder {
   void receive();
   void disconnect();
 
-  int listener_ = -1;
+  const int listener_;
   int router_ = -1;
   std::vector<int> held_, arriving_;
   // Set from the end of a router until the next one's list, so a router that fails at each start does not prolong it.

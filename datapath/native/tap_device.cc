@@ -8,11 +8,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstddef>
-#include <cstring>
 
 #include "bytes.h"
+#include "descriptors.h"
 #include "offload.h"
 
 namespace weave {
@@ -21,8 +20,6 @@ namespace {
 // Missing in the headers of Linux 6.1 (Debian 12).
 constexpr unsigned tunUso4 = 0x20;
 constexpr unsigned tunUso6 = 0x40;
-
-std::string failure(const char *what) { return std::string(what) + ": " + strerror(errno); }
 
 // Opens one queue of the device; -1 with errno on failure.
 int attach(const std::string &name) {

@@ -37,7 +37,7 @@ std::string Taps::add(uint16_t network, const std::vector<int> &queues) {
   if (network >= writers_.size()) writers_.resize(network + 1, -1);
   writers_[network] = queues.front();
   for (int fd : queues) {
-    if (poller_->add(fd, Poller::Kind::tap, network)) continue;
+    if (poller_.add(fd, Poller::Kind::tap, network)) continue;
     const std::string problem = std::string("watch the TAP's queues: ") + strerror(errno);
     return remove(network), problem;
   }
@@ -48,7 +48,7 @@ void Taps::remove(uint16_t network) {
   const auto found = devices_.find(network);
   if (found == devices_.end()) return;
   for (int fd : found->second) {
-    poller_->remove(fd);
+    poller_.remove(fd);
     queues_.remove(fd);
   }
   closeInBackground(found->second);
@@ -88,12 +88,15 @@ ssize_t Taps::read(uint16_t *network, VnetHeader *vnet, iovec *parts, unsigned c
 
 bool Taps::write(uint16_t network, const VnetHeader &vnet, const uint8_t *frame, size_t length) {
   iovec parts[2] = {{}, {const_cast<uint8_t *>(frame), length}};
-  return write(network, vnet, parts, 2);
+  return write(network, vnet, parts, 2, 1, length);
 }
 
-bool Taps::write(uint16_t network, const VnetHeader &vnet, iovec *parts, unsigned count) {
+bool Taps::write(uint16_t network, const VnetHeader &vnet, iovec *parts, unsigned count, unsigned frames, size_t bytes) {
   parts[0] = {const_cast<VnetHeader *>(&vnet), sizeof vnet};
-  return has(network) && writev(writers_[network], parts, static_cast<int>(count)) >= 0;
+  const bool isWritten = has(network) && writev(writers_[network], parts, static_cast<int>(count)) >= 0;
+  counters_.add(isWritten ? Counter::framesToTap : Counter::dropTapWrite, frames);
+  if (isWritten) counters_.add(Counter::bytesToTap, bytes);
+  return isWritten;
 }
 
 }  // namespace weave

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "counters.h"
 #include "offload.h"
 #include "poller.h"
 #include "tap_queues.h"
@@ -17,7 +18,7 @@ class Taps {
   friend class FuzzGround;  // fuzz/fuzz.cc
 
  public:
-  explicit Taps(Poller &poller) : poller_(&poller) {}
+  Taps(Counters &counters, Poller &poller) : counters_(counters), poller_(poller) {}
 
   // Opens the default network's device. Returns an error message, or "".
   std::string open(const std::string &name);
@@ -39,11 +40,12 @@ class Taps {
   // -1 when the device of `network` is gone.
   ssize_t read(uint16_t *network, VnetHeader *vnet, iovec *parts, unsigned count);
   bool write(uint16_t network, const VnetHeader &vnet, const uint8_t *frame, size_t length);
-  // A frame in several parts; the first of `parts` is free, for the offload header.
-  bool write(uint16_t network, const VnetHeader &vnet, iovec *parts, unsigned count);
+  // A frame of `bytes` in several parts, which came as `frames` frames. The first of `parts` is free, for the offload header.
+  bool write(uint16_t network, const VnetHeader &vnet, iovec *parts, unsigned count, unsigned frames, size_t bytes);
 
  private:
-  Poller *poller_;
+  Counters &counters_;
+  Poller &poller_;
   std::map<uint16_t, std::vector<int>> devices_;
   // The first queue of each device, or -1, indexed by network: every datagram needs it.
   std::vector<int> writers_;

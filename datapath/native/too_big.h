@@ -8,7 +8,8 @@ namespace weave {
 constexpr size_t tooBigAnswerMax = ethernetBytes + 1280;
 
 // Whether the frame, or a segment of the super-frame, holds an IP packet of more than `mtu` bytes that must not be
-// fragmented. Other frames, also in VLANs, get no ICMP answer.
+// fragmented. Other frames, also in VLANs, get no ICMP answer. `mtu` is at least `underlayMtuMin`, and `offload` is from
+// `describeOffload`.
 bool isTooBig(const Offload &offload, const uint8_t *frame, size_t length, size_t mtu);
 
 // Writes the answer and returns its length, or 0 if the frame must not be answered (later fragments, ICMP errors, group

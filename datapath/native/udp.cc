@@ -1,13 +1,10 @@
 #include "udp.h"
 
-#include <fcntl.h>
 #include <netinet/udp.h>
 #include <poll.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <cstdlib>
-
+#include "descriptors.h"
 #include "tcp_fallback.h"
 
 namespace weave {
@@ -25,8 +22,6 @@ void growBuffer(int fd, int force, int polite) {
     setsockopt(fd, SOL_SOCKET, polite, &socketBufferBytes, sizeof socketBufferBytes);
   }
 }
-
-std::string failure(const char *what) { return std::string(what) + ": " + strerror(errno); }
 
 // A segment size and our own address.
 constexpr size_t controlBytes = CMSG_SPACE(sizeof(int)) + CMSG_SPACE(sizeof(in6_pktinfo));
@@ -104,11 +99,9 @@ void Udp::setFragmenting(int four, int six) {
 
 bool Udp::sendUnfragmented(const Address &to, const uint8_t *bytes, size_t length) {
   setFragmenting(IP_PMTUDISC_PROBE, IPV6_PMTUDISC_PROBE);
-  const bool isSent = send(to, bytes, length, 0);
-  const int problem = errno;
+  const bool isRefused = !send(to, bytes, length, 0) && errno == EMSGSIZE;
   setFragmenting(IP_PMTUDISC_OMIT, IPV6_PMTUDISC_OMIT);
-  errno = problem;
-  return isSent;
+  return !isRefused;
 }
 
 void Udp::limitFragments(const Address &to, size_t mtu) {
@@ -135,7 +128,7 @@ bool Udp::sendOnce(const Address &to, bool setsSource, const uint8_t *bytes, siz
   alignas(cmsghdr) char control[controlBytes] = {};
   msghdr message = {};
   message.msg_name = &name;
-  message.msg_namelen = toSocketAddress(to, dualStack_, &name);
+  message.msg_namelen = toSocketAddress(to, &name);
   message.msg_iov = &part;
   message.msg_iovlen = 1;
   message.msg_control = control;

@@ -31,7 +31,7 @@ class Udp {
   bool send(const Address &to, const uint8_t *bytes, size_t length, size_t segment);
   // Whether the kernel refused this source lately, because the host lost the address. `send` lets the kernel choose then.
   bool hasLost(const LocalIp &source) const { return source == lostSources_[0] || source == lostSources_[1]; }
-  // One datagram with "don't fragment".
+  // One datagram with "don't fragment". False if our own interface is too narrow for it.
   bool sendUnfragmented(const Address &to, const uint8_t *bytes, size_t length);
   // IPv6 packets from now on are fragmented to at most `mtu` bytes; 0: to the interface's MTU.
   void limitFragments(const Address &to, size_t mtu);

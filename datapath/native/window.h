@@ -4,8 +4,8 @@
 // 32,704 datagrams of 1,400 bytes are 370 ms of a gigabit a second. `FloodWindow` is for (source, sequence): the high half of a
 // sequence is the epoch that the source's process drew at its start, so that a restart never looks like a repeat.
 #pragma once
+#include <algorithm>
 #include <cstdint>
-#include <cstring>
 
 namespace weave {
 
@@ -18,7 +18,7 @@ class SlidingWindow {
 
   // True when `counter` was not seen before and is not too old. Changes nothing.
   bool isFresh(uint64_t counter) const {
-    if (counter > highest_ || (counter == highest_ && !any_)) return true;
+    if (counter > highest_) return true;
     if (highest_ - counter >= span) return false;
     return (ring_[(counter >> 6) & (words - 1)] >> (counter & 63) & 1) == 0;
   }
@@ -27,13 +27,10 @@ class SlidingWindow {
   bool accept(uint64_t counter) {
     if (!isFresh(counter)) return false;
     const uint64_t block = counter >> 6;
-    const uint64_t highestBlock = highest_ >> 6;
-    if (!any_ || counter > highest_) {
-      uint64_t fresh = any_ ? block - highestBlock : words;
-      if (fresh > words) fresh = words;
+    if (counter > highest_) {
+      const uint64_t fresh = std::min(block - (highest_ >> 6), words);
       for (uint64_t i = 0; i < fresh; i++) ring_[(block - i) & (words - 1)] = 0;
       highest_ = counter;
-      any_ = true;
     }
     ring_[block & (words - 1)] |= 1ULL << (counter & 63);
     return true;
@@ -41,7 +38,6 @@ class SlidingWindow {
 
  private:
   uint64_t highest_ = 0;
-  bool any_ = false;
   uint64_t ring_[words] = {};
 };
 

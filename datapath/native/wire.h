@@ -41,6 +41,11 @@ constexpr size_t hopMtuAt = 2;
 constexpr size_t fragmentHeaderBytes = 8;
 constexpr size_t bodyHeaderBytes = 4;
 constexpr size_t ethernetBytes = 14;
+constexpr uint16_t etherIpv4 = 0x0800, etherArp = 0x0806, etherIpv6 = 0x86dd;
+// IEEE 802's two types for local experiments (fast_path.h): for probes between hosts, and for frames that stay on this host.
+constexpr uint16_t probeEtherType = 0x88b5, flipEtherType = 0x88b6;
+// Headers without options.
+constexpr size_t ipv4Bytes = 20, ipv6Bytes = 40;
 // An IP packet of 65,535 bytes behind an Ethernet header with one VLAN tag.
 constexpr size_t frameBytesMax = 65535 + ethernetBytes + 4;
 constexpr size_t bodyBytesMax = bodyHeaderBytes + frameBytesMax;

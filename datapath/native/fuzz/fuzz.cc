@@ -397,7 +397,7 @@ class FuzzGround {
       waiting += peer.pending.bytes();
       if (peer.current != nullptr && datapath_.sessions.isSealingRequired() && peer.current->suite == Suite::none) abort();
     }
-    if (waiting != datapath_.peers.pendingBytes() || waiting > pendingBytesTotalMax) abort();
+    if (waiting != datapath_.peers.pendingBytes() || waiting > pendingBytesTotalMax + peersTotal * pendingBytesReserved) abort();
     if (datapath_.peers.unfinishedBytes() > unfinishedBytesMax) abort();
   }
 

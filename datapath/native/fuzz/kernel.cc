@@ -85,7 +85,8 @@ class Wire {
   }
 
   Poller poller;
-  Taps x{poller};
+  Counters counters;
+  Taps x{counters, poller};
 
  private:
   static ifreq named(const char *name) {
@@ -364,8 +365,9 @@ class FuzzGround {
           static_cast<uint8_t>((at + length < frame_.size() ? 0x09 : 0) | (at > transport.payload ? 0x80 : 0));
       require((lost & ~allowed) == 0, "flags stay");
       require((packet[transport.start + 13] & allowed) == 0, "FIN and PSH belong to the end, CWR to the beginning");
-      const uint64_t sum = addWords(pseudoHeaderSum(packet.data(), transport, packet.size() - transport.start),
-                                    &packet[transport.start], packet.size() - transport.start);
+      const uint64_t sum =
+          addWords(pseudoHeaderSum(packet.data() + transport.network, transport.protocol, packet.size() - transport.start),
+                   &packet[transport.start], packet.size() - transport.start);
       require(foldSum(sum) == 0xffff, "the checksum is right");
       for (size_t i = at; i < at + length; i++) {
         require(here[i], "each byte comes once, and none that was lost");

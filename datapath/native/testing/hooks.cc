@@ -19,6 +19,12 @@
 namespace weave {
 namespace {
 
+bool truthOf(napi_env env, napi_value value) {
+  bool truth = false;
+  check(napi_get_value_bool(env, value, &truth));
+  return truth;
+}
+
 Suite suiteOf(napi_env env, napi_value value) {
   Suite suite;
   if (!suiteNamed(textOf(env, value), &suite)) throw std::invalid_argument("unknown suite");
@@ -229,7 +235,7 @@ napi_value admitFloods(napi_env env, const Values &values) {
 // queueFrames([peer, bytes] ...): of each step, whether the frame was taken; then for each peer how many bytes of its wait.
 napi_value queueFrames(napi_env env, const Values &values) {
   const std::vector<uint32_t> numbers = numbersOf(env, values.at(0));
-  PendingTotal total;
+  size_t total = 0;
   std::map<uint32_t, PendingFrames> peers;
   std::vector<size_t> results;
   for (size_t at = 0; at + 1 < numbers.size(); at += 2) {
@@ -245,11 +251,11 @@ napi_value queueFrames(napi_env env, const Values &values) {
 // sent so many requests and then answers so often: how many were allowed.
 napi_value probeCandidates(napi_env env, const Values &values) {
   const std::vector<uint32_t> numbers = numbersOf(env, values.at(0));
-  ProbeBudget ofAll{probesBurst, probesPerSecond};
-  std::map<uint32_t, ProbeBudget> peers;
+  TokenBucket ofAll;
+  std::map<uint32_t, TokenBucket> peers;
   std::vector<size_t> results;
   for (size_t at = 0; at + 3 < numbers.size(); at += 4) {
-    ProbeBudget &ofPeer = peers.try_emplace(numbers[at], peerProbesBurst, peerProbesPerSecond).first->second;
+    TokenBucket &ofPeer = peers[numbers[at]];
     Candidate candidate;
     size_t allowed = 0;
     for (uint32_t i = 0; i < numbers[at + 1]; i++) allowed += takeProbe(candidate, ofPeer, ofAll, numbers[at + 3] * 1000ULL);
