@@ -25,6 +25,7 @@
 #include "hop_selector.h"
 #include "loss_recovery.h"
 #include "mac_learning.h"
+#include "moderation.h"
 #include "mtu_probe.h"
 #include "multicast.h"
 #include "nat_keepalive.h"
@@ -141,7 +142,7 @@ class Datapath {
   std::vector<std::function<void(Datapath &)>> commands_;
   bool stopping_ = false;
 
-  Micros lastFromTap_ = 0;
+  Moderation moderation_;
   Micros lastTick_ = now;
   Micros tickPause_ = tickInterval;  // Until the next one.
   Micros lastSecond_ = now;

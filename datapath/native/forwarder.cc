@@ -123,7 +123,7 @@ void Forwarder::send(Peer &peer, uint16_t network, const uint8_t *body, size_t l
 
 // False when the frame is for another peer than the slots were laid for, or needs more than headers.
 bool Forwarder::sendZeroCopy(uint16_t network, VnetHeader &vnet, size_t length) {
-  const Peer *peer = sender_.zeroCopyPeer();
+  const Peer *peer = sender_.noteFilled(length);
   // Pending frames go first.
   if (peer == nullptr || peers_.ownId() == 0 || !peer->pending.isEmpty()) return false;
   const size_t mtu = peer->current->peerMtu;

@@ -1,5 +1,6 @@
 // The thread and its event loop. Each round waits once, and then does a bounded piece of work for each source, so that
 // neither direction starves the other.
+#include <poll.h>
 #include <sched.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
@@ -17,8 +18,6 @@ namespace {
 // As many as fit in one send, and few enough that the other direction does not wait long.
 constexpr unsigned framesPerRound = 64;
 constexpr size_t bytesPerRound = 128 << 10;
-// A frame after such a pause is probably alone.
-constexpr Micros pauseMin = 200;
 // This many frames in one round may fill a container's socket before its reader runs.
 constexpr uint64_t burstFrames = 16;
 
@@ -106,6 +105,12 @@ Poller::Ready Datapath::wait() {
   int timeoutMs = taps.hasFrames() || sinceTick >= tickPause_ ? 0 : static_cast<int>((tickPause_ - sinceTick) / 1000) + 1;
   // Unfinished frames and batches are due soon.
   if (recovery.isWaiting() || tcpFallback.isWaiting()) timeoutMs = std::min(timeoutMs, 1);
+  if (moderation_.takePause() && timeoutMs > 0) {
+    // A datagram ends the pause.
+    pollfd input = {udp.descriptor(), POLLIN, 0};
+    constexpr timespec pause = {0, Moderation::pause * 1000};
+    ppoll(&input, 1, &pause, nullptr);
+  }
   const Poller::Ready ready = poller.wait(timeoutMs, taps.queues());
   now = monotonicMicros();
   slept_ += now - from;
@@ -113,7 +118,7 @@ Poller::Ready Datapath::wait() {
 }
 
 void Datapath::drainTap() {
-  const bool isAfterPause = now - lastFromTap_ >= pauseMin;
+  const bool wasQuiet = moderation_.isQuiet(now);
   uint16_t network = defaultNetwork;
   VnetHeader vnet;
   unsigned frames = 0;
@@ -137,10 +142,10 @@ void Datapath::drainTap() {
     counters.add(Counter::bytesFromTap, static_cast<uint64_t>(length));
     forwarder.forwardSlots(network, vnet, static_cast<size_t>(length));
     // A full send leaves while its bytes are in the processor's cache, and a lone frame does not wait for the next read.
-    if (outbox.isClosed() || (frames == 1 && isAfterPause)) outbox.flush();
+    if (outbox.isClosed() || (frames == 1 && wasQuiet)) outbox.flush();
   }
   outbox.flush();
-  lastFromTap_ = monotonicMicros();
+  moderation_.noteRead(frames, monotonicMicros());
 }
 
 bool Datapath::drainUdp() {
@@ -151,6 +156,7 @@ bool Datapath::drainUdp() {
   udp.forEachDatagram([this](uint8_t *bytes, size_t length, const Address &from) { receiver.receive(bytes, length, from); });
   assembler.endBatch();
   outbox.flush();
+  moderation_.noteWritten(written() - before);
   if (written() - before >= burstFrames) sched_yield();
   return mayHoldMore;
 }

@@ -12,6 +12,9 @@ namespace weave {
 namespace {
 
 constexpr size_t shortFloodBytesMax = 128;
+// After so many frames of one datagram the next is read into one slot: the kernel takes longer for a list of fifty than for a
+// short frame. A long frame is then copied.
+constexpr uint64_t shortFramesMin = 16;
 
 // Whether the peer's direct path is the preferred one and works.
 bool isZeroCopyPossible(const Peer &peer) {
@@ -87,7 +90,14 @@ void Sender::prepareSlots() {
   if (zeroCopyPeer_ != nullptr && !isZeroCopyPossible(*zeroCopyPeer_)) zeroCopyPeer_ = nullptr;
   if (zeroCopyPeer_ == nullptr) return slots_.lay(outbox_.room(), bodyBytesMax, 0);
   const size_t tag = zeroCopyPeer_->current->suite == Suite::none ? 0 : tagBytes;
-  slots_.lay(outbox_.room(), directStride(*zeroCopyPeer_), tag);
+  slots_.lay(outbox_.room(), shortFrames_ >= shortFramesMin ? bodyBytesMax : directStride(*zeroCopyPeer_), tag);
+}
+
+const Peer *Sender::noteFilled(size_t length) {
+  if (zeroCopyPeer_ == nullptr) return nullptr;
+  const size_t stride = directStride(*zeroCopyPeer_);
+  shortFrames_ = bodyHeaderBytes + length <= stride ? shortFrames_ + 1 : 0;
+  return shortFrames_ > 0 || slots_.stride() == stride ? zeroCopyPeer_ : nullptr;
 }
 
 void Sender::sendSlots(uint16_t network, size_t length) {

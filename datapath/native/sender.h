@@ -36,8 +36,8 @@ class Sender {
   // Lays the slots for the next frame from the TAP. They are void after any other use of the outbox.
   void prepareSlots();
   Slots &slots() { return slots_; }
-  // The peer that the slots were laid for, or null.
-  const Peer *zeroCopyPeer() const { return zeroCopyPeer_; }
+  // Notes that a frame of `length` bytes was read into the slots. Returns the peer whose datagrams they fit, or null.
+  const Peer *noteFilled(size_t length);
   // Sends the frame of `length` bytes in the slots to that peer. The caller has written the body header.
   void sendSlots(uint16_t network, size_t length);
   // Call it before the peer is removed.
@@ -56,6 +56,8 @@ class Sender {
   uint32_t nextFrame_ = randombytes_random();
   Slots slots_;
   Peer *zeroCopyPeer_ = nullptr;
+  // Successive frames that took one datagram.
+  uint64_t shortFrames_ = 0;
 };
 
 }  // namespace weave

@@ -8,6 +8,7 @@
 #include "../flood_rate_limit.h"
 #include "../frame_addresses.h"
 #include "../mac_table.h"
+#include "../moderation.h"
 #include "../path_mtu.h"
 #include "../pending_frames.h"
 #include "../querier.h"
@@ -265,6 +266,18 @@ napi_value probeCandidates(napi_env env, const Values &values) {
   return toNumbers(env, results);
 }
 
+// countPauses(frames read, frames written, microseconds): the pauses in 1,000 such rounds, as a list of one.
+napi_value countPauses(napi_env env, const Values &values) {
+  Moderation moderation;
+  size_t pauses = 0;
+  for (Micros round = 1; round <= 1000; round++) {
+    moderation.noteWritten(numberOf(env, values.at(1)));
+    moderation.noteRead(numberOf(env, values.at(0)), round * numberOf(env, values.at(2)));
+    pauses += moderation.takePause();
+  }
+  return toNumbers(env, {pauses});
+}
+
 // A separate `RelayChoice` on the caller's clock (milliseconds), and the state of its relays.
 RelayChoice relays{0};
 std::map<uint32_t, RelaySigns> relaySigns;
@@ -344,6 +357,7 @@ NAPI_MODULE_INIT() {
   define<followGroup, 1>(env, exports, "followGroup");
   define<queueFrames, 1>(env, exports, "queueFrames");
   define<probeCandidates, 1>(env, exports, "probeCandidates");
+  define<countPauses, 3>(env, exports, "countPauses");
   define<admitFloods, 7>(env, exports, "admitFloods");
   define<setRelays, 3>(env, exports, "setRelays");
   define<relayIs, 3>(env, exports, "relayIs");
