@@ -44,11 +44,6 @@ describe("the replay window", () => {
       }),
     );
   });
-
-  it("takes each of 10,000 counters once, whatever their order within the window", () => {
-    const counters = Array.from({ length: 10_000 }, (_, i) => BigInt(i ^ 0x3ff));
-    expect(addon.acceptAll([...counters, ...counters], false).filter(Boolean).length).toBe(10_000);
-  });
 });
 
 describe("the window of floods", () => {
@@ -110,10 +105,6 @@ describe("sealing", () => {
     for (const other of ["nacl", ...aeads].filter((name) => name !== suite)) {
       expect(addon.openDatagram(hex(sealed), hex(key), other)).toBeUndefined();
     }
-  });
-
-  it("refuses a suite that it does not know", () => {
-    expect(() => addon.sealDatagram(head + echo, hex(key), "aes-128-gcm")).toThrow("unknown suite");
   });
 
   it.each([

@@ -207,6 +207,26 @@ describe("the size of datagrams", () => {
   });
 });
 
+describe("through a relay", () => {
+  const { hosts, h1, h2, h3 } = testbed(3);
+
+  /** Of a packet of 1,328 bytes, as the relay counts them. ARP adds a little. */
+  async function datagramsPerPacket(): Promise<number> {
+    const { relayed: before = 0 } = await h2.counters();
+    h1.inContainer(`ping -q -f -c 50 -w 20 -s 1300 ${h3.overlay} || true`);
+    return Math.round((((await h2.counters())["relayed"] ?? 0) - before) / 100);
+  }
+
+  test("datagrams grow to the MTU of the relay's paths, and shrink with it", async () => {
+    joinAll(hosts, "nacl");
+    setPeer(h1, h3, [h2.number], false);
+    setPeer(h3, h1, [h2.number], false);
+    await eventually(datagramsPerPacket).toBe(1);
+    h2.send({ kind: "underlay", mtu: 1_400, addresses: [] });
+    await eventually(datagramsPerPacket).toBe(2);
+  });
+});
+
 /** h1 and h3 have the networks 0 and 7 with the same addresses, and each of two MACs in one network each. h2 has only network 0. */
 describe("separate networks", () => {
   const { hosts, h1, h2, h3 } = testbed(3);
