@@ -123,7 +123,8 @@ class FuzzGround {
  public:
   FuzzGround(Wire &wire, uint64_t seed)
       : wire_(wire), random_(seed), datapath_(DatapathOptions{}, [](nlohmann::json &&) { return true; }) {
-    datapath_.taps = wire.x;
+    datapath_.taps.writers_ = wire.x.writers_;
+    datapath_.taps.uso_ = wire.x.uso_;
     datapath_.setPeer({2, "peer", parseAddress("127.0.0.1", 6783), {2}, {2}, {}});
     datapath_.peers.setOwnId(1);
     datapath_.sessions.requireSealing(false);
