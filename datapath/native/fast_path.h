@@ -56,7 +56,7 @@ class FastPaths {
   // Readable when a probe waits; negative without the socket.
   int descriptor() const { return socket_; }
   // Their MTU must not exceed `fastMtuMax`.
-  void setDevices(FastDevices devices) { devices_ = devices; }
+  void setDevices(const FastDevices &devices) { devices_ = devices; }
   void set(const FastPathEntry &entry);
   void remove(uint32_t shortId);
 
