@@ -11,26 +11,26 @@ namespace weave {
 #define WEAVE_COUNTERS(count)                                                                                          \
   count(framesFromTap) count(bytesFromTap) count(framesToTap) count(bytesToTap)                                        \
   count(datagramsIn) count(bytesIn) count(datagramsOut) count(bytesOut)                                                \
-  count(sendsOut) count(floodsOut) count(floodsIn) count(relayed) count(relayedBytes)                                  \
-  count(heartbeatsOut) count(heartbeatsIn) count(echoesIn) count(sessionsExpired) count(pathsDied)                     \
-  /* Requests to candidate addresses, those that the rate limit held back, and changes of a peer's endpoint. */        \
-  count(candidateProbes) count(candidateProbesLimited) count(endpointChanges)                                          \
+  count(floodsOut) count(relayed) count(relayedBytes)                                                                  \
+  count(heartbeatsIn) count(sessionsExpired) count(pathsDied)                                                          \
+  /* Requests to candidate addresses, and those that the rate limit held back. */                                      \
+  count(candidateProbes) count(candidateProbesLimited)                                                                 \
   /* Hole punches: addresses sent through relays, so that both ends open their NATs. */                                \
   count(holePunchesOut) count(holePunchesIn)                                                                           \
   /* Probes between routers without a session, and those over the rate limit. */                                       \
   count(probesOut) count(probesIn) count(dropProbeLimited)                                                             \
-  /* TCP fallback: datagrams over control connections. */                                                                \
-  count(tcpFallbackOut) count(tcpFallbackIn)                                                                           \
-  /* Path MTU discovery: probes, and sizes that no longer passed. */                                                   \
-  count(mtuProbesOut) count(mtuBlackHoles)                                                                             \
+  /* TCP fallback: datagrams over control connections. */                                                              \
+  count(tcpFallbackOut)                                                                                                \
+  /* Path MTU discovery: sizes that no longer passed. */                                                               \
+  count(mtuBlackHoles)                                                                                                 \
   /* Loss recovery: parts of frames that lost fragments. */                                                            \
   count(framesRecovered)                                                                                               \
-  count(fastProbesOut) count(fastProbesIn) count(fastPathsDied)                                                        \
+  count(fastPathsDied)                                                                                                 \
   /* Unknown peer, too many sessions, or a send key that was used before. */                                           \
   count(sessionsRefused)                                                                                               \
   count(macsLearned) count(macsMoved) count(macsRefused) count(eventsLost)                                             \
-  /* Reports that two hosts claim a MAC in turn, and claims that were ignored because of that. */                      \
-  count(macsFlapping) count(macsDamped)                                                                                \
+  /* Claims of a MAC that were ignored, because two hosts claim it in turn. */                                         \
+  count(macsDamped)                                                                                                    \
   /* IGMP and MLD: frames that end in this process. */                                                                 \
   count(membershipFrames)                                                                                              \
   /* No other host listens to the multicast group. */                                                                  \

@@ -22,7 +22,6 @@ void DatagramSender::sendData(Peer &hop, const uint8_t *content, size_t length) 
 }
 
 void DatagramSender::sendHeartbeat(Session &session, const Address &to, const uint8_t *heartbeat, size_t length) {
-  counters_.add(Counter::heartbeatsOut);
   uint8_t *datagram = outbox_.reserve(to, datagramBytes(session, datagramHeartbeat, length));
   memcpy(datagram + headerBytes, heartbeat, length);
   finishDatagram(datagram, session, datagramHeartbeat, length);
@@ -32,7 +31,6 @@ void DatagramSender::sendHeartbeatBy(Peer &relay, Session &session, const uint8_
   uint8_t *inner = wrap(session, heartbeat, length);
   inner[headerBytes + 8] |= heartbeatIsRelayed;
   finishDatagram(inner, session, datagramHeartbeat, length);
-  counters_.add(Counter::heartbeatsOut);
   sendData(relay, wrapped_.data(), hopRelayBytes + datagramBytes(session, datagramHeartbeat, length));
 }
 

@@ -143,7 +143,6 @@ void Endpoints::select(Peer &peer) {
 
 void Endpoints::change(Peer &peer, Candidate to) {
   const DirectPath before = peer.path;
-  counters_.add(Counter::endpointChanges);
   peer.candidates.remove(to.address);
   // The peer may come back to the old one.
   if (peer.endpoint.isSet() && !peer.endpoint.isTcpFallback) {

@@ -207,7 +207,6 @@ void FastPaths::send(Peer &peer, Session &session, HeartbeatKind kind, Micros se
   heartbeat[1] = fast.state == PathState::alive ? readyFlag : 0;
   store64(heartbeat + 8, sent);
   finishDatagram(datagram, session, datagramHeartbeat, content);
-  counters_.add(Counter::fastProbesOut);
   sendFrame(socket_, deviceOf(fast), frame, ethernetBytes + headerBytes + content + tagBytes);
 }
 
@@ -221,7 +220,6 @@ void FastPaths::receive(uint8_t *datagram, size_t length) {
   FastPath &fast = peer.fast;
   // The peer's router may agree a moment before ours.
   if (!fast.agreed || deviceOf(fast) == 0) return;
-  counters_.add(Counter::fastProbesIn);
   const uint8_t *heartbeat = datagram + headerBytes;
   fast.remoteReady = (heartbeat[1] & readyFlag) != 0;
   const Micros sent = load64(heartbeat + 8);

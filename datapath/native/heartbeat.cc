@@ -64,7 +64,6 @@ void Heartbeats::receiveRelayed(Session &session, Peer &via, uint16_t mtu, const
     const Micros sent = load64(content + 8) ^ static_cast<uint64_t>(heartbeatIsRelayed) << 56;
     const Micros now = monotonicMicros();
     if (sent > now || now - sent > roundTripMax) return;
-    counters_.add(Counter::echoesIn);
     return session.owner->relays.answered(load32(content + 4), sent, now_, now - sent, load16(content + 2));
   }
   if (content[0] != heartbeatRequest) return counters_.add(Counter::dropVersion);
@@ -113,7 +112,6 @@ void Heartbeats::receiveEcho(Peer &peer, const uint8_t *content, const Address &
   const Micros sent = load64(content + 8);
   // An echo of an earlier request counts as well. One that travelled through relays has a time in the future.
   if (sent > now_ || now_ - sent > roundTripMax) return;
-  counters_.add(Counter::echoesIn);
   path.load = content[1];
   const size_t datagramBytes = load16(content + 2);
   if (datagramBytes > headerBytes + heartbeatBytes + tagBytes) return mtuProber_.receiveEcho(peer, datagramBytes, sent);

@@ -20,10 +20,7 @@ uint64_t macNamed(const std::string &name) {
 
 void MacLearning::learn(uint64_t mac, uint32_t owner, bool isAnnounced) {
   const Lesson lesson = table_.learn(mac, owner, now_, isAnnounced);
-  if (lesson.flaps) {
-    counters_.add(Counter::macsFlapping);
-    events_.macFlapping(mac, lesson.before, owner);
-  }
+  if (lesson.flaps) events_.macFlapping(mac, lesson.before, owner);
   switch (lesson.what) {
     case Learned::damped: return counters_.add(Counter::macsDamped);
     case Learned::fresh: counters_.add(Counter::macsLearned); return events_.mac(mac, owner);

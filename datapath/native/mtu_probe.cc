@@ -24,7 +24,6 @@ void MtuProber::probe(Peer &peer) {
   const bool isLossy = path.lostAt != 0 && now_ - path.lostAt < lossyFor;
   const uint64_t blackHoles = peer.mtu.blackHoles();
   for (size_t size : peer.mtu.due({now_, busy, path.lastEcho, path.roundTrip.latest(), isLossy})) {
-    counters_.add(Counter::mtuProbesOut);
     if (sendPadded(peer, size)) continue;
     peer.mtu.refused(size);
     break;

@@ -40,7 +40,6 @@ void Receiver::receiveTcpFallback(uint32_t shortId, std::vector<uint8_t> &batch)
   const bool isValid = TcpFallback::forEachDatagram(batch, [&](uint8_t *datagram, size_t length) {
     const Session *session = length <= headerBytes ? nullptr : sessions_.find(load32(datagram + 4));
     if (session == nullptr || session->peer != shortId) return counters_.add(Counter::dropUnknownSession);
-    counters_.add(Counter::tcpFallbackIn);
     receive(datagram, length, tcpFallbackTo(shortId));
   });
   if (!isValid) return counters_.add(Counter::dropMalformed);
@@ -112,7 +111,6 @@ void Receiver::receiveFlood(Session &session, uint8_t *content, size_t length) {
   if (!peer->floodLimit.admits(sourceMacOf(content, length), length, copies, floodTime_.isLeft(began), began)) {
     return counters_.drop(Counter::dropFloodLimited, peer->drops);
   }
-  counters_.add(Counter::floodsIn);
   if (hops != nullptr && content[1] > 1) {
     content[1]--;
     for (uint32_t shortId : *hops) {

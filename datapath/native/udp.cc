@@ -134,7 +134,6 @@ bool Udp::sendOnce(const Address &to, bool setsSource, const uint8_t *bytes, siz
   message.msg_control = control;
   if (segment > 0) addControl(message, IPPROTO_UDP, udpSegment, static_cast<uint16_t>(segment));
   if (setsSource) addSource(message, to);
-  counters_.add(Counter::sendsOut);
   ssize_t sent = sendmsg(fd_, &message, 0);
   if (sent < 0 && (errno == EAGAIN || errno == ENOBUFS)) {
     pollfd ready = {fd_, POLLOUT, 0};
