@@ -16,7 +16,9 @@ const invite = async () =>
     /--set join=(\S+)/.exec(await sh("h1", "weave invite --cluster=shop --address=10.99.0.1"))?.[1] ?? "",
   );
 const view = () => lab.client("h1").call("GET /v1/members");
-const members = async () => (await view()).members.flatMap((one) => (one.cluster ? `${one.name} ${one.state}` : []));
+/** The lab's own former members keep their names, so the nodes have a suffix. */
+const members = async () =>
+  (await view()).members.flatMap((one) => (one.cluster ? `${one.name.split("-")[0]} ${one.state}` : []));
 
 beforeAll(async () => {
   await Promise.all(["h2", "h3"].map((host) => sh(host, "weave reset --force")));
