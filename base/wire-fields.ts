@@ -67,7 +67,8 @@ export function readAs<Schema extends v.GenericSchema>(
 ): Result<v.InferOutput<Schema>> {
   const read = v.safeParse(schema, message, { abortEarly: true });
   if (read.success) return ok(read.output);
-  return failed([name, read.issues[0].path?.[0].key ?? []].flat().join("-").toLowerCase());
+  const field = read.issues[0].path?.[0].key;
+  return failed(typeof field === "string" ? `${name}-${field.toLowerCase()}` : name);
 }
 
 /** Decodes a message and checks it, as `readAs`. */

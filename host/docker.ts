@@ -85,7 +85,10 @@ export interface Subscription {
 export async function watchDocker(filters: object, take: (event: Fields) => void): Promise<Subscription | undefined> {
   const response = await open({ path: `/events?filters=${encodeURIComponent(JSON.stringify(filters))}`, agent: false });
   const end = () => void response?.destroy();
-  if (response?.statusCode !== 200) return void end();
+  if (response?.statusCode !== 200) {
+    end();
+    return undefined;
+  }
   let rest = "";
   response.on("error", end).on("data", (chunk: string) => {
     const lines = (rest + chunk).split("\n");

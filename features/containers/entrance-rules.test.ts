@@ -10,8 +10,17 @@ const guard = {
   hidden: ["10.1.0.1"],
   exposed: [{ bridge: "weave", address: "10.47.255.254" }],
   origins: { weave: ["198.51.100.0/24"] },
-  ...{ dnsAddresses: [], opened: [], openedBridges: [], delegated: [], gateways: [] },
-  ...{ announced: [], twoWay: [], sites: [], approved: [], isNode: false, mac: "02:00:00:00:00:01" },
+  dnsAddresses: [],
+  opened: [],
+  openedBridges: [],
+  delegated: [],
+  gateways: [],
+  announced: [],
+  twoWay: [],
+  sites: [],
+  approved: [],
+  isNode: false,
+  mac: "02:00:00:00:00:01",
 };
 
 test("a neighbour reaches the host, but not at its addresses on the mesh, and not with a forged source", async () => {

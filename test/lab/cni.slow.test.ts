@@ -281,7 +281,11 @@ describe("other plugins", () => {
     const stored = `/var/lib/cni/results/tuned-${container}-eth0`;
     await mkdir("/var/lib/cni/results", { recursive: true });
     await writeFile(stored, JSON.stringify({ kind: "cniCacheV1", result }));
-    await reaches(pod, lab.address("h1c1")).finally(() => rm(stored));
+    try {
+      await reaches(pod, lab.address("h1c1"));
+    } finally {
+      await rm(stored);
+    }
     const config = older({ name: "tuned", prevResult: result });
     expect(await call({ command: "CHECK", container, netns: pod.path, config })).toEqual(done);
     await sh(pod, "ip link set eth0 address 02:11:22:33:44:66");

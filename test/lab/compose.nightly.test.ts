@@ -35,7 +35,7 @@ describe("the guide", () => {
       const known = (one: string) =>
         running(one).then((all) =>
           all
-            .map(({ addresses }) => addresses[0])
+            .map(({ addresses }) => addresses[0] ?? "")
             .toSorted()
             .join(),
         );

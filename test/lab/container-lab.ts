@@ -147,7 +147,7 @@ export function containerLab(options: MeshLabOptions) {
     },
 
     /** `weave attach FLAGS` for a new namespace, or for `existing`. */
-    async attach(host: string, flags = "", existing?: ScratchNamespace): Promise<Box> {
+    attach: async (host: string, flags = "", existing?: ScratchNamespace): Promise<Box> => {
       const namespace = existing ?? (await newPod());
       const view: AttachedView = JSON.parse(await sh(host, `weave attach --json ${flags} ${namespace.path}`));
       const [address, ipv6] = [ipOf(view.addresses[0] ?? ""), ipOf(view.ipv6[0] ?? "")];

@@ -157,7 +157,7 @@ test("answers have the replicas of all hosts, and lose an unhealthy one within 2
     ["h1", ...both],
   ]) {
     if (host) await sh(host, `docker exec web-${host} touch /well`);
-    await soon(answers).toEqual(new Set([wanted.toSorted().join(" ")]));
+    await soon(answers).toEqual(new Set([wanted.map(String).toSorted().join(" ")]));
   }
   // Each line has the time in milliseconds before the question, and the answer.
   const asking = "while :; do echo $(date +%s%3N) $(dig +short @127.0.0.11 web); sleep 0.1; done";

@@ -85,7 +85,7 @@ test(`${minutes} minutes of faults from seed ${seed}`, { timeout: (minutes + 6) 
     const before = await Promise.all(spared.map(processesOn));
     const drawn = shuffled(random, Object.entries(faults));
     const journal = struck.map((host, at) => `${drawn[at]?.[0]}: ${host}`).join(", ");
-    await Promise.all(struck.map((host, at) => drawn[at]?.[1](host, shuffled(random, spared))));
+    await Promise.all(struck.map(async (host, at) => drawn[at]?.[1](host, shuffled(random, spared))));
     for (const host of struck) await load.check(host);
     expect(load.violations.slice(0, 10), journal).toEqual([]);
     expect(await Promise.all(spared.map(processesOn)), journal).toEqual(before);

@@ -129,7 +129,11 @@ describe("under a flood", () => {
     const drops = async () => (await lab.client("h1").call("GET /v1/status")).datapath.drops;
     await lab.signal("h1", "SIGSTOP", "datapath");
     const burst = `bash -c 'exec 3>/dev/udp/${address}/9; for _ in {1..2000}; do echo >&3; done'`;
-    await lab.attempt("h1c1", burst).finally(() => lab.signal("h1", "SIGCONT", "datapath"));
+    try {
+      await lab.attempt("h1c1", burst);
+    } finally {
+      await lab.signal("h1", "SIGCONT", "datapath");
+    }
     await lab.attempt(
       "h1c1",
       `ip neighbour replace ${address} lladdr 01:80:c2:00:00:0e dev ethwe; ping -c3 -i0.01 -W1 ${address}`,

@@ -47,8 +47,8 @@ export interface MeshLabOptions {
 
 /** A program in the background inside a host or container. */
 export interface LabProgram {
-  stdout(): string;
-  stderr(): string;
+  readonly stdout: () => string;
+  readonly stderr: () => string;
   /** Resolves with its exit status, whatever that is. */
   readonly ended: Promise<number | null>;
   /** Ends it with a signal (SIGTERM) and waits for its end. */

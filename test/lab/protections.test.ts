@@ -14,7 +14,12 @@ const failures = async (host: string) =>
   (await lab.client(host).call("GET /v1/ready")).checks.flatMap(({ ok, detail }) => (ok ? [] : detail)).join("\n");
 
 async function whileLocked(host: string, tables: readonly string[], work: () => Promise<void>): Promise<void> {
-  await lockTables(lab, host, tables).then((owner) => work().finally(() => owner.stop()));
+  const owner = await lockTables(lab, host, tables);
+  try {
+    await work();
+  } finally {
+    await owner.stop();
+  }
   await soon(() => failures(host)).toBe("");
 }
 

@@ -119,7 +119,11 @@ test("a container with --route default does not leave by its own host, also with
   expect(await sh("h1", "ip -d rule")).toMatch(/^(.* proto kernel *\n?)+$/);
   await lab.signal("h1", "SIGSTOP");
   const unruled = sh("h1", "ip rule del pref 6790").then(() => site.seenAs("h1c1", internet));
-  expect(await unruled.finally(() => lab.signal("h1", "SIGCONT"))).toBeUndefined();
+  try {
+    expect(await unruled).toBeUndefined();
+  } finally {
+    await lab.signal("h1", "SIGCONT");
+  }
   await site.becomes("h1c1", internet, second);
   await sh("h1", "ip link del site; weave hide");
 });

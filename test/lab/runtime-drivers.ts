@@ -27,12 +27,12 @@ export interface Runtime {
   readonly nameLabel: string;
   readonly start: (host: string, services: readonly Service[]) => Promise<void>;
   /** Runs a line of the shell in a container. */
-  exec(host: string, name: string, line: string): Promise<RunResult>;
+  readonly exec: (host: string, name: string, line: string) => Promise<RunResult>;
   restart(host: string, name: string): Promise<unknown>;
   /** Does the work of its systemd units at boot. */
   boot?(host: string, name: string): Promise<unknown>;
   /** Does the work of its systemd timer. */
-  checkHealth?(host: string, name: string): Promise<unknown>;
+  readonly checkHealth?: (host: string, name: string) => Promise<unknown>;
 }
 
 const healthCheck = "test -e /tmp/healthy";

@@ -59,12 +59,12 @@ export function stepsOn(lab: MeshLab) {
     membersOn: async (host: string) =>
       (await lab.client(host).call("GET /v1/members")).members.map(({ name, state }) => `${name} ${state}`).join(", "),
     /** Kills the router, and starts another one. */
-    async restart(host: string) {
+    restart: async (host: string) => {
       await labKill(lab.name, host, "router");
       await labStart(lab.name, host);
     },
     /** Replaces the content of the state directory, which itself is mounted in the host. Without `copy` it stays empty. */
-    async replaceState(host: string, copy?: string) {
+    replaceState: async (host: string, copy?: string) => {
       for (const name of await readdir(stateOf(host))) await rm(join(stateOf(host), name), { recursive: true });
       if (copy !== undefined) await cp(copy, stateOf(host), { recursive: true });
     },
