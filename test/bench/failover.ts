@@ -1,9 +1,9 @@
 /** The direct link between a row's hosts: whether traffic takes it, and how long traffic pauses when it fails silently. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { run } from "../../host/run.ts";
-import { background } from "./bad-link/traffic.ts";
+import { run, runInBackground, signalProcess } from "../../host/run.ts";
 import { type Ground, thirdLink, underlayLink } from "./ground.ts";
 import type { Reading } from "./measure.ts";
+import { prioritize } from "./priority.ts";
 import type { Way } from "./row.ts";
 
 const directSecondsMax = 90;
@@ -40,7 +40,8 @@ export async function measureFailover(way: Way, ground: Ground, signal: AbortSig
   const onBoth = (command: string) =>
     Promise.all(ground.places.map(({ host }) => run("nft", [command], { netns: host })));
   const pings = ["-nq", "-i0.05", way.address];
-  using _traffic = await background(way.from, "ping", ...pings);
+  const stream = prioritize(await runInBackground("ping", pings, { netns: way.from }));
+  using _stream = { [Symbol.dispose]: () => void signalProcess(stream, "SIGTERM") };
   await awaitDirect(way, ground, signal);
   // At a random moment between the network's own probes.
   await sleep(3_000 * (1 + Math.random()), undefined, { signal });

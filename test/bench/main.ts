@@ -7,7 +7,6 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { figuresText, situations } from "./bad-link/situations.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
 import { installCommit, installPackaged } from "./install-commit.ts";
 import { type Figure, figures } from "./measure.ts";
@@ -29,7 +28,6 @@ interface Options {
   readonly condition: Condition;
   readonly json?: string;
   readonly table?: true;
-  readonly badLink?: true | readonly string[];
   readonly serverOff?: true | readonly string[];
 }
 
@@ -56,8 +54,7 @@ const list = (entries: Readonly<Record<string, string>>) =>
   Object.entries(entries)
     .map(([name, what]) => `  ${name.padEnd(16)} ${what}`)
     .join("\n");
-const listRows = (some: typeof rows | typeof situations) =>
-  list(Object.fromEntries(some.map(({ name, what }) => [name, what])));
+const listRows = (some: typeof rows) => list(Object.fromEntries(some.map(({ name, what }) => [name, what])));
 
 const program = new Command("test/bench/run")
   .description("Measures ways from container to container side by side, in network namespaces of its own.")
@@ -82,16 +79,11 @@ const program = new Command("test/bench/run")
   .addOption(new Option("--condition <name>", "of the underlay").choices(Object.keys(conditions)).default("veth"))
   .option("--json <file>", "write everything there too")
   .option(
-    "--bad-link [names]",
-    "instead: these situations on bad links, separated by commas; all take an hour",
-    someOf("situation", namesOf(situations)),
-  )
-  .option(
     "--server-off [names]",
     "instead: what two homes behind NATs can do without the public host, with weave, tailscale and nebula",
     someOf("network", namesOf(networks)),
   )
-  .addHelpText("after", `\nRows:\n${listRows(rows)}\n\nSituations of --bad-link:\n${listRows(situations)}`)
+  .addHelpText("after", `\nRows:\n${listRows(rows)}`)
   .addHelpText("after", `\nConditions:\n${list(conditions)}\n\nFigures:\n${list(figures)}`)
   .addHelpText(
     "after",
@@ -115,7 +107,6 @@ async function main(): Promise<number> {
   program.parse();
   const options = program.opts<Options>();
   const { figures: wanted, seconds, rounds, condition } = options;
-  if (options.badLink !== undefined) return measureBadLinks(options);
   if (options.serverOff !== undefined) return measureWithoutServer(options);
   const chosen = await chooseRows(options);
   if (lacks(await missingInstruments())) return 69;
@@ -165,26 +156,6 @@ async function measureWithoutServer(options: Options): Promise<number> {
 /** Writes the file of `--json`. */
 function save({ json }: Options, report: object): void {
   if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
-}
-
-/** Prints each situation as soon as it is measured, because all of them take an hour. */
-async function measureBadLinks(options: Options): Promise<number> {
-  const { badLink: wanted = true, rounds, seconds } = options;
-  if (lacks(await missingInstruments())) return 69;
-  const signal = interruption();
-  process.stdout.write(`${machineText}; ${rounds} rounds\n`);
-  const results = [];
-  for (const { name, what, measure } of situations.filter(({ name }) => wanted === true || wanted.includes(name))) {
-    say(`measuring ${name}`);
-    const taken = await measure({ rounds, seconds, signal }).catch((error: Error) => [
-      { name: error.message, value: null, readings: [] },
-    ]);
-    if (signal.aborted) return 130;
-    process.stdout.write(`\n${name}: ${what}\n${figuresText(taken)}\n`);
-    results.push({ name, figures: taken });
-  }
-  save(options, { rounds, seconds, results });
-  return Number(results.some((result) => result.figures.some(({ value }) => value === null)));
 }
 
 /** Prints the missing requirement, if there is one. */

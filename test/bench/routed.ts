@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { run } from "../../host/run.ts";
-import { awaitLink, containerMtu, type Ground, type Host } from "./ground.ts";
+import { awaitLink, containerMtu, type Ground } from "./ground.ts";
 import { builtBy, debianProgram, goProgram, pathOf, reasonOf } from "./programs.ts";
 import type { Row } from "./row.ts";
 
@@ -25,12 +25,10 @@ export const wireguard: Row = {
 
 const wireguardLink = (index: number) => `wgb${process.pid % 100_000}${index + 1}`;
 /** A host's address inside the tunnel. */
-export const wireguardAddress = (index: number): string => `10.203.0.${index + 1}`;
+const wireguardAddress = (index: number): string => `10.203.0.${index + 1}`;
 
 /** Joins two hosts by a tunnel. Returns the ids of its processes. */
-export async function startWireguard(
-  ground: Pick<Ground, "folder" | "start"> & { readonly places: readonly Host[] },
-): Promise<readonly number[]> {
+async function startWireguard(ground: Ground): Promise<readonly number[]> {
   const [program, tool] = [pathOf(await wireguardGo()), pathOf(await wg())];
   const keys = await Promise.all(ground.places.map(() => wireguardKeys(tool)));
   const processes: number[] = [];

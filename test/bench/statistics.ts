@@ -18,12 +18,6 @@ export function summaryOf(values: readonly number[]): Summary | undefined {
   return { median, min, max, runs: sorted.length };
 }
 
-/** The value that `part` of them do not exceed: 0.99, or 1 for the largest. Undefined of nothing. */
-export function quantileOf(values: readonly number[], part: number): number | undefined {
-  const sorted = values.toSorted((a, b) => a - b);
-  return sorted[Math.min(sorted.length - 1, Math.floor(part * sorted.length))];
-}
-
 /** Rows of one round share the machine's mood, so the ratio is taken in each round, and the median is of those. */
 export function ratioOf(
   numerators: readonly (number | undefined)[],
