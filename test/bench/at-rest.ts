@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { run } from "../../host/run.ts";
 import { type Ground, thirdLink, underlayLink } from "./ground.ts";
 import type { Reading } from "./measure.ts";
-import { type ProcessUsage, usageOf } from "./process-usage.ts";
+import { cpuSecondsOf, megabytesOf } from "./process-usage.ts";
 import type { Way } from "./row.ts";
 
 /** Until the networks have stopped probing the path of the first pings. */
@@ -11,16 +11,15 @@ export const settleSeconds = 75;
 export const countedSeconds = 120;
 
 export async function measureAtRest(way: Way, ground: Ground, signal: AbortSignal): Promise<Reading> {
-  const total = (part: keyof ProcessUsage) => way.processes.reduce((sum, pid) => sum + usageOf(pid)[part], 0);
   await sleep(1_000 * settleSeconds, undefined, { signal });
-  const before = total("cpuSeconds");
+  const before = cpuSecondsOf(way.processes);
   const restTraffic = await megabytesPerDay(ground.places[0].host, signal);
   if (way.processes.length === 0) return { restTraffic };
   return {
     restTraffic,
-    restCpu: (100 * (total("cpuSeconds") - before)) / countedSeconds,
-    restMemory: total("residentBytes") / 1e6,
-    restPrivate: total("anonymousBytes") / 1e6,
+    restCpu: (100 * (cpuSecondsOf(way.processes) - before)) / countedSeconds,
+    restMemory: megabytesOf(way.processes, "Rss"),
+    restPrivate: megabytesOf(way.processes, "Anonymous"),
   };
 }
 

@@ -20,13 +20,6 @@ export const underlayLink = "under0";
 export const thirdLink = "under1";
 export const bridge = "bench0";
 
-export type Condition = "veth" | "cubic" | "mtu";
-export const conditions: Readonly<Record<Condition, string>> = {
-  veth: "offloads of veth as they come, the machine's congestion control",
-  cubic: "the same, TCP by cubic, which does not pace",
-  mtu: "the underlay carries frames of its MTU: UDP, tunnel and TCP segmentation offload off, GRO on",
-};
-
 export interface Host {
   readonly host: string;
   /** The underlay address. */
@@ -37,7 +30,6 @@ export interface Place extends Host {
   readonly container: string;
 }
 
-const notOffloaded = ["tx-udp-segmentation", "tx-udp_tnl-segmentation", "tx-udp_tnl-csum-segmentation", "tso"];
 const endMsMax = 5_000;
 let made = 0;
 
@@ -66,10 +58,10 @@ export class Ground implements AsyncDisposable {
     this.folder = mkdtempSync(`${tmpdir()}/weave-bench-`);
   }
 
-  static async make(condition: Condition): Promise<Ground> {
+  static async make(): Promise<Ground> {
     const ground = new Ground(String(++made));
     try {
-      await ground.#bringUp(condition);
+      await ground.#bringUp();
       await ground.#linkThird();
       return ground;
     } catch (error) {
@@ -78,20 +70,16 @@ export class Ground implements AsyncDisposable {
     }
   }
 
-  async #bringUp(condition: Condition): Promise<void> {
-    for (const name of this.#namespaces) await run("ip", ["netns", "add", name]);
-    const [first, second] = this.#namespaces as [string, string];
-    const link = [underlayLink, "mtu", String(underlayMtu)];
-    await run("ip", ["-n", first, "link", "add", ...link, "type", "veth", "peer", ...link, "netns", second]);
-    for (const { host, container, address } of this.places) {
-      for (const netns of [host, container]) await run("ip", ["link", "set", "lo", "up"], { netns });
-      await run("ip", ["address", "add", `${address}/24`, "dev", underlayLink], { netns: host });
-      await run("ip", ["link", "set", underlayLink, "up"], { netns: host });
-      if (condition === "mtu") {
-        const features = [...notOffloaded.flatMap((name) => [name, "off"]), "gro", "on"];
-        await run("ethtool", ["-K", underlayLink, ...features], { netns: host });
-      }
+  async #bringUp(): Promise<void> {
+    for (const name of this.#namespaces) {
+      await run("ip", ["netns", "add", name]);
+      await ipBatch(["link set lo up"], netnsOfName(name));
     }
+    const [first, second] = this.places;
+    const link = `${underlayLink} mtu ${underlayMtu}`;
+    await ipBatch([`link add ${link} type veth peer ${link} netns ${second.host}`], first.host);
+    for (const { host, address } of this.places)
+      await ipBatch([`address add ${address}/24 dev ${underlayLink}`, `link set ${underlayLink} up`], host);
   }
 
   /** Without a switch, which would cost each packet between the first two hosts. */
@@ -101,7 +89,6 @@ export class Ground implements AsyncDisposable {
         [`address add ${from.address}/32 dev ${link}`, `link set ${link} up`, `route add ${to.address} dev ${link}`],
         from.host,
       );
-    await ipBatch(["link set lo up"], this.third.host);
     for (const [index, place] of this.places.entries()) {
       await ipBatch([`link add ${thirdLink} type veth peer under${index} netns ${this.#namespaces[2]}`], place.host);
       await end(thirdLink, place, this.third);
@@ -111,24 +98,11 @@ export class Ground implements AsyncDisposable {
 
   /** A bridge on each host with its container behind it; the container's address is `addresses[i]`, with prefix. */
   async bridgeContainers(addresses: readonly [string, string]): Promise<void> {
-    for (const { host } of this.places) {
-      await run("ip", ["link", "add", bridge, "mtu", String(containerMtu), "type", "bridge"], { netns: host });
-      await run("ip", ["link", "set", bridge, "up"], { netns: host });
-    }
-    await this.plugContainers(addresses);
-  }
-
-  /** Where the row's own program has made the bridges. */
-  async plugContainers(addresses: readonly [string, string]): Promise<void> {
-    const mtu = ["mtu", String(containerMtu)];
+    const mtu = `mtu ${containerMtu}`;
     for (const [index, { host, container }] of this.places.entries()) {
-      const inside = container.replace(/.*\//, "");
-      await run("ip", ["link", "add", "port0", ...mtu, "type", "veth", "peer", "eth0", ...mtu, "netns", inside], {
-        netns: host,
-      });
-      await run("ip", ["link", "set", "port0", "master", bridge, "up"], { netns: host });
-      await run("ip", ["address", "add", addresses[index] as string, "dev", "eth0"], { netns: container });
-      await run("ip", ["link", "set", "eth0", "up"], { netns: container });
+      const cable = `link add port0 ${mtu} type veth peer eth0 ${mtu} netns ${container}`;
+      await ipBatch([`link add ${bridge} up ${mtu} type bridge`, cable, `link set port0 master ${bridge} up`], host);
+      await ipBatch([`address add ${addresses[index]} dev eth0`, "link set eth0 up"], container);
     }
   }
 

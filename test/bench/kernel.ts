@@ -1,15 +1,9 @@
-/** The kernel's own baselines: the bare underlay, and its VXLAN device on bridges, set up by hand. */
+/** The baseline: the kernel's VXLAN device on bridges, set up by hand. */
 import { run } from "../../host/run.ts";
 import { bridge, containerMtu, type Ground, underlayLink } from "./ground.ts";
 import type { Row } from "./row.ts";
 
 const vxlan = "vxlan0";
-
-export const raw: Row = {
-  name: "raw",
-  what: "the underlay itself, between hosts, MTU 1500",
-  start: async ({ places: [one, two] }) => ({ from: one.host, to: two.host, address: two.address, processes: [] }),
-};
 
 export const kernelVxlan: Row = {
   name: "vxlan",

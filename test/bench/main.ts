@@ -7,12 +7,11 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
+import { containerMtu, underlayMtu } from "./ground.ts";
 import { installCommit, installPackaged } from "./install-commit.ts";
 import { type Figure, figures } from "./measure.ts";
-import { missingInstruments } from "./programs.ts";
 import { say } from "./progress.ts";
-import { mediansText, rowReports, tableText } from "./report.ts";
+import { reportText } from "./report.ts";
 import { playRounds } from "./rounds.ts";
 import { nameBefore, type Row } from "./row.ts";
 import { rows } from "./rows.ts";
@@ -25,7 +24,6 @@ interface Options {
   readonly against?: string;
   readonly seconds: number;
   readonly rounds: number;
-  readonly condition: Condition;
   readonly json?: string;
   readonly table?: true;
   readonly serverOff?: true | readonly string[];
@@ -54,7 +52,6 @@ const list = (entries: Readonly<Record<string, string>>) =>
   Object.entries(entries)
     .map(([name, what]) => `  ${name.padEnd(16)} ${what}`)
     .join("\n");
-const listRows = (some: typeof rows) => list(Object.fromEntries(some.map(({ name, what }) => [name, what])));
 
 const program = new Command("test/bench/run")
   .description("Measures ways from container to container side by side, in network namespaces of its own.")
@@ -63,7 +60,7 @@ const program = new Command("test/bench/run")
       .conflicts("against")
       .implies({
         only: ["vxlan", "sleeve-aes", "fast-path", "wireguard-go", "tailscale", "nebula"],
-        figures: Object.keys(figures).filter((figure) => figure !== "tcp4" && figure !== "udp100k"),
+        figures: Object.keys(figures),
         seconds: 1,
       }),
   )
@@ -76,21 +73,19 @@ const program = new Command("test/bench/run")
   .option("--against <commit|folder>", "measure our rows also at this commit, or in this clone")
   .option("--seconds <n>", "of each figure that takes time", whole, 5)
   .option("--rounds <n>", "each takes every row once, in another order", whole, 5)
-  .addOption(new Option("--condition <name>", "of the underlay").choices(Object.keys(conditions)).default("veth"))
-  .option("--json <file>", "write everything there too")
+  .option("--json <file>", "write all readings there too")
   .option(
     "--server-off [names]",
     "instead: what two homes behind NATs can do without the public host, with weave, tailscale and nebula",
     someOf("network", namesOf(networks)),
   )
-  .addHelpText("after", `\nRows:\n${listRows(rows)}`)
-  .addHelpText("after", `\nConditions:\n${list(conditions)}\n\nFigures:\n${list(figures)}`)
+  .addHelpText("after", `\nRows:\n${list(Object.fromEntries(rows.map(({ name, what }) => [name, what])))}`)
+  .addHelpText("after", `\nFigures:\n${list(figures)}`)
   .addHelpText(
     "after",
     `
 Go builds wireguard-go, Tailscale and Nebula in the first run, which takes some minutes more. WIREGUARD_GO names another
-binary. The measuring tools come from Debian's packages.
-A row whose program is missing is named below the table, with the reason.
+binary. A row that fails is named below the table, with the reason.
 
 Read ratios, not figures: everything runs on this machine at once, and rows of one round share its mood. For a quick
 look: test/bench/run --only vxlan,sleeve-plain,wireguard-go --seconds 3 --rounds 3
@@ -98,28 +93,25 @@ The effect of a change: test/bench/run --only sleeve-aes --against HEAD~ --figur
 
 The figures at rest and the failover take minutes, so only --table and --figures measure them.
 
-Exit statuses: 0 measured, 1 a row failed in a round, 64 an unknown flag or row, 69 iperf3 or ping cannot be had, 77 not
-root, 130 ended by a signal; what it has started and made is gone in each case.`,
+Exit statuses: 0 measured, 1 a row failed, 64 an unknown flag or row, 77 not root, 130 ended by a signal;
+what it has started and made is gone in each case.`,
   )
   .exitOverride();
 
 async function main(): Promise<number> {
   program.parse();
   const options = program.opts<Options>();
-  const { figures: wanted, seconds, rounds, condition } = options;
+  const { figures: wanted, seconds, rounds } = options;
   if (options.serverOff !== undefined) return measureWithoutServer(options);
   const chosen = await chooseRows(options);
-  if (lacks(await missingInstruments())) return 69;
   const signal = interruption();
-  const results = await playRounds({ rows: chosen, figures: wanted, condition, seconds, rounds, signal });
-  const reports = rowReports(chosen, results);
-  const congestion = condition === "cubic" ? "cubic" : congestionControl();
-  const set = `${condition} (${conditions[condition]}), TCP by ${congestion}, ${rounds} rounds, ${seconds} s a figure`;
+  const results = await playRounds({ rows: chosen, figures: wanted, seconds, rounds, signal });
+  const set = `TCP by ${congestionControl()}, ${rounds} rounds, ${seconds} s a figure`;
   const mtus = `underlay MTU ${underlayMtu}, containers ${containerMtu}`;
-  process.stdout.write(`${machineText}; ${mtus}\n${set}\n\n${tableText(reports)}\n\n${mediansText(reports)}\n`);
-  save(options, { condition, congestion, seconds, rounds, rows: reports });
+  process.stdout.write(`${machineText}; ${mtus}\n${set}\n\n${reportText(results)}\n`);
+  save(options, { seconds, rounds, readings: Object.fromEntries(results.readings) });
   if (signal.aborted) return 130;
-  return reports.some(({ name, trouble }) => trouble !== null && results.readings.has(name)) ? 1 : 0;
+  return Number(results.troubles.size > 0);
 }
 
 async function chooseRows({ only, against, table }: Options): Promise<readonly Row[]> {
@@ -156,12 +148,6 @@ async function measureWithoutServer(options: Options): Promise<number> {
 /** Writes the file of `--json`. */
 function save({ json }: Options, report: object): void {
   if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
-}
-
-/** Prints the missing requirement, if there is one. */
-function lacks(missing: string | undefined): boolean {
-  if (missing !== undefined) process.stderr.write(`bench: ${missing}\n`);
-  return missing !== undefined;
 }
 
 function interruption(): AbortSignal {

@@ -1,20 +1,17 @@
 /** The figures of a row that is up, one after the other. A figure that a program could not take is left out. */
 
-import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fieldsIn } from "../../base/fields.ts";
 import { anyStatus } from "../../host/run.ts";
-import type { Condition, Ground } from "./ground.ts";
+import type { Ground } from "./ground.ts";
 import { runPrioritized } from "./priority.ts";
-import { usageOf } from "./process-usage.ts";
-import { busySeconds, pingTimes, tcpReading, udpBytesPerSecond } from "./readings.ts";
+import { busySeconds, megabytesOf } from "./process-usage.ts";
 import type { Way } from "./row.ts";
 import { summaryOf } from "./statistics.ts";
 
 /** Taken in each round, from one row at a time. */
 const roundFigures = {
   tcp1: "TCP, one stream, Gbit/s",
-  tcp4: "TCP, four streams, Gbit/s",
-  udp100k: "UDP of 64 bytes at 100,000 a second, thousands received",
   udpMax: "UDP of 64 bytes, thousands received in a second",
   rttIdle: "round trip, idle, ms",
   rttLoaded: "round trip beside a TCP stream, ms",
@@ -35,7 +32,6 @@ export type Reading = Partial<Record<Figure, number>>;
 export interface MeasureOptions {
   /** The duration of each timed measurement. */
   readonly seconds: number;
-  readonly condition: Condition;
   /** By default all but those at rest and the failover, which take minutes. */
   readonly figures?: readonly Figure[] | undefined;
 }
@@ -52,20 +48,16 @@ export async function serve(way: Way, ground: Ground): Promise<void> {
 }
 
 /** Call `serve` first. */
-export async function measure(way: Way, { seconds, condition, figures: wanted }: MeasureOptions): Promise<Reading> {
-  // For the socket: a namespace may not use a default that the machine does not allow to all users.
-  const congestion = condition === "cubic" ? ["--congestion=cubic"] : [];
+export async function measure(way: Way, { seconds, figures: wanted }: MeasureOptions): Promise<Reading> {
   let stream: Promise<Reading> | undefined;
-  const oneStream = () => (stream ??= streamWithCost(way, seconds, congestion));
+  const oneStream = () => (stream ??= streamWithCost(way, seconds));
   const takers: Readonly<Record<RoundFigure, () => Promise<number | undefined>>> = {
     rttIdle: () => roundTrip(way, seconds),
     tcp1: async () => (await oneStream()).tcp1,
     cpuPerGigabyte: async () => (await oneStream()).cpuPerGigabyte,
-    tcp4: async () => tcpReading(await iperf(way, seconds, [...congestion, "--parallel=4"]))?.gigabitsPerSecond,
-    udp100k: () => kilopacketsReceived(way, seconds, 100_000),
-    udpMax: () => kilopacketsReceived(way, seconds, 0),
-    rttLoaded: async () => (await Promise.all([loadedRoundTrip(way, seconds), iperf(way, seconds, congestion)]))[0],
-    memory: async () => memoryOf(way.processes),
+    udpMax: () => kilopacketsReceived(way, seconds),
+    rttLoaded: async () => (await Promise.all([loadedRoundTrip(way, seconds), iperf(way, seconds)]))[0],
+    memory: async () => (way.processes.length === 0 ? undefined : megabytesOf(way.processes, "Rss")),
   };
   const reading: Reading = {};
   for (const figure of Object.keys(takers) as RoundFigure[]) {
@@ -75,45 +67,44 @@ export async function measure(way: Way, { seconds, condition, figures: wanted }:
   return reading;
 }
 
-async function streamWithCost(way: Way, seconds: number, words: readonly string[]): Promise<Reading> {
-  const busy = () => busySeconds(readFileSync("/proc/stat", "utf8")) ?? 0;
-  const before = busy();
-  const stream = tcpReading(await iperf(way, seconds, words));
-  if (stream === undefined) return {};
-  return { tcp1: stream.gigabitsPerSecond, cpuPerGigabyte: (busy() - before) / (stream.bytes / 1e9) };
+async function streamWithCost(way: Way, seconds: number): Promise<Reading> {
+  const before = busySeconds();
+  const { sum_received: received } = await iperf(way, seconds);
+  if (received === undefined) return {};
+  return { tcp1: received.bits_per_second / 1e9, cpuPerGigabyte: (busySeconds() - before) / (received.bytes / 1e9) };
 }
 
 /**
- * A second; a `limit` of 0 is none. The share of lost packets would mislead: on the kernel's paths the sender does the
- * receiver's work too, so it sends less and loses nothing.
+ * A second, by the receiver's bytes: its count of lost packets misses those at the end. The share of lost packets would mislead: on the
+ * kernel's paths the sender does the receiver's work too, so it sends less and loses nothing.
  */
-async function kilopacketsReceived(way: Way, seconds: number, limit: number): Promise<number | undefined> {
-  const words = ["--udp", `--length=${datagramBytes}`, `--bitrate=${datagramBytes * 8 * limit}`];
-  const bytes = udpBytesPerSecond(await iperf(way, seconds, words));
-  return bytes && bytes / datagramBytes / 1_000;
+async function kilopacketsReceived(way: Way, seconds: number): Promise<number | undefined> {
+  const words = ["--udp", `--length=${datagramBytes}`, "--bitrate=0"];
+  const { sum_received: received, sum_sent: sent } = await iperf(way, seconds, words);
+  return received && sent?.seconds ? received.bytes / sent.seconds / datagramBytes / 1_000 : undefined;
 }
 
-async function iperf({ from, address }: Way, seconds: number, words: readonly string[]): Promise<string> {
+/** The end of iperf3's JSON (3.12). */
+type Sums = Partial<Record<"sum_received" | "sum_sent", Record<"bits_per_second" | "bytes" | "seconds", number>>>;
+
+/** Empty if it failed. */
+async function iperf({ from, address }: Way, seconds: number, words: readonly string[] = []): Promise<Sums> {
   const common = ["--client", address, "--json", `--time=${seconds}`, ...words];
   const options = { netns: from, timeoutMs: 1_000 * (seconds + 20), acceptStatus: anyStatus };
-  return (await runPrioritized("iperf3", common, options)).stdout;
+  const { error, end = {} } = fieldsIn((await runPrioritized("iperf3", common, options)).stdout);
+  return error === undefined ? (end as Sums) : {};
 }
 
 /** The median, in milliseconds. */
 async function roundTrip({ from, address }: Way, seconds: number): Promise<number | undefined> {
   const words = ["-n", `-c${Math.round(seconds * pingsPerSecond)}`, `-i${1 / pingsPerSecond}`, "-W1", address];
   const options = { netns: from, acceptStatus: anyStatus, timeoutMs: 1_000 * (2 * seconds + 20) };
-  return summaryOf(pingTimes((await runPrioritized("ping", words, options)).stdout))?.median;
+  const { stdout } = await runPrioritized("ping", words, options);
+  return summaryOf(Array.from(stdout.matchAll(/ time=([0-9.]+) ms/g), ([, time]) => Number(time)))?.median;
 }
 
 /** Ends before the stream does: ping often takes longer than its interval. */
 async function loadedRoundTrip(way: Way, seconds: number): Promise<number | undefined> {
   await sleep(1_000 * rampUpSeconds);
   return roundTrip(way, 0.6 * (seconds - rampUpSeconds));
-}
-
-/** Megabytes (10^6 bytes); undefined for rows without a process. */
-function memoryOf(processes: readonly number[]): number | undefined {
-  if (processes.length === 0) return undefined;
-  return processes.reduce((sum, pid) => sum + usageOf(pid).residentBytes, 0) / 1e6;
 }

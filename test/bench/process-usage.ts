@@ -1,41 +1,33 @@
-/**
- * Reads a process's usage from /proc (proc(5)): processor time with that of the programs it started and waited for,
- * resident memory, and private memory. Node's own program file is most of the difference.
- */
+/** Reads the usage of processes and of the machine from /proc (proc(5)). */
 import { readFileSync } from "node:fs";
 
-export interface ProcessUsage {
-  /** Since it started. */
-  readonly cpuSeconds: number;
-  readonly residentBytes: number;
-  /** Private memory: the part that no file backs. */
-  readonly anonymousBytes: number;
+/** The kernel's USER_HZ. */
+const ticksPerSecond = 100;
+
+const sum = (values: readonly (number | string | undefined)[]) =>
+  values.reduce<number>((total, one) => total + Number(one), 0);
+
+/** Since they started, with that of the programs that they started and waited for. */
+export function cpuSecondsOf(pids: readonly number[]): number {
+  const ticks = pids.flatMap((pid) => {
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    // The program's name, in parentheses, may hold anything.
+    return stat
+      .slice(stat.lastIndexOf(")") + 2)
+      .split(" ")
+      .slice(11, 15);
+  });
+  return sum(ticks) / ticksPerSecond;
 }
 
-/** `hertz` is the kernel's USER_HZ, 100. Undefined when the text is none. */
-function cpuOf(stat: string, hertz = 100): { readonly cpuSeconds: number } | undefined {
-  // The program's name, in parentheses, may hold anything.
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  // In user space and in the kernel, its own and its children's.
-  const ticks = fields.slice(11, 15).map(Number);
-  return ticks.length < 4 ? undefined : { cpuSeconds: ticks.reduce((sum, one) => sum + one) / hertz };
+/** In 10^6 bytes. `Anonymous` is private memory, which no file backs. Node's own program file is most of the difference. */
+export function megabytesOf(pids: readonly number[], kind: "Rss" | "Anonymous"): number {
+  const line = new RegExp(`^${kind}:\\s+(\\d+) kB`, "m");
+  return (sum(pids.map((pid) => line.exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1])) * 1_024) / 1e6;
 }
 
-/** Parses /proc/PID/smaps_rollup. */
-function memoryOf(rollup: string): Omit<ProcessUsage, "cpuSeconds"> | undefined {
-  const kibibytes = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(rollup)?.[1] ?? Number.NaN);
-  const resident = kibibytes("Rss");
-  if (Number.isNaN(resident)) return undefined;
-  return {
-    residentBytes: resident * 1_024,
-    anonymousBytes: kibibytes("Anonymous") * 1_024,
-  };
-}
-
-/** @throws Error when there is no such process */
-export function usageOf(pid: number): ProcessUsage {
-  const cpu = cpuOf(readFileSync(`/proc/${pid}/stat`, "utf8"));
-  const memory = memoryOf(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"));
-  if (cpu === undefined || memory === undefined) throw new Error(`process ${pid} is gone`);
-  return { ...cpu, ...memory };
+/** Seconds that all processors together were busy since boot. */
+export function busySeconds(): number {
+  const [, user, nice, system, , , interrupts, softInterrupts] = readFileSync("/proc/stat", "utf8").split(/ +/);
+  return sum([user, nice, system, interrupts, softInterrupts]) / ticksPerSecond;
 }

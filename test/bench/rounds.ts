@@ -12,7 +12,7 @@ import type { Row, Way } from "./row.ts";
 export interface Results {
   /** A reading for each round, in order; a row that failed in a round has an empty one. */
   readonly readings: ReadonlyMap<string, readonly Reading[]>;
-  /** Why a row was not measured, or failed in a round. */
+  /** Why a row did not start, or failed in a round. */
   readonly troubles: ReadonlyMap<string, string>;
 }
 
@@ -28,22 +28,17 @@ const failoversMax = 3;
 
 /** All rows are up from the first round to the last: to start one takes longer than to measure it. */
 export async function playRounds(options: RoundsOptions): Promise<Results> {
-  const { rows, figures = [], rounds, condition, signal } = options;
+  const { rows, figures = [], rounds, signal } = options;
   const troubles = new Map<string, string>();
   const readings = new Map<string, Reading[]>();
   const ways: Started[] = [];
   await using grounds = new AsyncDisposableStack();
   for (const row of rows) {
     if (signal.aborted) break;
-    const missing = await row.missing?.();
-    if (missing !== undefined) {
-      troubles.set(row.name, missing);
-      continue;
-    }
     say(`starting ${row.name}`);
     readings.set(row.name, []);
     try {
-      const ground = grounds.use(await Ground.make(condition));
+      const ground = grounds.use(await Ground.make());
       const way = await row.start(ground);
       await awaitDirect(way, ground, signal);
       await serve(way, ground);

@@ -2,63 +2,51 @@
  * Peers that route (layer 3): wireguard-go and nebula, in user space as their projects ship them. Each host routes the
  * other's container network into the tunnel. The kernel's own WireGuard is another thing, and not on every kernel.
  */
+import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { run } from "../../host/run.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { awaitLink, containerMtu, type Ground } from "./ground.ts";
-import { builtBy, debianProgram, goProgram, pathOf, reasonOf } from "./programs.ts";
+import { builtBy, goProgram } from "./programs.ts";
 import type { Row } from "./row.ts";
-
-const wireguardGo = () =>
-  goProgram({
-    variable: "WIREGUARD_GO",
-    module: "golang.zx2c4.com/wireguard@v0.0.0-20261024220952-b3bc704ef0ee",
-    name: "wireguard",
-  });
-const wg = () => debianProgram("wireguard-tools", "wg", ["--version"]);
 
 export const wireguard: Row = {
   name: "wireguard-go",
   what: "wireguard-go, ChaCha20-Poly1305",
-  missing: async () => reasonOf([await wireguardGo(), await wg()]),
-  start: async (ground) => routedWay(ground, wireguardLink, await startWireguard(ground)),
+  async start(ground) {
+    const module = "golang.zx2c4.com/wireguard@v0.0.0-20261024220952-b3bc704ef0ee";
+    const program = await goProgram({ variable: "WIREGUARD_GO", module, name: "wireguard" });
+    // The sockets of all namespaces are in one folder.
+    const link = (index: number) => `wgb${process.pid % 100_000}${index + 1}`;
+    const keys = ground.places.map(() => generateKeyPairSync("x25519").privateKey.export({ format: "jwk" }));
+    const hex = (key = "") => Buffer.from(key, "base64url").toString("hex");
+    const processes: number[] = [];
+    for (const [index, { host }] of ground.places.entries()) {
+      const [name, other] = [link(index), 1 - index];
+      const environment = { LOG_LEVEL: "error", WG_PROCESS_FOREGROUND: "1" };
+      processes.push(await ground.start(host, program, ["-f", name], environment));
+      await awaitLink(host, name);
+      await ipBatch(
+        [`address add 10.203.0.${index + 1}/24 dev ${name}`, `link set ${name} mtu ${containerMtu} up`],
+        host,
+      );
+      // WireGuard's configuration protocol, which `wg set` speaks too.
+      const own = `private_key=${hex(keys[index]?.d)}\nlisten_port=51820`;
+      const peer = `public_key=${hex(keys[other]?.x)}\nendpoint=${ground.places[other]?.address}:51820\nallowed_ip=0.0.0.0/0`;
+      const answer = await text(connect(`/var/run/wireguard/${name}.sock`).end(`set=1\n${own}\n${peer}\n\n`));
+      if (answer.trim() !== "errno=0") throw new Error(`wireguard-go refuses its settings: ${answer}`);
+    }
+    return routedWay(ground, link, processes);
+  },
 };
-
-const wireguardLink = (index: number) => `wgb${process.pid % 100_000}${index + 1}`;
-/** A host's address inside the tunnel. */
-const wireguardAddress = (index: number): string => `10.203.0.${index + 1}`;
-
-/** Joins two hosts by a tunnel. Returns the ids of its processes. */
-async function startWireguard(ground: Ground): Promise<readonly number[]> {
-  const [program, tool] = [pathOf(await wireguardGo()), pathOf(await wg())];
-  const keys = await Promise.all(ground.places.map(() => wireguardKeys(tool)));
-  const processes: number[] = [];
-  for (const [index, { host }] of ground.places.entries()) {
-    const other = 1 - index;
-    const environment = { LOG_LEVEL: "error", WG_PROCESS_FOREGROUND: "1" };
-    processes.push(await ground.start(host, program, ["-f", wireguardLink(index)], environment));
-    await awaitLink(host, wireguardLink(index));
-    const secret = `${ground.folder}/wireguard-${index}`;
-    writeFileSync(secret, keys[index]!.secret, { mode: 0o600 });
-    await run("ip", ["address", "add", `${wireguardAddress(index)}/24`, "dev", wireguardLink(index)], { netns: host });
-    await run("ip", ["link", "set", wireguardLink(index), "mtu", String(containerMtu), "up"], { netns: host });
-    const peer = ["peer", keys[other]!.open, "allowed-ips", "0.0.0.0/0"];
-    const to = ["endpoint", `${ground.places[other]?.address}:51820`];
-    await run(tool, ["set", wireguardLink(index), "listen-port", "51820", "private-key", secret, ...peer, ...to]);
-  }
-  return processes;
-}
-
-async function wireguardKeys(tool: string): Promise<{ readonly secret: string; readonly open: string }> {
-  const secret = (await run(tool, ["genkey"])).stdout;
-  return { secret, open: (await run(tool, ["pubkey"], { input: secret })).stdout.trim() };
-}
 
 export const nebula: Row = {
   name: "nebula",
   what: "Nebula with offloads, AES-256-GCM",
-  missing: async () => reasonOf([await builtBy("nebula.sh")]),
   async start(ground) {
-    const programs = pathOf(await builtBy("nebula.sh"));
+    const programs = await builtBy("nebula.sh");
     const [program, certifier] = [`${programs}/nebula`, `${programs}/nebula-cert`];
     const { folder } = ground;
     const [authority, authorityKey] = [`${folder}/ca.crt`, `${folder}/ca.key`];
@@ -68,15 +56,9 @@ export const nebula: Row = {
     for (const [index, { host }] of ground.hosts.entries()) {
       const own = `${folder}/nebula-${index + 1}`;
       const signed = ["-name", `h${index + 1}`, "-networks", `10.203.0.${index + 1}/24`];
-      const networks = [
-        "-unsafe-networks",
-        `10.202.${index + 1}.0/24`,
-        "-out-crt",
-        `${own}.crt`,
-        "-out-key",
-        `${own}.key`,
-      ];
-      await run(certifier, ["sign", "-ca-crt", authority, "-ca-key", authorityKey, ...signed, ...networks]);
+      const routed = ["-unsafe-networks", `10.202.${index + 1}.0/24`];
+      const files = ["-out-crt", `${own}.crt`, "-out-key", `${own}.key`];
+      await run(certifier, ["sign", "-ca-crt", authority, "-ca-key", authorityKey, ...signed, ...routed, ...files]);
       writeFileSync(`${own}.json`, nebulaConfiguration(ground, index, authority, own, link(index)));
       processes.push(await ground.start(host, program, ["-config", `${own}.json`]));
     }

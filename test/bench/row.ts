@@ -17,8 +17,7 @@ export interface Way {
 export interface Row {
   readonly name: string;
   readonly what: string;
-  /** Why the row cannot be measured on this machine; undefined if it can. May install its programs. */
-  missing?(): Promise<string | undefined>;
+  /** May build its programs first. */
   start(ground: Ground): Promise<Way>;
   /** Only our own rows: the same row with another `weave` program. */
   readonly withProgram?: (program: string) => Row;

@@ -7,7 +7,7 @@ import { entryInto, labRun } from "../../weave-cli/lab/exec.ts";
 import { labStart } from "../../weave-cli/lab/power.ts";
 import { hostNamed, hostsOf, type Lab, labFolder } from "../../weave-cli/lab/state.ts";
 import { attachContainers, awaitConnections, startHosts } from "../../weave-cli/lab/up.ts";
-import { builtBy, pathOf } from "./programs.ts";
+import { builtBy } from "./programs.ts";
 import { home, type Network, office, server } from "./server-off.ts";
 import { confined } from "./tailscale.ts";
 
@@ -62,7 +62,7 @@ const weave: Network = {
 const tailscale: Network = {
   name: "tailscale",
   async start(lab) {
-    const programs = pathOf(await builtBy("tailscale.sh"));
+    const programs = await builtBy("tailscale.sh");
     const { exec, start, pings, lookUp } = inside(lab);
     const { address } = hostNamed(lab, server);
     // Each host of a lab has this folder for itself, and keeps it over a power cut.
@@ -106,7 +106,7 @@ const tailscale: Network = {
 const nebula: Network = {
   name: "nebula",
   async start(lab) {
-    const programs = pathOf(await builtBy("nebula.sh"));
+    const programs = await builtBy("nebula.sh");
     const { start, pings, lookUp } = inside(lab);
     const folder = join(labFolder(lab.name), "nebula");
     mkdirSync(folder);

@@ -13,11 +13,9 @@ import type { Row } from "./row.ts";
 const weave = fileURLToPath(new URL("../../weave", import.meta.url));
 const readyMsMax = 30_000;
 
-export interface OurRow {
+/** Flags pin its path and cipher, and it fails if it takes others. */
+interface OurRow {
   readonly name: string;
-  readonly what: string;
-  /** Words of `weave launch`; the row is measured only where it knows their flags. */
-  readonly words: readonly string[];
   readonly path: "sleeve" | "fast";
   /** As `weave status connections` calls it; none: the mesh is not encrypted. */
   readonly cipher?: string;
@@ -26,24 +24,19 @@ export interface OurRow {
 }
 
 export function ours(row: OurRow): Row {
-  const { name, what, words, path, cipher, program = weave } = row;
+  const { name, path, cipher, program = weave } = row;
   return {
     name,
-    what,
+    what: `our ${path === "fast" ? "kernel" : "user-space"} path, ${cipher ?? "not encrypted"}`,
     withProgram: (other) => ours({ ...row, program: other }),
-    async missing() {
-      const { stdout } = await run(program, ["launch", "--help-all", "--help"]);
-      const unknown = words.find((word) => !stdout.includes(`${word.split("=")[0]} `));
-      return unknown === undefined ? undefined : `weave launch has no ${unknown}`;
-    },
     async start(ground) {
       const [one, two] = ground.places;
       const password = `${ground.folder}/password`;
       writeFileSync(password, "the password of the benchmark\n", { mode: 0o600 });
       const common = [
-        ...words,
+        `--fast-path=${path === "fast" ? "auto" : "off"}`,
         `--mtu=${containerMtu}`,
-        cipher === undefined ? "--open" : `--password-file=${password}`,
+        ...(cipher === undefined ? ["--open"] : [`--password-file=${password}`, `--cipher=${cipher}`]),
       ];
       await launch(ground, 0, program, common);
       await launch(ground, 1, program, [...common, one.address]);

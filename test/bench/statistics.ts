@@ -1,10 +1,9 @@
 /** Summarizes several runs of one figure: the median, which one disturbed run does not move, and the range. */
 
-export interface Summary {
+interface Summary {
   readonly median: number;
   readonly min: number;
   readonly max: number;
-  readonly runs: number;
 }
 
 /** Undefined of nothing. */
@@ -15,7 +14,7 @@ export function summaryOf(values: readonly number[]): Summary | undefined {
   const middle = sorted.length >> 1;
   const upper = sorted[middle] as number;
   const median = sorted.length % 2 === 1 ? upper : ((sorted[middle - 1] as number) + upper) / 2;
-  return { median, min, max, runs: sorted.length };
+  return { median, min, max };
 }
 
 /** Rows of one round share the machine's mood, so the ratio is taken in each round, and the median is of those. */

@@ -1,7 +1,7 @@
 /** Tailscale: each host is the subnet router of its container. The third host also runs the test control server and the relay. */
 import { run } from "../../host/run.ts";
 import { awaitLink, containerMtu } from "./ground.ts";
-import { builtBy, pathOf, reasonOf } from "./programs.ts";
+import { builtBy } from "./programs.ts";
 import { routedWay } from "./routed.ts";
 import type { Row } from "./row.ts";
 
@@ -18,9 +18,8 @@ export const confined = [
 export const tailscale: Row = {
   name: "tailscale",
   what: "Tailscale, ChaCha20-Poly1305, without its firewall rules and NAT",
-  missing: async () => reasonOf([await builtBy("tailscale.sh")]),
   async start(ground) {
-    const programs = pathOf(await builtBy("tailscale.sh"));
+    const programs = await builtBy("tailscale.sh");
     const { third } = ground;
     await ground.start(third.host, `${programs}/tailscale-control`, [third.address]);
     const processes: number[] = [];

@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
-import { goProgram, pathOf, reasonOf } from "../bench/programs.ts";
+import { goProgram } from "../bench/programs.ts";
 import { containerLab, isFull } from "./container-lab.ts";
 import { killContainerd, startContainerd } from "./containerd-host.ts";
 import type { CriClient, PodConfig } from "./cri.ts";
@@ -120,13 +120,12 @@ describe.runIf(isFull)("upstream's tools", { timeout: 1_500_000 }, () => {
       variable: "CNITOOL",
       module: "github.com/containernetworking/cni/cnitool@v1.3.0",
       name: "cnitool",
-    });
-    skip(reasonOf([program]) !== undefined, reasonOf([program]));
+    }).catch((error: Error) => skip(error.message));
     const { path } = await lab.newPod();
     const call = (own: string, commands: string) =>
       sh(
         "h1",
-        `for command in ${commands}; do CNI_PATH=${own}/bin NETCONFPATH=${own}/net.d ${pathOf(program)} $command weave ${path}; done`,
+        `for command in ${commands}; do CNI_PATH=${own}/bin NETCONFPATH=${own}/net.d ${program} $command weave ${path}; done`,
       );
     await sh("h1", `weave setup-cni --bin-dir ${folder}/bin --conf-dir ${folder}/net.d`);
     expect(await call(`${folder}/h1`, "add del")).toMatch(/"cniVersion": "1.0.0"/);
@@ -141,13 +140,12 @@ describe.runIf(isFull)("upstream's tools", { timeout: 1_500_000 }, () => {
       module: "sigs.k8s.io/cri-tools@v1.34.0",
       name: "critest",
       tests: "cmd/critest",
-    });
-    skip(reasonOf([program]) !== undefined, reasonOf([program]));
+    }).catch((error: Error) => skip(error.message));
     const images = await lab.file(
       "images.yaml",
       `defaultTestContainerImage: ${busyboxImage}\nwebServerTestImage: ${webImage}\n`,
     );
     const flags = `-runtime-endpoint=unix://${folder}/h1/containerd.sock -test-images-file=${images} -ginkgo.focus=Networking -ginkgo.no-color`;
-    expect(await lab.says("h1", `${pathOf(program)} ${flags}`)).toMatch(/SUCCESS! -- [1-9]\d* Passed \| 0 Failed/);
+    expect(await lab.says("h1", `${program} ${flags}`)).toMatch(/SUCCESS! -- [1-9]\d* Passed \| 0 Failed/);
   });
 });
