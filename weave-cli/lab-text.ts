@@ -1,5 +1,4 @@
-/** Labs as text: hosts with their containers, links, and the ping matrix. Pure. */
-import type { LinkView } from "./lab/link.ts";
+/** Labs as text: hosts with their containers, and the ping matrix. Pure. */
 import type { LabView } from "./lab/list.ts";
 import type { PingResult } from "./lab/ping-matrix.ts";
 import { table } from "./render.ts";
@@ -17,29 +16,6 @@ export function labText(lab: LabView): string {
 
 export function labsText(labs: readonly LabView[]): string {
   return labs.length === 0 ? "no labs; weave lab up creates one" : labs.map(labText).join("\n\n");
-}
-
-export function linksText(links: readonly LinkView[]): string {
-  if (links.length === 0) return "no link was changed";
-  return table(
-    links.map((link) => {
-      const line = link.line;
-      const effects =
-        line === undefined
-          ? []
-          : [
-              line.delayUs > 0 ? `delay ${line.delayUs / 1_000}ms` : "",
-              line.lossPpm > 0 ? `loss ${line.lossPpm / 10_000}%` : "",
-              line.reorderPpm > 0 ? `reorder ${line.reorderPpm / 10_000}%` : "",
-              line.duplicatePpm > 0 ? `duplicate ${line.duplicatePpm / 10_000}%` : "",
-              line.rateBps > 0 ? `rate ${line.rateBps / 1e6}mbit` : "",
-              line.queueUs > 0 ? `queue ${line.queueUs / 1_000}ms` : "",
-              line.mtu > 0 ? `mtu ${line.mtu}` : "",
-            ].filter((text) => text !== "");
-      const count = link.count === undefined ? "" : `${link.count.frames} frames, ${link.count.lost} lost`;
-      return [`${link.from} -> ${link.to}`, link.cut ? "cut" : "open", effects.join(", "), count];
-    }),
-  );
 }
 
 /** Rows are senders, columns receivers; a cell is the round trip, `.` not yet asked, `LOST` no answer. */

@@ -5,7 +5,7 @@ import { interruptible } from "./interruption.ts";
 import { labDownOrFail } from "./lab/down.ts";
 import { labExec } from "./lab/exec.ts";
 import type { LineRule } from "./lab/line.ts";
-import { type LinkChoice, labCut, labHeal, labLinks, labSetLine } from "./lab/link.ts";
+import { type LinkChoice, labCut, labHeal, labSetLine } from "./lab/link.ts";
 import { labList, labShow } from "./lab/list.ts";
 import { labMapLink } from "./lab/map-door.ts";
 import { parseNats } from "./lab/nat.ts";
@@ -16,7 +16,7 @@ import { labRoam } from "./lab/roam.ts";
 import { families, labNameDefault, parseFamily, type Topology, type Underlay } from "./lab/state.ts";
 import { labUp } from "./lab/up.ts";
 import { demonstrate } from "./lab-demo.ts";
-import { labsText, labText, linksText, matrixText } from "./lab-text.ts";
+import { labsText, labText, matrixText } from "./lab-text.ts";
 import { buildMap, linkText } from "./map.ts";
 import { note, type OutputOptions, print } from "./output.ts";
 
@@ -186,15 +186,12 @@ function addRoam(lab: Command): void {
       "All connections to the old address break, as for a laptop in a new network. If the host is behind a NAT, the NAT gets a new address and loses its mappings.",
     examples: [
       ["lab roam h1", "from 10.99.0.1 to 10.99.1.1"],
-      ["lab roam h1 --gap 3s", "without a network for 3 seconds in between"],
       ["lab roam h1 --to ipv6", "to a network without IPv4"],
     ],
   })
     .option("--to <FAMILY>", `address families in the new network: ${families.join(", ")} (default: as before)`)
-    .option("--gap <DURATION>", "how long the host has no network", "0")
-    .action(async (host: string, options: NamedOptions & { to?: string; gap: string }) => {
-      const family = options.to === undefined ? {} : { family: parseFamily(options.to) };
-      const move = await labRoam(options.name, host, { ...family, gapMs: parseDurationUs(options.gap) / 1_000 });
+    .action(async (host: string, options: NamedOptions & { to?: string }) => {
+      const move = await labRoam(options.name, host, options.to === undefined ? undefined : parseFamily(options.to));
       print(options, move, ({ from, to }) => `${host} moved from ${from} to ${to}`);
     });
 }
@@ -244,11 +241,6 @@ function addLinks(lab: Command): void {
     const text = { usage: `${name} <from> <to> <value>`, summary, details: "VALUE 0 undoes it.", examples };
     link(text, (choice, value) => labSetLine(choice, ruleOf(value)));
   }
-  labCommand(lab, {
-    usage: "links",
-    summary: "List changed links with their counters",
-    examples: [["lab links", ""]],
-  }).action(async (options: NamedOptions) => print(options, await labLinks(options.name), linksText));
 }
 
 function addExec(lab: Command): void {

@@ -16,8 +16,6 @@ export const labErrors = {
   LAB_HOST_DOWN: "refused",
   /** Something did not become ready in time. Facts: lab, what, log. */
   LAB_NOT_READY: "failed",
-  /** The line between a host and the switch does not run or answer. Facts: lab, host. */
-  LAB_LINE_FAILED: "failed",
   /** A lab needs root. */
   LAB_NOT_ROOT: "forbidden",
 } satisfies ErrorKinds;

@@ -3,25 +3,15 @@
  * `oneWay`, which means from the first to the second only.
  */
 import { invalidArgument, labError } from "./error.ts";
-import { changeRule, countsOf, type LineCount, type LineRule, rulesOf } from "./line.ts";
-import { hostNamed, hostsOf, type Lab, type LabHost, readLab } from "./state.ts";
-import { changePairs, isLinked, readPairs } from "./underlay.ts";
+import { changeRule, type LineRule } from "./line.ts";
+import { hostNamed, type Lab, type LabHost, readLab } from "./state.ts";
+import { changePairs, isLinked } from "./underlay.ts";
 
 export interface LinkChoice {
   readonly lab: string;
   readonly from: string;
   readonly to: string;
   readonly oneWay: boolean;
-}
-
-/** How one direction of one link is now. */
-export interface LinkView {
-  readonly from: string;
-  readonly to: string;
-  readonly cut: boolean;
-  /** Absent when the direction passes no line. */
-  readonly line?: LineRule;
-  readonly count?: Omit<LineCount, "direction" | "peer">;
 }
 
 /** Drops everything between two hosts. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_LINK_ABSENT, LAB_INVALID_ARGUMENT */
@@ -36,38 +26,10 @@ export async function labHeal(choice: LinkChoice): Promise<void> {
   await changePairs(lab, "cut", "delete", pairs.map(names));
 }
 
-/** Changes only the given settings; zero removes an effect. Throws as `labCut`, and LAB_LINE_FAILED. */
+/** Changes only the given settings; zero removes an effect. Throws as `labCut`, and HOST_COMMAND_FAILED. */
 export async function labSetLine(choice: LinkChoice, change: Partial<LineRule>): Promise<void> {
   const { lab, pairs } = await chosen(choice);
-  for (const [from, to] of pairs) {
-    // One of the two hosts has the pair's line, whichever is named first.
-    const near = from.number < to.number ? from : to;
-    const peer = near === from ? to : from;
-    await changeRule(lab, near, near === from ? "out" : "in", peer, change);
-  }
-}
-
-/** Every direction of every link that is cut or has a line. @throws LAB_UNKNOWN */
-export async function labLinks(name: string): Promise<readonly LinkView[]> {
-  const lab = await readLab(name);
-  const cut = new Set((await readPairs(lab, "cut")).map(([from, to]) => `${from} ${to}`));
-  const views = new Map<string, LinkView>();
-  for (const host of hostsOf(lab)) {
-    const counts = await countsOf(lab, host).catch(() => []);
-    for (const [key, rule] of Object.entries(await rulesOf(host))) {
-      const [direction = "", peer = ""] = key.split(" ");
-      const [from, to] = direction === "out" ? [host.name, peer] : [peer, host.name];
-      const found = counts.find((count) => count.direction === direction && count.peer === peer);
-      const { direction: _direction, peer: _peer, ...count } = found ?? { direction, peer };
-      const counted = found === undefined ? {} : { count: count as Omit<LineCount, "direction" | "peer"> };
-      views.set(`${from} ${to}`, { from, to, cut: cut.has(`${from} ${to}`), line: rule, ...counted });
-    }
-  }
-  for (const pair of cut) {
-    const [from = "", to = ""] = pair.split(" ");
-    if (!views.has(pair)) views.set(pair, { from, to, cut: true });
-  }
-  return [...views.values()];
+  for (const [from, to] of pairs) await changeRule(lab, from, to, change);
 }
 
 async function chosen(choice: LinkChoice): Promise<{ lab: Lab; pairs: readonly (readonly [LabHost, LabHost])[] }> {
@@ -83,15 +45,8 @@ async function chosen(choice: LinkChoice): Promise<{ lab: Lab; pairs: readonly (
       to: to.name,
     });
   }
-  return {
-    lab,
-    pairs: choice.oneWay
-      ? [[from, to]]
-      : [
-          [from, to],
-          [to, from],
-        ],
-  };
+  const there = [from, to] as const;
+  return { lab, pairs: choice.oneWay ? [there] : [there, [to, from]] };
 }
 
 function names([from, to]: readonly [LabHost, LabHost]): readonly [string, string] {

@@ -5,7 +5,6 @@
 
 import { ignoring } from "../../base/error.ts";
 import { processesOf } from "./host-process.ts";
-import { suspendLine } from "./line.ts";
 import { killAndWait } from "./process.ts";
 import { hostNamed, readLab } from "./state.ts";
 import { attachContainers, awaitConnections, startHosts } from "./up.ts";
@@ -19,7 +18,6 @@ export async function labKill(name: string, hostName: string, victim: Victim): P
   const lab = await readLab(name);
   const host = hostNamed(lab, hostName);
   if (victim === "host") {
-    await suspendLine(lab, host);
     await powerOff(lab, host);
     return 0;
   }

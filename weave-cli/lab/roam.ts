@@ -3,7 +3,6 @@
  * whose provider gives it another address at night. The host's sockets stay open, but connections from the old address
  * stop working. Behind a NAT it is the outermost router's address that changes, and the host does not notice.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
 import { writeHostNames } from "./build.ts";
 import { invalidArgument } from "./error.ts";
@@ -14,13 +13,6 @@ import { takeTurn } from "./turn.ts";
 import { addressLines, leaveAddresses, underlayInterface } from "./underlay.ts";
 import { isUp } from "./virtual-host.ts";
 
-export interface RoamOptions {
-  /** The host's address families afterwards; default: unchanged. */
-  readonly family?: Family;
-  /** How long it is nowhere in between; 0 when absent. */
-  readonly gapMs?: number;
-}
-
 export interface Move {
   readonly host: string;
   /** Addresses on the underlay. */
@@ -28,33 +20,29 @@ export interface Move {
   readonly to: string;
 }
 
-/** A host that is down comes up at its new address. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_INVALID_ARGUMENT */
-export async function labRoam(name: string, hostName: string, options: RoamOptions = {}): Promise<Move> {
-  const { gapMs = 0 } = options;
-  const before = await readLab(name);
-  const left = hostNamed(before, hostName);
-  moved(before, left, options.family);
-  if (gapMs > 0 && (await isUp(left))) {
-    await ipBatch([withoutAddresses], netnsOfName(left.edgeNetns));
-    await sleep(gapMs);
-  }
+/**
+ * `family`: the host's address families afterwards; default: unchanged. A host that is down comes up at its new address.
+ * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_INVALID_ARGUMENT
+ */
+export async function labRoam(name: string, hostName: string, family?: Family): Promise<Move> {
   // Another command may move a host of this lab at the same time.
   await using _turn = await takeTurn();
   const current = await readLab(name);
   const from = hostNamed(current, hostName);
-  const lab = moved(current, from, options.family);
+  const lab = moved(current, from, family);
   const to = hostNamed(lab, hostName);
   await writeLab(lab);
   await leaveAddresses(lab, from);
   if (await isUp(to)) {
-    await ipBatch([withoutAddresses, ...addressLines(to)], netnsOfName(to.edgeNetns));
+    await ipBatch(
+      [`address flush dev ${underlayInterface} scope global`, ...addressLines(to)],
+      netnsOfName(to.edgeNetns),
+    );
     await renewMappings(lab, to);
   }
   await writeHostNames(lab);
   return { host: hostName, from: from.address, to: to.address };
 }
-
-const withoutAddresses = `address flush dev ${underlayInterface} scope global`;
 
 /** The lab with the host at its next place. @throws LAB_INVALID_ARGUMENT */
 function moved(lab: Lab, host: LabHost, wanted: Family | undefined): Lab {

@@ -11,7 +11,7 @@
  *   HOST/bin/weave      first on the path inside the host
  *   HOST/machine-id     bound over /etc/machine-id
  *   HOST/map.json       the process by which the machine's browsers reach the host's map, and its port (absent: the map was not opened)
- *   HOST/line.json      the settings of the line between the host and the switch, and its process (absent: no line)
+ *   HOST/line.rules     the settings of the line between the host and the switch (absent: no line)
  *
  * Cuts are stored only in the switch's rules (`link.ts`).
  */

@@ -11,7 +11,6 @@
 import { deleteLink } from "../../host/netlink/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { commit } from "../../host/nftables/kernel.ts";
-import { listElements } from "../../host/nftables/listing.ts";
 import { counter, discard, match, type NamedSet, set } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";
@@ -20,7 +19,7 @@ import { ipBatch } from "./ip-batch.ts";
 import { hostsOf, type Lab, type LabHost, switchNetns } from "./state.ts";
 
 /** Ports by which a host's frames may come in: its cable, or the far end of a line put into it. */
-export function portsOf(host: string): readonly string[] {
+function portsOf(host: string): readonly string[] {
   return [host, farPort(host)];
 }
 
@@ -29,7 +28,7 @@ export function farPort(host: string): string {
   return `${host}-sw`;
 }
 
-export type PairSet = "apart" | "cut";
+type PairSet = "apart" | "cut";
 
 export const switchBridge = "sw";
 /** Name of a host's interface on the underlay. */
@@ -42,7 +41,6 @@ type NamePair = readonly [string, string];
 const pairSet = (name: PairSet) => ({ name, key: ["ifname", "ifname"] }) as const satisfies NamedSet;
 const left4: NamedSet = { name: "left4", key: "ipv4_addr" };
 const left6: NamedSet = { name: "left6", key: "ipv6_addr" };
-const switchTable = { family: "bridge", name: "lab" } as const;
 
 function switchRules(): Transaction {
   const to = changes();
@@ -59,7 +57,7 @@ function switchRules(): Transaction {
 }
 
 function changes(): Transaction {
-  return new Transaction(switchTable.family, switchTable.name);
+  return new Transaction("bridge", "lab");
 }
 
 /** Makes the switch, with no host in it, and the topology's missing links. */
@@ -93,7 +91,7 @@ export async function unfilterBridges(netns: string): Promise<void> {
 export async function plugIn(lab: Lab, host: LabHost): Promise<void> {
   const inSwitch = netnsOfName(switchNetns(lab));
   const atEdge = netnsOfName(host.edgeNetns);
-  await deleteLink(host.name, inSwitch);
+  await unplug(lab, host);
   await ipBatch(
     [
       `link add name ${host.name} mtu ${underlayMtu} type veth peer name ${underlayInterface} address ${host.mac} mtu ${underlayMtu} netns ${atEdge}`,
@@ -123,9 +121,9 @@ export async function leaveAddresses(lab: Lab, host: LabHost): Promise<void> {
   await commit(to, netnsOfName(switchNetns(lab)));
 }
 
-/** Pulls a host's cable out. */
+/** Pulls a host's cables out, which also ends its line. */
 export async function unplug(lab: Lab, host: LabHost): Promise<void> {
-  await deleteLink(host.name, netnsOfName(switchNetns(lab)));
+  for (const port of portsOf(host.name)) await deleteLink(port, netnsOfName(switchNetns(lab)));
 }
 
 /** Whether the topology has a link between two hosts, by number from 1. */
@@ -164,13 +162,6 @@ export async function changePairs(
   to.addElements(pairSet(name), elements);
   if (change === "delete") to.deleteElements(pairSet(name), elements);
   await commit(to, netnsOfName(switchNetns(lab)));
-}
-
-/** The (from, to) pairs of host names in a set. */
-export async function readPairs(lab: Lab, name: PairSet): Promise<readonly NamePair[]> {
-  const elements = await listElements(switchTable, pairSet(name), netnsOfName(switchNetns(lab)));
-  const pairs = (elements ?? []).map(({ key: [from, to] }) => [String(from), String(to)] as const);
-  return pairs.filter((pair) => !pair.some((port) => port.endsWith("-sw")));
 }
 
 function absentPairs(lab: Lab): readonly NamePair[] {
