@@ -2573,38 +2573,20 @@ components:
     GossipView:
       type: object
       properties:
-        channels:
-          type: array
-          items:
-            type: object
-            properties:
-              channel: {type: string}
-              published: {type: integer}
-              merges: {type: integer}
-              repeats: {type: integer}
-              digestBytes: {type: integer}
-              quarantined: {type: integer, description: "Invalid records, which the router ignores."}
-              refused: {type: integer, description: Records above the router's limits. Other hosts send them again.}
-            required: [channel, published, merges, repeats, digestBytes, quarantined, refused]
-        neighbours:
-          type: array
-          items:
-            type: object
-            properties:
-              channel: {type: string}
-              id: {type: string}
-              name: {type: string}
-              lagMs:
-                anyOf: [{type: number}, {type: "null"}]
-                description: Since both hosts last had the same records.
-              mismatches: {type: integer}
-              bytesIn: {type: integer}
-              bytesOut: {type: integer}
-              queueBytes: {type: integer}
-              slow: {type: boolean}
-            required: [channel, id, name, lagMs, mismatches, bytesIn, bytesOut, queueBytes, slow]
+        quarantined:
+          type: object
+          propertyNames: {type: string}
+          additionalProperties: {type: number}
+          description: Invalid records, which the router ignores, by channel.
+        refused:
+          type: object
+          propertyNames: {type: string}
+          additionalProperties: {type: number}
+          description: Records above the router's limits, by channel. Other hosts send them again.
+        queueBytes: {type: integer}
+        slowNeighbours: {type: integer}
         counters: {type: object, propertyNames: {type: string}, additionalProperties: {type: number}}
-      required: [channels, neighbours, counters]
+      required: [quarantined, refused, queueBytes, slowNeighbours, counters]
     HideRequest:
       type: object
       properties:

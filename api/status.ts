@@ -198,31 +198,12 @@ export const IpamView = v.object({
 });
 
 export type GossipView = Json<typeof GossipView>;
+/** `GET /v1/report` has more, in `internals`. */
 export const GossipView = v.object({
-  channels: v.array(
-    v.object({
-      channel: v.string(),
-      published: integer,
-      merges: integer,
-      repeats: integer,
-      digestBytes: integer,
-      quarantined: about(integer, "Invalid records, which the router ignores."),
-      refused: about(integer, "Records above the router's limits. Other hosts send them again."),
-    }),
-  ),
-  neighbours: v.array(
-    v.object({
-      channel: v.string(),
-      id: v.string(),
-      name: v.string(),
-      lagMs: about(v.nullable(v.number()), "Since both hosts last had the same records."),
-      mismatches: integer,
-      bytesIn: integer,
-      bytesOut: integer,
-      queueBytes: integer,
-      slow: v.boolean(),
-    }),
-  ),
+  quarantined: about(counters, "Invalid records, which the router ignores, by channel."),
+  refused: about(counters, "Records above the router's limits, by channel. Other hosts send them again."),
+  queueBytes: integer,
+  slowNeighbours: integer,
   counters,
 });
 

@@ -42,7 +42,7 @@ const known: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   containers,
   words: containers,
   ends: async () => [...(await hosts()), ...(await client().call("GET /v1/names")).names.map(({ name }) => name)],
-  view: async () => ["peers", "connections", "targets", "multicast", "ipam", "gossip", "datapath"],
+  view: async () => ["peers", "connections", "targets", "multicast", "ipam", "datapath"],
   policy: async () => (await client().call("GET /v1/policy")).policies.map(policyIdOf),
   shell: async () => shells,
 };

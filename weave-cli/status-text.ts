@@ -194,34 +194,6 @@ export function ipamText({ ipam }: StatusView): string {
   return [head, ...(rows.length === 0 ? [] : [table(rows)])].join("\n\n");
 }
 
-export function gossipText({ gossip }: StatusView): string {
-  const label = hostLabels(gossip.neighbours);
-  const channels = gossip.channels.map((one) => [
-    one.channel,
-    String(one.published),
-    String(one.merges),
-    String(one.repeats),
-    bytes(one.digestBytes),
-    String(one.quarantined),
-    String(one.refused),
-  ]);
-  const neighbours = gossip.neighbours.map((one) => [
-    one.channel,
-    label(one),
-    one.lagMs === null ? "never" : duration(one.lagMs),
-    String(one.mismatches),
-    bytes(one.bytesIn),
-    bytes(one.bytesOut),
-    `${bytes(one.queueBytes)}${one.slow ? " slow" : ""}`,
-  ]);
-  const blocks = [
-    table([["CHANNEL", "PUBLISHED", "MERGES", "REPEATS", "DIGEST", "QUARANTINED", "REFUSED"], ...channels]),
-  ];
-  if (neighbours.length > 0)
-    blocks.push(table([["CHANNEL", "NEIGHBOUR", "LAG", "MISMATCHES", "IN", "OUT", "QUEUE"], ...neighbours]));
-  return blocks.join("\n\n");
-}
-
 export function datapathText({ datapath }: StatusView): string {
   const label = hostLabels(datapath.peers);
   const rows = datapath.peers.map((one) => [

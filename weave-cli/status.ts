@@ -13,14 +13,13 @@ import { multicastText } from "./multicast-text.ts";
 import { print, withProgress } from "./output.ts";
 import * as text from "./status-text.ts";
 
-type Part = Exclude<keyof StatusView, "router" | "sharedAddresses">;
+type Part = Exclude<keyof StatusView, "router" | "sharedAddresses" | "gossip">;
 
 const renderers: Readonly<Record<Part, (status: StatusView) => string>> = {
   peers: text.peersText,
   connections: text.connectionsText,
   targets: text.targetsText,
   ipam: text.ipamText,
-  gossip: text.gossipText,
   datapath: text.datapathText,
 };
 

@@ -55,7 +55,7 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
     connections: [],
     targets: [],
     ipam: { state: "ready", allocated: 2, disputed: [], owners: [] },
-    gossip: { channels: [], neighbours: [], counters: { sent: 4 } },
+    gossip: { quarantined: {}, refused: {}, queueBytes: 0, slowNeighbours: 0, counters: { sent: 4 } },
     datapath: {
       floodFilter: { dropped: 0 },
       running: true,

@@ -14,6 +14,7 @@ import {
   dropPrefix,
   gauge,
   type Metric,
+  type Sample,
   seconds,
   singleCounter,
   singleGauge,
@@ -70,18 +71,20 @@ export const metrics: readonly Metric<Reading>[] = [
     ({ status }) => status.ipam.disputed.length,
   ),
   gauge("gossip_quarantined_records", "Invalid records that the router ignores.", ["channel"], ({ status }) =>
-    status.gossip.channels.map(({ channel, quarantined }) => [quarantined, { channel }]),
+    byChannel(status.gossip.quarantined),
   ),
   counter("gossip_refused_records_total", "Records refused because of a limit.", ["channel"], ({ status }) =>
-    status.gossip.channels.map(({ channel, refused }) => [refused, { channel }]),
+    byChannel(status.gossip.refused),
   ),
-  singleGauge("gossip_queue_bytes", "Bytes of gossip queued for sending to neighbours.", ({ status }) =>
-    sum(status.gossip.neighbours, (one) => one.queueBytes),
+  singleGauge(
+    "gossip_queue_bytes",
+    "Bytes of gossip queued for sending to neighbours.",
+    ({ status }) => status.gossip.queueBytes,
   ),
   singleGauge(
     "gossip_slow_neighbours",
-    "Neighbours that do not keep up with gossip, counted for each channel.",
-    ({ status }) => status.gossip.neighbours.filter((one) => one.slow).length,
+    "Neighbours that do not keep up with gossip.",
+    ({ status }) => status.gossip.slowNeighbours,
   ),
   counter("gossip_events_total", "Gossip events by name.", ["event"], ({ status }) =>
     Object.entries(status.gossip.counters).map(([name, count]) => [count, { event: snake(name) }]),
@@ -116,6 +119,6 @@ export const metrics: readonly Metric<Reading>[] = [
   ...peerMetrics,
 ];
 
-function sum<T>(all: readonly T[], count: (one: T) => number): number {
-  return all.reduce((total, one) => total + count(one), 0);
+function byChannel(counts: Readonly<Record<string, number>>): readonly Sample[] {
+  return Object.entries(counts).map(([channel, count]) => [count, { channel }]);
 }

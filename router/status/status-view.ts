@@ -1,6 +1,6 @@
 /**
  * Converts the state machines' status for the API: keys become names, addresses become text, and states become
- * sentences with a remedy. Pure, O(peers + connections + rows of gossip).
+ * sentences with a remedy. Pure, O(peers + connections).
  */
 
 import { hostArgument, hostLabel, hostLabels } from "../../api/host-label.ts";
@@ -72,7 +72,7 @@ export function statusView(status: RouterStatus, facts: ShellFacts): StatusView 
     sharedAddresses: facts.sharedAddresses ?? [],
     targets: status.mesh.targets.map((target) => targetView(target, status.mesh)),
     ipam: ipamView(status, named, otherMeshes),
-    gossip: gossipView(status, named),
+    gossip: gossipView(status),
     datapath: datapathView(status, facts, named),
   };
 }
@@ -103,8 +103,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     warnings.push(
       "a host had another recovery key within the last minute, so ejections may not reach it. If this warning stays, run weave host ls --json on each host to compare the fingerprints; weave recover --accept FINGERPRINT changes one",
     );
-  if (ipam.refused > 0)
-    warnings.push(`${ipam.refused} address records were refused because a limit was reached; see weave status gossip`);
+  if (ipam.refused > 0) warnings.push(`${ipam.refused} address records were refused because a limit was reached`);
   if (status.values.crowding !== undefined)
     warnings.push(
       `the mesh's store of names and labels is full. ${hostLabel(namesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
@@ -160,9 +159,7 @@ function quarantineTexts(status: RouterStatus): readonly string[] {
   const named = namesIn(status);
   const text = (count: number, what: string, source: PeerKey | undefined) => {
     const hint =
-      source === undefined
-        ? "weave status gossip"
-        : `weave ipam ${hostArgument(named(source), knownHosts(status).values())}`;
+      source === undefined ? "weave report" : `weave ipam ${hostArgument(named(source), knownHosts(status).values())}`;
     return `${count} invalid ${what} records were ignored; ${hint} shows why`;
   };
   const refused = sumOf(mesh.refusedRecords);
@@ -305,30 +302,12 @@ function sumOf(rejected: RouterStatus["mesh"]["refusedRecords"]): number {
   return rejected.reduce((sum, { count }) => sum + count, 0);
 }
 
-function gossipView({ gossip, ipam, mesh }: RouterStatus, named: (key: PeerKey) => Named): GossipView {
+function gossipView({ gossip, ipam, mesh }: RouterStatus): GossipView {
   return {
-    channels: gossip.channels.map((channel) => ({
-      channel: channel.channel,
-      published: channel.published,
-      merges: channel.channel === "ring" ? ipam.merges : channel.broadcastsDelivered + channel.exchangesDelivered,
-      repeats: channel.repeats,
-      digestBytes: channel.digestBytes,
-      quarantined: channel.channel === "ring" ? ipam.quarantined.count : sumOf(mesh.refusedRecords),
-      refused: channel.channel === "ring" ? ipam.refused : 0,
-    })),
-    neighbours: gossip.pairs.map((pair) => {
-      const neighbour = gossip.neighbours.find((one) => one.peer === pair.peer);
-      return {
-        channel: pair.channel,
-        ...named(pair.peer),
-        lagMs: pair.lagMs ?? null,
-        mismatches: pair.mismatches,
-        bytesIn: pair.bytesIn,
-        bytesOut: pair.bytesOut,
-        queueBytes: neighbour?.backlogBytes ?? 0,
-        slow: neighbour?.slow ?? false,
-      };
-    }),
+    quarantined: { ring: ipam.quarantined.count, topology: sumOf(mesh.refusedRecords) },
+    refused: { ring: ipam.refused },
+    queueBytes: gossip.neighbours.reduce((sum, { backlogBytes }) => sum + backlogBytes, 0),
+    slowNeighbours: gossip.neighbours.filter(({ slow }) => slow).length,
     counters: { ...gossip.counters },
   };
 }

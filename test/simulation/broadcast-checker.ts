@@ -1,6 +1,6 @@
 /**
  * A rule of gossip, from outside: on a topology that rests, each broadcast is delivered exactly once at each other one,
- * and no copy travels in vain. Read from the counters of `weave status gossip`, before and after a while of
+ * and no copy travels in vain. Read from gossip's counters, before and after a while of
  * publications; a repeat that was dropped counts as broken, too, for at rest every router derives the same trees.
  */
 import type { GossipChannelStatus } from "../../gossip/gossip-types.ts";

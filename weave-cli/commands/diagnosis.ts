@@ -10,7 +10,7 @@ export function addCommands(program: Command): void {
     usage: "status [view]",
     summary: "Show the hosts, the path to each, and warnings",
     details:
-      "VIEW is peers, connections, targets, multicast, ipam, gossip or datapath. These show details of this host. In the table, ? means that the host has not answered yet.",
+      "VIEW is peers, connections, targets, multicast, ipam or datapath. These show details of this host. In the table, ? means that the host has not answered yet.",
     terms: {
       title: "Paths",
       entries: [
