@@ -2116,7 +2116,6 @@ components:
             hosts lead to it."
         id: {anyOf: [{type: string}, {type: "null"}]}
         name: {anyOf: [{type: string}, {type: "null"}]}
-        encrypted: {type: boolean}
         oneWay:
           type: boolean
           description: "Only the host that dialled can dial the other: this host, if `outbound`."
@@ -2130,25 +2129,7 @@ components:
           anyOf: [{type: integer}, {type: "null"}]
           description: Time since that failure; null without a reason.
         retryInMs: {anyOf: [{type: number}, {type: "null"}]}
-        path:
-          anyOf: [{type: string}, {type: "null"}]
-          description: "As in `DatapathPeerView`, or tcp for the fallback; null: the datapath does not know the peer yet."
-        carrier:
-          enum: [route, ipip, vxlan]
-          type: string
-          description: "How the kernel carries packets in a routed mesh, while the path is fast; route: without a tunnel."
-        why: {type: string, description: The reason for the path.}
-        suite:
-          anyOf: [{type: string}, {type: "null"}]
-          description: "The cipher of the session; null: there is no session."
-        refusal:
-          anyOf: [{enum: [no-common-suite], type: string}, {type: "null"}]
-          description: Why the hosts cannot agree on a session.
-        mtu:
-          anyOf: [{type: integer}, {type: "null"}]
-          description: Bytes of the largest datagram to the peer, with its IP header.
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
-        traffic: {anyOf: [{$ref: "#/components/schemas/TrafficView"}, {type: "null"}]}
       required:
         [
           remote,
@@ -2156,7 +2137,6 @@ components:
           state,
           id,
           name,
-          encrypted,
           oneWay,
           translated,
           clockAheadMs,
@@ -2164,13 +2144,7 @@ components:
           reasonCode,
           reasonAgeMs,
           retryInMs,
-          path,
-          why,
-          suite,
-          refusal,
-          mtu,
-          rttMicros,
-          traffic
+          rttMicros
         ]
     ContainerView:
       type: object
@@ -2188,23 +2162,6 @@ components:
     DatapathPeerView:
       type: object
       properties:
-        framesIn: {type: integer}
-        framesOut: {type: integer}
-        bytesIn: {type: integer}
-        bytesOut: {type: integer}
-        relayed: {type: integer, description: Datagrams that this host relayed to the peer.}
-        relayedBytes: {type: integer}
-        relayedForBytes: {type: integer, description: Bytes that this host relayed for the peer.}
-        probes: {type: integer, description: Heartbeats that probed the direct path.}
-        probesLost: {type: integer, description: Probes without an answer when the next one was due.}
-        drops:
-          type: object
-          propertyNames: {type: string}
-          additionalProperties: {type: number}
-          description: Dropped packets from or to the peer, by reason.
-        fast:
-          anyOf: [{$ref: "#/components/schemas/FastTrafficView"}, {type: "null"}]
-          description: "What the kernel carries, which the other counters leave out; null: the kernel carries nothing."
         id: {type: string}
         name: {type: string}
         path:
@@ -2226,7 +2183,6 @@ components:
           anyOf: [{type: string}, {type: "null"}]
           description: "base: not probed yet (1,280 bytes); searching; complete."
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
-        heardMs: {anyOf: [{type: number}, {type: "null"}], description: Since the last packet from the peer.}
         echoMs:
           anyOf: [{type: number}, {type: "null"}]
           description: Since the peer last answered a direct probe.
@@ -2234,19 +2190,25 @@ components:
           type: array
           items: {$ref: "#/components/schemas/PathView"}
           description: All paths, best first.
+        framesIn: {type: integer}
+        framesOut: {type: integer}
+        bytesIn: {type: integer}
+        bytesOut: {type: integer}
+        relayed: {type: integer, description: Datagrams that this host relayed to the peer.}
+        relayedBytes: {type: integer}
+        relayedForBytes: {type: integer, description: Bytes that this host relayed for the peer.}
+        probes: {type: integer, description: Heartbeats that probed the direct path.}
+        probesLost: {type: integer, description: Probes without an answer when the next one was due.}
+        drops:
+          type: object
+          propertyNames: {type: string}
+          additionalProperties: {type: number}
+          description: Dropped packets from or to the peer, by reason.
+        fast:
+          anyOf: [{$ref: "#/components/schemas/FastTrafficView"}, {type: "null"}]
+          description: "What the kernel carries, which the other counters leave out; null: the kernel carries nothing."
       required:
         [
-          framesIn,
-          framesOut,
-          bytesIn,
-          bytesOut,
-          relayed,
-          relayedBytes,
-          relayedForBytes,
-          probes,
-          probesLost,
-          drops,
-          fast,
           id,
           name,
           path,
@@ -2257,18 +2219,25 @@ components:
           mtu,
           mtuState,
           rttMicros,
-          heardMs,
           echoMs,
-          candidates
+          candidates,
+          framesIn,
+          framesOut,
+          bytesIn,
+          bytesOut,
+          relayed,
+          relayedBytes,
+          relayedForBytes,
+          probes,
+          probesLost,
+          drops,
+          fast
         ]
     DatapathView:
       type: object
       properties:
         running: {type: boolean}
         pid: {anyOf: [{type: integer}, {type: "null"}]}
-        answeredMs:
-          anyOf: [{type: number}, {type: "null"}]
-          description: Since the packet thread last answered. It answers every second.
         starts: {type: integer, description: How often this router started the process.}
         macs: {type: integer}
         drops:
@@ -2302,21 +2271,7 @@ components:
           description: "The limit for relayed traffic, in kilobits a second; 0: no relaying; null: no limit."
         totals: {type: object, propertyNames: {type: string}, additionalProperties: {type: number}}
         peers: {type: array, items: {$ref: "#/components/schemas/DatapathPeerView"}}
-      required:
-        [
-          running,
-          pid,
-          answeredMs,
-          starts,
-          macs,
-          drops,
-          floodFilter,
-          suites,
-          cryptoLibrary,
-          relayKbits,
-          totals,
-          peers
-        ]
+      required: [running, pid, starts, macs, drops, floodFilter, suites, cryptoLibrary, relayKbits, totals, peers]
     DetachRequest:
       type: object
       properties:
@@ -2505,19 +2460,14 @@ components:
     FastTrafficView:
       type: object
       properties:
-        packetsIn:
+        bytesIn:
           anyOf: [{type: integer}, {type: "null"}]
           description: Since the hosts last agreed on the fast path.
-        packetsOut: {anyOf: [{type: integer}, {type: "null"}]}
-        bytesIn: {anyOf: [{type: integer}, {type: "null"}]}
         bytesOut: {anyOf: [{type: integer}, {type: "null"}]}
         probes: {type: integer}
         probesLost: {type: integer}
-        mtu:
-          type: integer
-          description: "Bytes of a probe, with its IP header: the longest packet that the path must carry."
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
-      required: [packetsIn, packetsOut, bytesIn, bytesOut, probes, probesLost, mtu, rttMicros]
+      required: [bytesIn, bytesOut, probes, probesLost, rttMicros]
     FlowView:
       type: object
       properties:
@@ -3748,40 +3698,6 @@ components:
           items: {type: string}
           description: "Without a path: why the control connections fail."
       required: [to, reachable, path, via, sentence, candidates, rttMicros, answeredMs, notes]
-    TrafficView:
-      type: object
-      properties:
-        framesIn: {type: integer}
-        framesOut: {type: integer}
-        bytesIn: {type: integer}
-        bytesOut: {type: integer}
-        relayed: {type: integer, description: Datagrams that this host relayed to the peer.}
-        relayedBytes: {type: integer}
-        relayedForBytes: {type: integer, description: Bytes that this host relayed for the peer.}
-        probes: {type: integer, description: Heartbeats that probed the direct path.}
-        probesLost: {type: integer, description: Probes without an answer when the next one was due.}
-        drops:
-          type: object
-          propertyNames: {type: string}
-          additionalProperties: {type: number}
-          description: Dropped packets from or to the peer, by reason.
-        fast:
-          anyOf: [{$ref: "#/components/schemas/FastTrafficView"}, {type: "null"}]
-          description: "What the kernel carries, which the other counters leave out; null: the kernel carries nothing."
-      required:
-        [
-          framesIn,
-          framesOut,
-          bytesIn,
-          bytesOut,
-          relayed,
-          relayedBytes,
-          relayedForBytes,
-          probes,
-          probesLost,
-          drops,
-          fast
-        ]
     VersionView:
       type: object
       properties:

@@ -62,46 +62,17 @@ export const PeerView = v.object({
 });
 
 export type FastTrafficView = Json<typeof FastTrafficView>;
-/** VXLAN packets to and from a peer, with probes. A packet that the kernel segments later counts once. */
+/** VXLAN packets to and from a peer, with probes. */
 export const FastTrafficView = v.object({
-  packetsIn: about(v.nullable(integer), "Since the hosts last agreed on the fast path."),
-  packetsOut: v.nullable(integer),
-  bytesIn: v.nullable(integer),
+  bytesIn: about(v.nullable(integer), "Since the hosts last agreed on the fast path."),
   bytesOut: v.nullable(integer),
   probes: integer,
   probesLost: integer,
-  mtu: about(integer, "Bytes of a probe, with its IP header: the longest packet that the path must carry."),
   rttMicros: v.nullable(v.number()),
 });
 
-export type TrafficView = Json<typeof TrafficView>;
-/** Traffic between the datapaths of this host and a peer, since the datapath process knows the peer. */
-export const TrafficView = v.object({
-  framesIn: integer,
-  framesOut: integer,
-  bytesIn: integer,
-  bytesOut: integer,
-  relayed: about(integer, "Datagrams that this host relayed to the peer."),
-  relayedBytes: integer,
-  relayedForBytes: about(integer, "Bytes that this host relayed for the peer."),
-  probes: about(integer, "Heartbeats that probed the direct path."),
-  probesLost: about(integer, "Probes without an answer when the next one was due."),
-  drops: about(counters, "Dropped packets from or to the peer, by reason."),
-  fast: about(
-    v.nullable(FastTrafficView),
-    "What the kernel carries, which the other counters leave out; null: the kernel carries nothing.",
-  ),
-});
-
-const carrier = about(
-  v.optional(v.picklist(["route", "ipip", "vxlan"])),
-  "How the kernel carries packets in a routed mesh, while the path is fast; route: without a tunnel.",
-);
-const suite = about(v.nullable(v.string()), "The cipher of the session; null: there is no session.");
-const refusal = about(v.nullable(v.picklist(["no-common-suite"])), "Why the hosts cannot agree on a session.");
-
 export type ConnectionView = Json<typeof ConnectionView>;
-/** A control connection. */
+/** A control connection. `DatapathPeerView` has the path of containers' packets to the same host. */
 export const ConnectionView = v.object({
   remote: v.string(),
   outbound: v.boolean(),
@@ -111,7 +82,6 @@ export const ConnectionView = v.object({
   ),
   id: v.nullable(v.string()),
   name: v.nullable(v.string()),
-  encrypted: v.boolean(),
   oneWay: about(v.boolean(), "Only the host that dialled can dial the other: this host, if `outbound`."),
   translated: about(v.boolean(), "The host that dialled is behind a NAT, which explains `oneWay`."),
   clockAheadMs: about(v.nullable(integer), "The peer's clock minus this host's."),
@@ -122,17 +92,7 @@ export const ConnectionView = v.object({
   ),
   reasonAgeMs: about(v.nullable(integer), "Time since that failure; null without a reason."),
   retryInMs: v.nullable(v.number()),
-  path: about(
-    v.nullable(v.string()),
-    "As in `DatapathPeerView`, or tcp for the fallback; null: the datapath does not know the peer yet.",
-  ),
-  carrier,
-  why: about(v.string(), "The reason for the path."),
-  suite,
-  refusal,
-  mtu: about(v.nullable(integer), "Bytes of the largest datagram to the peer, with its IP header."),
   rttMicros: v.nullable(v.number()),
-  traffic: v.nullable(TrafficView),
 });
 
 export type SharedAddressView = Json<typeof SharedAddressView>;
@@ -219,7 +179,10 @@ export const PathView = v.object({
     v.picklist(["in-use", "ready", "idle", "down", "unavailable"]),
     "down: probes fail; unavailable: the hosts' settings exclude it.",
   ),
-  carrier,
+  carrier: about(
+    v.optional(v.picklist(["route", "ipip", "vxlan"])),
+    "How the kernel carries packets in a routed mesh, while the path is fast; route: without a tunnel.",
+  ),
   why: about(v.string(), "The reason for the state."),
   blocked: about(v.nullable(v.picklist(["out", "in", "both"])), "The direction in which UDP does not arrive."),
   rttMicros: about(v.nullable(v.number()), "Of a relay: the round trip to the peer."),
@@ -227,8 +190,8 @@ export const PathView = v.object({
 });
 
 export type DatapathPeerView = Json<typeof DatapathPeerView>;
+/** The paths to a peer, and the traffic since the datapath process knows it. */
 export const DatapathPeerView = v.object({
-  ...TrafficView.entries,
   id: v.string(),
   name: v.string(),
   path: about(
@@ -237,14 +200,27 @@ export const DatapathPeerView = v.object({
   ),
   via: about(v.nullable(v.string()), "The relay."),
   why: about(v.string(), "The reason for the path."),
-  suite,
-  refusal,
+  suite: about(v.nullable(v.string()), "The cipher of the session; null: there is no session."),
+  refusal: about(v.nullable(v.picklist(["no-common-suite"])), "Why the hosts cannot agree on a session."),
   mtu: about(v.nullable(integer), "Bytes of the largest datagram to the peer or its relay, with its IP header."),
   mtuState: about(v.nullable(v.string()), "base: not probed yet (1,280 bytes); searching; complete."),
   rttMicros: v.nullable(v.number()),
-  heardMs: about(v.nullable(v.number()), "Since the last packet from the peer."),
   echoMs: about(v.nullable(v.number()), "Since the peer last answered a direct probe."),
   candidates: about(v.array(PathView), "All paths, best first."),
+  framesIn: integer,
+  framesOut: integer,
+  bytesIn: integer,
+  bytesOut: integer,
+  relayed: about(integer, "Datagrams that this host relayed to the peer."),
+  relayedBytes: integer,
+  relayedForBytes: about(integer, "Bytes that this host relayed for the peer."),
+  probes: about(integer, "Heartbeats that probed the direct path."),
+  probesLost: about(integer, "Probes without an answer when the next one was due."),
+  drops: about(counters, "Dropped packets from or to the peer, by reason."),
+  fast: about(
+    v.nullable(FastTrafficView),
+    "What the kernel carries, which the other counters leave out; null: the kernel carries nothing.",
+  ),
 });
 
 export type FloodFilterView = Json<typeof FloodFilterView>;
@@ -260,7 +236,6 @@ export type DatapathView = Json<typeof DatapathView>;
 export const DatapathView = v.object({
   running: v.boolean(),
   pid: v.nullable(integer),
-  answeredMs: about(v.nullable(v.number()), "Since the packet thread last answered. It answers every second."),
   starts: about(integer, "How often this router started the process."),
   macs: integer,
   drops: about(counters, "Packets that weave's rules, programs, queues and datapath process dropped, by reason."),

@@ -204,7 +204,6 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
     now: () => context.clock.now(),
     overview: features.overview,
     facts: async () => ({
-      mtu: context.mtu,
       fastPath: (await parts.path.kernelPath.counters()) ?? null,
       warnings: (await status()).router.warnings,
       ...(await features.ownReport()),

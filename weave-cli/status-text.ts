@@ -1,15 +1,8 @@
 /** `weave status VIEW` as text. Pure functions of the API's answers. */
 
 import { hostLabels } from "../api/host-label.ts";
-import { type HostPath, pathText, pathTo } from "../api/host-path.ts";
-import type {
-  ConnectionView,
-  DatapathView,
-  FastTrafficView,
-  ReadyView,
-  StatusView,
-  TrafficView,
-} from "../api/status.ts";
+import { pathText, pathTo } from "../api/host-path.ts";
+import type { ConnectionView, DatapathPeerView, DatapathView, ReadyView, StatusView } from "../api/status.ts";
 import { type DropReason, dropReasons } from "../base/drop-reasons.ts";
 import { dropPrefix } from "../base/metric.ts";
 import { agoText, areBehindNats, hasDatagramLink, isBeyondTunnel, isReachable } from "./connection-troubles.ts";
@@ -67,7 +60,7 @@ export function connectionsText(status: StatusView): string {
     const start = [outbound ? "->" : "<-", remote || "?", label(connection)];
     const data = datapath.peers.find((one) => one.id === id);
     if (state === "established" || state === "stale")
-      return [...start, state, ...connectionDetail(connection, data && pathTo(data))];
+      return [...start, state, sealing(status.router.encryption, data), ...connectionDetail(connection, data)];
     if (
       (state === "retrying" || state === "connecting") &&
       isReachable(connection, status) &&
@@ -95,52 +88,42 @@ function attemptText({ reason, reasonAgeMs, retryInMs }: ConnectionView): string
   return [reason, reasonAgeMs === null ? "" : agoText(reasonAgeMs), retry].filter((part) => part !== "").join(", ");
 }
 
-function connectionDetail(connection: ConnectionView, path: HostPath | undefined): readonly string[] {
-  return [
-    sealing(connection),
-    path === undefined ? "-" : pathText(path),
-    [
-      `rtt=${roundTrip(path?.rttMicros ?? connection.rttMicros)}`,
-      ...(connection.mtu === null ? [] : [`mtu=${connection.mtu}`]),
-      ...(connection.traffic === null ? [] : trafficDetail(connection.traffic)),
-      ...(needsReason(connection) ? [connection.why] : []),
-      ...(connection.oneWay && !connection.translated
-        ? [`one-way: ${connection.outbound ? "it cannot dial this host" : "this host cannot dial it"}`]
-        : []),
-    ].join(" "),
-  ];
-}
-
-function needsReason({ path, carrier = "route" }: ConnectionView): boolean {
-  return path === "none" || path === "relay" || path === "tcp" || carrier !== "route";
-}
-
 /** The fast path is never encrypted. Only a bridged mesh counts its traffic. */
-function sealing({ encrypted, path, carrier, suite, traffic }: ConnectionView): string {
-  if (!encrypted) return "unencrypted";
-  if (path === "fast") return `PLAINTEXT by ${carrierNames[carrier ?? (traffic?.fast ? "vxlan" : "route")]}`;
-  return `encrypted ${suite ?? ""}`.trimEnd();
+function sealing(isEncrypted: boolean, peer: DatapathPeerView | undefined): string {
+  if (!isEncrypted) return "unencrypted";
+  if (peer?.path === "fast") return `PLAINTEXT by ${carrierNames[carrierOf(peer) ?? (peer.fast ? "vxlan" : "route")]}`;
+  return `encrypted ${peer?.suite ?? ""}`.trimEnd();
 }
 
-/** Bytes, and losses if there are any. */
-function trafficDetail({ bytesIn, bytesOut, probes, probesLost, drops, fast }: TrafficView): readonly string[] {
+const carrierOf = ({ candidates }: DatapathPeerView) => candidates.find(({ state }) => state === "in-use")?.carrier;
+
+function connectionDetail(connection: ConnectionView, peer: DatapathPeerView | undefined): readonly string[] {
+  const { oneWay, translated, outbound } = connection;
+  const path = peer && pathTo(peer);
+  const facts = [
+    `rtt=${roundTrip(path?.rttMicros ?? peer?.rttMicros ?? connection.rttMicros)}`,
+    ...(peer === undefined ? [] : trafficDetail(peer)),
+    ...(oneWay && !translated
+      ? [`one-way: ${outbound ? "it cannot dial this host" : "this host cannot dial it"}`]
+      : []),
+  ];
+  return [path === undefined ? "-" : pathText(path), facts.join(" ")];
+}
+
+/** Bytes, losses if there are any, and the reason for a path that is not the best. */
+function trafficDetail(peer: DatapathPeerView): readonly string[] {
+  const { path, mtu, bytesIn, bytesOut, probes, probesLost, drops, fast, why } = peer;
   const dropped = Object.values(drops).reduce((sum, count) => sum + count, 0);
+  const isTunnelled = (carrierOf(peer) ?? "route") !== "route";
   return [
-    `in=${bytes(bytesIn)}`,
-    `out=${bytes(bytesOut)}`,
+    ...(mtu === null ? [] : [`mtu=${mtu}`]),
+    `in=${bytes(bytesIn)} out=${bytes(bytesOut)}`,
     ...(probesLost > 0 ? [`lost=${probesLost}/${probes}`] : []),
     ...(dropped > 0 ? [`dropped=${dropped}`] : []),
-    ...fastDetail(fast),
-  ];
-}
-
-/** The traffic that the kernel carries. */
-function fastDetail(fast: FastTrafficView | null | undefined): readonly string[] {
-  if (!fast) return [];
-  return [
-    ...(fast.bytesIn === null ? [] : [`vxlan-in=${bytes(fast.bytesIn)}`]),
-    ...(fast.bytesOut === null ? [] : [`vxlan-out=${bytes(fast.bytesOut)}`]),
-    ...(fast.probesLost > 0 ? [`vxlan-lost=${fast.probesLost}/${fast.probes}`] : []),
+    ...(fast?.bytesIn == null ? [] : [`vxlan-in=${bytes(fast.bytesIn)}`]),
+    ...(fast?.bytesOut == null ? [] : [`vxlan-out=${bytes(fast.bytesOut)}`]),
+    ...(fast?.probesLost ? [`vxlan-lost=${fast.probesLost}/${fast.probes}`] : []),
+    ...(path === "none" || path === "relay" || pathTo(peer).path === "tcp" || isTunnelled ? [why] : []),
   ];
 }
 

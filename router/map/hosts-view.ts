@@ -14,7 +14,7 @@ import { dependentPairs } from "./dependent-pairs.ts";
 export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["peers"][number]) => HostPath {
   const { datapath } = status;
   const named = namesIn(status);
-  return (peer) => pathTo(datapathPeerView(peer, datapath, { now: datapath.asOf, mtu: 0, fastPath: null }, named));
+  return (peer) => pathTo(datapathPeerView(peer, datapath, { now: datapath.asOf, fastPath: null }, named));
 }
 
 /**

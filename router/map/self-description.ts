@@ -9,7 +9,7 @@ import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
 
 export interface SelfFacts
-  extends Pick<ShellFacts, "mtu" | "fastPath" | "warnings">,
+  extends Pick<ShellFacts, "fastPath" | "warnings">,
     Pick<Description, "address" | "exposed" | "ready" | "traffic" | "cutOff"> {
   /** The busiest first. */
   readonly flows: readonly FlowView[];

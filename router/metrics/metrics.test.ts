@@ -23,7 +23,6 @@ const peerView = (number: number): DatapathPeerView => ({
   mtu: 1_500,
   mtuState: "complete",
   rttMicros: 250,
-  heardMs: 100,
   echoMs: 200,
   framesIn: number,
   framesOut: 2,
@@ -35,16 +34,7 @@ const peerView = (number: number): DatapathPeerView => ({
   probes: 10,
   probesLost: 1,
   drops: { dropBadTag: 3 },
-  fast: {
-    packetsIn: 5,
-    packetsOut: null,
-    bytesIn: 7_000,
-    bytesOut: null,
-    probes: 20,
-    probesLost: 2,
-    mtu: 1_426,
-    rttMicros: 80,
-  },
+  fast: { bytesIn: 7_000, bytesOut: null, probes: 20, probesLost: 2, rttMicros: 80 },
   candidates: [{ path: "sleeve", via: null, state: "in-use", why: "", blocked: null, rttMicros: 250 }],
 });
 
@@ -59,7 +49,6 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
     datapath: {
       floodFilter: { dropped: 0 },
       running: true,
-      answeredMs: 500,
       starts: 1,
       macs: 3,
       drops: { no_route: 2 },

@@ -17,13 +17,12 @@ import type {
   RouterView,
   StatusView,
   TargetView,
-  TrafficView,
 } from "../../api/status.ts";
 import { version } from "../../api/version.ts";
 import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { familyOf, isLoopback } from "../../base/ip.ts";
+import { isLoopback } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
 import { dropsIn } from "../../base/metric.ts";
 import type { DatapathPeerStatus, DatapathStatus, FastPathProbes } from "../../datapath/datapath-types.ts";
@@ -68,7 +67,7 @@ export function statusView(status: RouterStatus, facts: ShellFacts): StatusView 
   return {
     router: routerView(status, facts, otherMeshes),
     peers: peersView(status, named),
-    connections: status.mesh.connections.map((connection) => connectionView(connection, status, facts, known)),
+    connections: status.mesh.connections.map((connection) => connectionView(connection, facts.now, known)),
     sharedAddresses: facts.sharedAddresses ?? [],
     targets: status.mesh.targets.map((target) => targetView(target, status.mesh)),
     ipam: ipamView(status, named, otherMeshes),
@@ -214,39 +213,24 @@ function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): Peer
     .sort((a, b) => Number(b.self) - Number(a.self) || compare(a.name, b.name) || compare(a.id, b.id));
 }
 
-function connectionView(
-  connection: ConnectionStatus,
-  { datapath }: RouterStatus,
-  facts: ShellFacts,
-  known: ReadonlyMap<PeerKey, Named>,
-): ConnectionView {
+function connectionView(connection: ConnectionStatus, now: number, known: ReadonlyMap<PeerKey, Named>): ConnectionView {
   const { peer, reason, failedAt } = connection;
   // The topology soon forgets a host that is gone, and a host that is not a member has only the name that it asks for.
   const called = (peer && known.get(peer)) || connection;
-  const overlay = datapath.peers.find(({ key }) => key === peer);
-  const isFallback = overlay?.candidates.some(({ state, blocked }) => state === "in-use" && blocked !== undefined);
   return {
     remote: connection.address,
     outbound: connection.outbound,
     state: connection.state,
     id: called?.id ?? null,
     name: called?.name ?? null,
-    encrypted: datapath.encrypted,
     oneWay: connection.oneWay ?? false,
     translated: connection.translated ?? false,
     clockAheadMs: connection.clockAheadMs === undefined ? null : Math.round(connection.clockAheadMs),
     reason: reasonOf(connection),
     reasonCode: reason?.code ?? null,
-    reasonAgeMs: reason && failedAt !== undefined ? Math.max(0, Math.round(facts.now - failedAt)) : null,
+    reasonAgeMs: reason && failedAt !== undefined ? Math.max(0, Math.round(now - failedAt)) : null,
     retryInMs: connection.retryInMs ?? null,
-    path: overlay ? (isFallback ? "tcp" : pathOf(overlay)) : null,
-    ...(overlay?.path.kind === "fast" && overlay.path.carrier && { carrier: overlay.path.carrier }),
-    why: overlay?.why ?? "",
-    suite: overlay ? suiteOf(overlay, datapath) : null,
-    refusal: overlay ? refusalOf(overlay) : null,
-    mtu: overlay ? mtuOf(overlay, datapath) : null,
-    rttMicros: overlay?.rttMicros ?? (connection.rttMs === undefined ? null : Math.round(connection.rttMs * 1_000)),
-    traffic: overlay ? trafficOf(overlay, facts) : null,
+    rttMicros: connection.rttMs === undefined ? null : Math.round(connection.rttMs * 1_000),
   };
 }
 
@@ -313,11 +297,9 @@ function gossipView({ gossip, ipam, mesh }: RouterStatus): GossipView {
 }
 
 function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key: PeerKey) => Named): DatapathView {
-  const sinceStep = Math.max(0, facts.now - datapath.asOf);
   return {
     running: datapath.process !== undefined,
     pid: datapath.process?.pid ?? null,
-    answeredMs: agedMs(datapath.process?.answeredMs, sinceStep),
     starts: facts.datapathStarts,
     macs: datapath.macs,
     // The flood filter's count includes its XDP program.
@@ -334,23 +316,28 @@ function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key
 export function datapathPeerView(
   peer: DatapathPeerStatus,
   datapath: DatapathStatus,
-  facts: Pick<ShellFacts, "now" | "mtu" | "fastPath">,
+  facts: Pick<ShellFacts, "now" | "fastPath">,
   named: (key: PeerKey) => Named,
 ): DatapathPeerView {
-  const sinceStep = Math.max(0, facts.now - datapath.asOf);
+  const { session, echoMs, framesIn, framesOut, bytesIn, bytesOut, relayed, relayedBytes, probes, probesLost, drops } =
+    peer;
+  const frames = { framesIn, framesOut, bytesIn, bytesOut };
+  const traffic = { ...frames, relayed, relayedBytes, relayedForBytes: peer.relayedFor, probes, probesLost, drops };
   return {
     ...named(peer.key),
     path: pathOf(peer),
     via: peer.path.kind === "relay" ? hostLabel(named(peer.path.via)) : null,
     why: peer.why,
     suite: suiteOf(peer, datapath),
-    refusal: refusalOf(peer),
-    mtu: mtuOf(peer, datapath),
-    mtuState: peer.session === undefined ? null : (peer.mtu?.state ?? null),
+    // An earlier refusal does not matter while a session works.
+    refusal: session === undefined ? (peer.refusal?.code ?? null) : null,
+    // The underlay's MTU counts until something was sent directly.
+    mtu: session === undefined ? null : (peer.mtu?.bytes ?? datapath.process?.underlayMtu ?? null),
+    mtuState: session === undefined ? null : (peer.mtu?.state ?? null),
     rttMicros: peer.rttMicros ?? null,
-    heardMs: agedMs(peer.heardMs, sinceStep),
-    echoMs: agedMs(peer.echoMs, sinceStep),
-    ...trafficOf(peer, facts),
+    echoMs: echoMs === undefined ? null : Math.round(echoMs + Math.max(0, facts.now - datapath.asOf)),
+    ...traffic,
+    fast: peer.fast === undefined ? null : fastTrafficOf(peer.fast, facts.fastPath),
     candidates: peer.candidates.map(({ kind, via, state, carrier, why, blocked, rttMicros, isSilent }) => ({
       path: kind,
       via: via === undefined ? null : hostLabel(named(via)),
@@ -364,43 +351,18 @@ export function datapathPeerView(
   };
 }
 
-function agedMs(ageMs: number | undefined, sinceStep: number): number | null {
-  return ageMs === undefined ? null : Math.round(ageMs + sinceStep);
-}
-
-/** An earlier refusal does not matter while a session works. */
-function refusalOf({ session, refusal }: DatapathPeerStatus): DatapathPeerView["refusal"] {
-  return session === undefined ? (refusal?.code ?? null) : null;
-}
-
-function trafficOf(peer: DatapathPeerStatus, facts: Pick<ShellFacts, "mtu" | "fastPath">): TrafficView {
-  const { framesIn, framesOut, bytesIn, bytesOut, relayed, relayedBytes, probes, probesLost, drops } = peer;
-  const fast = peer.fast === undefined ? null : fastTrafficOf(peer.fast, facts);
-  const frames = { framesIn, framesOut, bytesIn, bytesOut };
-  return { ...frames, relayed, relayedBytes, relayedForBytes: peer.relayedFor, probes, probesLost, drops, fast };
-}
-
 function fastTrafficOf(
   { address, rttMicros, probes, probesLost }: FastPathProbes,
-  { mtu, fastPath }: Pick<ShellFacts, "mtu" | "fastPath">,
+  counters: FastPathCounters | null,
 ): FastTrafficView {
-  const [received, sent] = [fastPath?.received.get(address), fastPath?.sent.get(address)];
+  const [received, sent] = [counters?.received.get(address), counters?.sent.get(address)];
   return {
-    packetsIn: received?.packets ?? null,
-    packetsOut: sent?.packets ?? null,
     bytesIn: received?.bytes ?? null,
     bytesOut: sent?.bytes ?? null,
     probes,
     probesLost,
-    // Ethernet, VXLAN and UDP headers, and the underlay's IP header.
-    mtu: mtu + 30 + (familyOf(address) === "IPv6" ? 40 : 20),
     rttMicros: rttMicros ?? null,
   };
-}
-
-/** Falls back to the underlay's MTU before anything was sent directly. */
-function mtuOf(peer: DatapathPeerStatus, { process }: DatapathStatus): number | null {
-  return peer.session === undefined ? null : (peer.mtu?.bytes ?? process?.underlayMtu ?? null);
 }
 
 /** The session encrypts only traffic on the sleeve. The kernel's path is not encrypted. */

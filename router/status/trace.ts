@@ -25,7 +25,7 @@ export function traceView(status: RouterStatus, { now, host, bridgeTrouble }: Qu
   const to = named(host);
   const name = hostLabel(to);
   const peer = status.datapath.peers.find(({ key }) => key === host);
-  const seen = peer && datapathPeerView(peer, status.datapath, { now, mtu: 0, fastPath: null }, named);
+  const seen = peer && datapathPeerView(peer, status.datapath, { now, fastPath: null }, named);
   const { candidates = [], echoMs: answeredMs = null } = seen ?? {};
   const known = { to, candidates, answeredMs, reachable: true, via: null, rttMicros: null, notes: [] };
   const none = (sentence: string): TraceView => ({

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { ConnectionView } from "../../api/status.ts";
+import type { DatapathPeerView } from "../../api/status.ts";
 import { labCut, labSetLine } from "../../weave-cli/lab/link.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
 import { pathBecomes, peerOf } from "./fast-path-lab.ts";
@@ -171,8 +171,8 @@ describe("three hosts in a line, with only IPv6 between them", () => {
   const { weave, statusOf, reaches, loses, connectionOf } = stepsOn(lab);
   const addressesOf = (container: string) => [lab.address(container), lab.ipv6(container)];
   const mtuBecomes = (mtu: number) =>
-    eventually(() => Promise.all([connectionOf("h1", "h2"), connectionOf("h2", "h1")])).toSatisfy(
-      (ends: readonly (ConnectionView | undefined)[]) =>
+    eventually(() => Promise.all([peerOf(lab, "h1", "h2"), peerOf(lab, "h2", "h1")])).toSatisfy(
+      (ends: readonly (DatapathPeerView | undefined)[]) =>
         ends.every((end) => Number(end?.mtu) <= mtu && Number(end?.mtu) > mtu - 8),
     );
 

@@ -4,6 +4,8 @@
  */
 import { chmodSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { pathTo } from "../../api/host-path.ts";
+import type { DatapathPeerView } from "../../api/status.ts";
 import { issueCertificate } from "../../mesh/testing/certificates.ts";
 import { withMeshDns } from "../../weave-cli/lab/exec.ts";
 import { blocksOf } from "../markdown.ts";
@@ -239,7 +241,10 @@ describe.runIf(isFull)("later", () => {
     for (const host of ["h2", "h3"]) await sh(host, "nft insert rule inet site in ip saddr 10.99.0.2/31 accept");
     await sh("h3", "weave stop; weave launch");
     await reaches("h3c1", "h2c1");
-    await until(async () => (await connection("h3", "h2"))?.path === "sleeve", { what: "a direct path", everyMs: 500 });
+    const toH2 = async () =>
+      (await lab.client("h3").call("GET /v1/status")).datapath.peers.find(({ name }) => name === "h2");
+    const isDirect = (peer?: DatapathPeerView) => peer?.path === "sleeve" && pathTo(peer).path === "direct";
+    await until(async () => isDirect(await toH2()), { what: "a direct path", everyMs: 500 });
   });
 
   test("a route of the mesh does not capture a new proxy", async () => {

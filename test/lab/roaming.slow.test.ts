@@ -71,7 +71,9 @@ test.runIf(isFull)(
     expect(await lab.json("h1", "status", "targets")).toEqual([]);
     await weave("h2", "connect", address);
     await reaches("h1c1", "h2c1");
-    const direct = { outbound: false, path: "sleeve", why: expect.stringContaining("direct") };
-    await eventually(async () => (await statusOf("h1")).connections).toContainEqual(expect.objectContaining(direct));
+    const direct = { name: "h2", path: "sleeve", why: expect.stringContaining("direct") };
+    await eventually(async () => (await statusOf("h1")).datapath.peers).toContainEqual(expect.objectContaining(direct));
+    const accepted = { name: "h2", state: "established", outbound: false };
+    await eventually(async () => (await statusOf("h1")).connections).toContainEqual(expect.objectContaining(accepted));
   },
 );

@@ -105,7 +105,8 @@ async function awaitPeers(
     const status = await client.call("GET /v1/status").catch(() => undefined);
     const connections = status?.connections ?? [];
     // The datapath learns of a new peer up to half a second after the router, and drops its frames until then.
-    const established = connections.filter(({ state, path }) => state === "established" && path !== null);
+    const known = new Set<string | null>(status?.datapath.peers.map(({ id }) => id));
+    const established = connections.filter(({ id, state }) => state === "established" && known.has(id));
     const reachable = (status?.peers ?? []).filter((peer) => peer.reachable);
     const isThere = (peer: LabHost) => {
       const there = status?.router.sparse === true || !isDialable(lab, host, peer) ? reachable : established;
