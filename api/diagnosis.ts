@@ -19,7 +19,6 @@ export const TraceView = v.object({
   sentence: about(v.string(), "The answer in a sentence."),
   candidates: about(v.array(PathView), "All paths between this host and the other, best first."),
   rttMicros: v.nullable(v.number()),
-  answeredMs: about(v.nullable(v.number()), "Since the other host last answered a direct probe."),
   notes: about(v.array(v.string()), "Without a path: why the control connections fail."),
 });
 
@@ -36,45 +35,30 @@ const ClaimView = v.object({
   origin: about(v.string(), "How the host got it, as a sentence."),
 });
 
-export type AddressExplainView = Json<typeof AddressExplainView>;
 const AddressExplainView = v.object({
   address: v.string(),
   inRange: about(v.boolean(), "False as well while there is no ring."),
-  disputed: about(v.boolean(), "Several hosts claim the address, so none allocates it."),
   holding: v.picklist(["here", "elsewhere", "withheld", "resting", "free"]),
   container: about(
     v.nullable(v.object({ id: v.string(), interface: v.string() })),
     "The container of this host that has it.",
   ),
   saidUsedBy: about(v.array(v.object(host)), "Hosts that report a container with the address."),
-  claims: v.array(ClaimView),
+  claims: about(v.array(ClaimView), "With more than one, no host allocates the address."),
 });
 
-export type PeerExplainView = Json<typeof PeerExplainView>;
 const PeerExplainView = v.object({
   ...host,
   key: v.string(),
-  self: v.boolean(),
-  reachable: v.boolean(),
-  otherMeshId: about(v.nullable(v.string()), "Null: the host belongs to this mesh, or its mesh is unknown."),
-  ranges: v.array(v.string()),
+  ranges: about(v.array(v.string()), "Without disputed ones."),
   addresses: integer,
-  used: about(integer, "According to its records."),
-  share: about(v.number(), "0 to 1, of the mesh's range."),
-  disputed: v.array(v.object({ range: v.string(), claims: v.array(ClaimView) })),
-  records: about(integer, "The number of valid records that it signed."),
-  quarantined: about(
-    v.array(v.object({ reason: v.string(), count: integer, meaning: v.string() })),
-    "Invalid records from it, by reason.",
-  ),
 });
 
 export type ExplainView = Json<typeof ExplainView>;
 /** Either `address` or `peer` is null. */
 export const ExplainView = v.object({
   sentence: about(v.string(), "The answer in a sentence."),
-  attention: about(v.boolean(), "An operator should act."),
-  todo: about(v.array(v.string()), "What to do, a sentence each."),
+  todo: about(v.array(v.string()), "What an operator should do, a sentence each."),
   address: v.nullable(AddressExplainView),
   peer: v.nullable(PeerExplainView),
 });

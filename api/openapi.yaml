@@ -2318,15 +2318,16 @@ components:
       type: object
       properties:
         sentence: {type: string, description: The answer in a sentence.}
-        attention: {type: boolean, description: An operator should act.}
-        todo: {type: array, items: {type: string}, description: "What to do, a sentence each."}
+        todo:
+          type: array
+          items: {type: string}
+          description: What an operator should do, a sentence each.
         address:
           anyOf:
             - type: object
               properties:
                 address: {type: string}
                 inRange: {type: boolean, description: False as well while there is no ring.}
-                disputed: {type: boolean, description: "Several hosts claim the address, so none allocates it."}
                 holding: {enum: [here, elsewhere, withheld, resting, free], type: string}
                 container:
                   anyOf:
@@ -2353,7 +2354,8 @@ components:
                       range: {type: string, description: "`10.32.0.0-10.35.255.255`."}
                       origin: {type: string, description: "How the host got it, as a sentence."}
                     required: [id, name, self, range, origin]
-              required: [address, inRange, disputed, holding, container, saidUsedBy, claims]
+                  description: With more than one, no host allocates the address.
+              required: [address, inRange, holding, container, saidUsedBy, claims]
             - {type: "null"}
         peer:
           anyOf:
@@ -2362,59 +2364,11 @@ components:
                 id: {type: string}
                 name: {type: string}
                 key: {type: string}
-                self: {type: boolean}
-                reachable: {type: boolean}
-                otherMeshId:
-                  anyOf: [{type: string}, {type: "null"}]
-                  description: "Null: the host belongs to this mesh, or its mesh is unknown."
-                ranges: {type: array, items: {type: string}}
+                ranges: {type: array, items: {type: string}, description: Without disputed ones.}
                 addresses: {type: integer}
-                used: {type: integer, description: According to its records.}
-                share: {type: number, description: "0 to 1, of the mesh's range."}
-                disputed:
-                  type: array
-                  items:
-                    type: object
-                    properties:
-                      range: {type: string}
-                      claims:
-                        type: array
-                        items:
-                          type: object
-                          properties:
-                            id: {type: string}
-                            name: {type: string}
-                            self: {type: boolean}
-                            range: {type: string, description: "`10.32.0.0-10.35.255.255`."}
-                            origin: {type: string, description: "How the host got it, as a sentence."}
-                          required: [id, name, self, range, origin]
-                    required: [range, claims]
-                records: {type: integer, description: The number of valid records that it signed.}
-                quarantined:
-                  type: array
-                  items:
-                    type: object
-                    properties: {reason: {type: string}, count: {type: integer}, meaning: {type: string}}
-                    required: [reason, count, meaning]
-                  description: Invalid records from it, by reason.
-              required:
-                [
-                  id,
-                  name,
-                  key,
-                  self,
-                  reachable,
-                  otherMeshId,
-                  ranges,
-                  addresses,
-                  used,
-                  share,
-                  disputed,
-                  records,
-                  quarantined
-                ]
+              required: [id, name, key, ranges, addresses]
             - {type: "null"}
-      required: [sentence, attention, todo, address, peer]
+      required: [sentence, todo, address, peer]
     ExposeRequest:
       type: object
       properties:
@@ -3690,14 +3644,11 @@ components:
           items: {$ref: "#/components/schemas/PathView"}
           description: All paths between this host and the other, best first.
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
-        answeredMs:
-          anyOf: [{type: number}, {type: "null"}]
-          description: Since the other host last answered a direct probe.
         notes:
           type: array
           items: {type: string}
           description: "Without a path: why the control connections fail."
-      required: [to, reachable, path, via, sentence, candidates, rttMicros, answeredMs, notes]
+      required: [to, reachable, path, via, sentence, candidates, rttMicros, notes]
     VersionView:
       type: object
       properties:

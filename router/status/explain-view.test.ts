@@ -39,8 +39,8 @@ describe("an address", () => {
     const held = allocated(world, 0, "web");
     expect(explain(world, 0, `${held}/24`)).toMatchObject({
       sentence: `${held} is used by container web (ethwe) of this host`,
-      attention: false,
-      address: { holding: "here", container: { id: "web", interface: "ethwe" }, disputed: false },
+      todo: [],
+      address: { holding: "here", container: { id: "web", interface: "ethwe" } },
     });
     const seen = explain(world, 1, held);
     expect(seen.sentence).toMatch(new RegExp(`^${held} was given to a container by h1$`));
@@ -92,10 +92,10 @@ describe("an address", () => {
     world.runFor(10_000);
     const answer = explain(world, 0, text);
     expect(answer.sentence).toMatch(/is claimed by h\d and h\d: no host gives it out; container c0 \(ethwe\)/);
-    expect(answer).toMatchObject({ attention: true, address: { disputed: true, holding: "here" } });
+    expect(answer).toMatchObject({ address: { holding: "here" } });
     expect(answer.address?.claims.length).toBe(2);
     expect(answer.todo.join("\n")).toMatch(/weave detach/);
-    expect(explain(world, 0, "h2")).toMatchObject({ attention: true, peer: { disputed: [{ claims: [{}, {}] }] } });
+    expect(explain(world, 0, "h2").todo).toEqual([expect.stringMatching(/^another host claims .* weave ipam 10\./)]);
   });
 
   test("without a ring", () => {
@@ -115,17 +115,12 @@ describe("a peer", () => {
     const payload = encodeMessage(meshId, { kind: "hand-over", number: 1, records });
     world.step(world.node(0), { kind: "unicast", source: world.keyOf(1), payload });
     const answer = explain(world, 0, "h2");
-    expect(answer.sentence).toMatch(/h2 owns 128 addresses in 1 range \(50\.0% of the range, 1 in use\)/);
-    expect(answer.peer).toMatchObject({ self: false, addresses: 128, used: 1, otherMeshId: null });
-    expect(answer.peer?.quarantined).toEqual([{ reason: expect.any(String), count: 1, meaning: "it is malformed" }]);
-    expect(answer.attention).toBe(true);
+    expect(answer.sentence).toMatch(/h2 owns 128 addresses \(50\.0% of the range, 1 in use\)/);
+    expect(answer.peer).toMatchObject({ addresses: 128, ranges: [expect.any(String)] });
+    expect(answer.todo).toEqual([expect.stringMatching(/^h2 sends invalid records \(1 \S+\)/)]);
     const refused = [{ peer: world.keyOf(0), reason: "record-signature", count: 3 }];
-    const topology = explain(world, 0, "h1", refused);
-    expect(topology).toMatchObject({
-      attention: true,
-      peer: { quarantined: [{ reason: "record-signature", count: 3 }] },
-    });
-    expect(explain(world, 0, "h1")).toMatchObject({ attention: false, peer: { self: true, quarantined: [] } });
+    expect(explain(world, 0, "h1", refused).todo).toEqual([expect.stringContaining("(3 record-signature)")]);
+    expect(explain(world, 0, "h1").todo).toEqual([]);
   });
 
   test("an unknown address is an error", () => {

@@ -3,13 +3,13 @@
  * sentence for each step and finding, and remedies. Pure, O(answer).
  */
 
-import type { ClaimView, ExplainView, PeerExplainView } from "../../api/diagnosis.ts";
+import type { ClaimView, ExplainView } from "../../api/diagnosis.ts";
 import { formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
-import type { AddressExplanation, ClaimExplanation, Origin, PeerExplanation } from "../../ipam-crdt/ipam-types.ts";
+import type { AddressExplanation, ClaimExplanation, Origin } from "../../ipam-crdt/ipam-types.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 import { peerKeyOf } from "./peer-lookup.ts";
@@ -27,18 +27,13 @@ export function explainView(status: RouterStatus, about: string): ExplainView {
 function addressAnswer(status: RouterStatus, address: Ipv4): ExplainView {
   const found = status.ipam.explainAddress(address);
   const name = labelsIn(status);
-  const owners = [...new Set(found.claims.map(({ owner }) => owner))];
-  const disputed = owners.length > 1;
   const { holding } = found;
-  const todo = addressTodo(found, status, name);
   return {
     sentence: addressSentence(found, status, name),
-    attention: todo.length > 0,
-    todo,
+    todo: addressTodo(found, status, name),
     address: {
       address: formatIpv4(address),
       inRange: found.inRange,
-      disputed,
       holding: holding.kind,
       container: holding.kind === "here" ? { id: holding.owner.container, interface: holding.owner.interface } : null,
       saidUsedBy: holding.kind === "elsewhere" ? holding.peers.map(namesIn(status)) : [],
@@ -152,66 +147,33 @@ function originText(origin: Origin, name: Shown): string {
 }
 
 function peerAnswer(status: RouterStatus, key: PeerKey): ExplainView {
-  const found = status.ipam.explainPeer(key);
-  const name = labelsIn(status);
-  const foreign = status.ipam.foreignPeers.find((one) => one.key === key);
-  const self = key === status.mesh.key;
-  const todo = peerTodo(found, status, name);
-  const percent = status.ipam.owners.find((owner) => owner.key === key)?.percent ?? 0;
-  const peer: PeerExplainView = {
-    ...namesIn(status)(key),
-    key,
-    self,
-    reachable: self || isPresent(status.mesh.peers.get(key)),
-    otherMeshId: foreign ? toHex(foreign.meshId) : null,
-    ranges: found.ranges.map(rangeText),
-    addresses: found.addresses,
-    used: found.used,
-    share: percent / 100,
-    disputed: found.disputed.map(({ range, claims }) => ({
-      range: rangeText(range),
-      claims: claims.map((claim) => claimView(claim, status)),
-    })),
-    records: found.records,
-    quarantined: quarantinedOf(found, status),
+  const { ipam, mesh, gossip } = status;
+  const { ranges, addresses, used, disputed, quarantined } = ipam.explainPeer(key);
+  const name = labelsIn(status)(key);
+  const otherMesh = ipam.foreignPeers.find((one) => one.key === key)?.meshId;
+  const percent = ipam.owners.find((owner) => owner.key === key)?.percent ?? 0;
+  const share =
+    addresses === 0 ? "no addresses" : `${addresses} addresses (${percent.toFixed(1)}% of the range, ${used} in use)`;
+  const state = key === mesh.key || isPresent(mesh.peers.get(key)) ? "" : ", and is not reachable";
+  const malformed = gossip.neighbours.find(({ peer }) => peer === key)?.malformed ?? 0;
+  const invalid = [
+    ...quarantined,
+    ...mesh.refusedRecords.filter(({ peer }) => peer === key),
+    ...(malformed > 0 ? [{ reason: "gossip-malformed", count: malformed }] : []),
+  ].map(({ reason, count }) => `${count} ${reason}`);
+  return {
+    sentence: `${name} ${otherMesh ? `belongs to another mesh, ${toHex(otherMesh)}` : `owns ${share}`}${state}`,
+    todo: [
+      ...disputed.map(
+        ({ range }) => `another host claims ${rangeText(range)} too; see weave ipam ${formatIpv4(range.start)}`,
+      ),
+      ...(invalid.length > 0
+        ? [`${name} sends invalid records (${invalid.join(", ")}), which are ignored; check its version and its log`]
+        : []),
+    ],
+    address: null,
+    peer: { ...namesIn(status)(key), key, ranges: ranges.map(rangeText), addresses },
   };
-  const sentence = peerSentence(peer, name(key), percent);
-  return { sentence, attention: todo.length > 0, todo, address: null, peer };
-}
-
-/** Invalid records and messages from the peer, on any channel. */
-function quarantinedOf(found: PeerExplanation, { mesh, gossip }: RouterStatus): PeerExplainView["quarantined"] {
-  const topology = mesh.refusedRecords.filter(({ peer }) => peer === found.key);
-  const malformed = gossip.neighbours.find(({ peer }) => peer === found.key)?.malformed ?? 0;
-  return [
-    ...found.quarantined.map(({ reason, count }) => ({ reason, count, meaning: meaningOf(reason) })),
-    ...topology.map(({ reason, count }) => ({ reason, count, meaning: "an invalid topology record" })),
-    ...(malformed > 0 ? [{ reason: "gossip-malformed", count: malformed, meaning: "a malformed gossip message" }] : []),
-  ];
-}
-
-function peerSentence(peer: PeerExplainView, name: string, percent: number): string {
-  const state = peer.reachable ? "" : ", and is not reachable";
-  if (peer.otherMeshId !== null) return `${name} belongs to another mesh, ${peer.otherMeshId}${state}`;
-  if (peer.addresses === 0 && peer.disputed.length === 0) return `${name} owns no addresses${state}`;
-  const ranges = `${peer.ranges.length} range${peer.ranges.length === 1 ? "" : "s"}`;
-  return `${name} owns ${peer.addresses} addresses in ${ranges} (${percent.toFixed(1)}% of the range, ${peer.used} in use)${state}`;
-}
-
-function peerTodo(found: PeerExplanation, status: RouterStatus, name: Shown): readonly string[] {
-  const todo: string[] = [];
-  const claimants = new Set(found.disputed.flatMap(({ claims }) => claims.map(({ owner }) => owner)));
-  if (claimants.size > 0) todo.push(...disputeTodo([...claimants], status.ipam, name));
-  if (quarantinedOf(found, status).length > 0)
-    todo.push(`${name(found.key)} sends invalid records, which are ignored; check its version and its log`);
-  return todo;
-}
-
-/** Why a record is invalid. `reason` is a code of the decoders. */
-function meaningOf(reason: string): string {
-  if (reason === "signature") return "its signature is invalid";
-  if (reason.endsWith("outside-range")) return "it contains addresses outside the range";
-  return "it is malformed";
 }
 
 function listed(names: readonly string[]): string {

@@ -26,8 +26,8 @@ export function traceView(status: RouterStatus, { now, host, bridgeTrouble }: Qu
   const name = hostLabel(to);
   const peer = status.datapath.peers.find(({ key }) => key === host);
   const seen = peer && datapathPeerView(peer, status.datapath, { now, fastPath: null }, named);
-  const { candidates = [], echoMs: answeredMs = null } = seen ?? {};
-  const known = { to, candidates, answeredMs, reachable: true, via: null, rttMicros: null, notes: [] };
+  const candidates = seen?.candidates ?? [];
+  const known = { to, candidates, reachable: true, via: null, rttMicros: null, notes: [] };
   const none = (sentence: string): TraceView => ({
     ...known,
     reachable: false,

@@ -13,7 +13,6 @@ const probe = (name: string, rest: object) => ({
   sentence: "packets go",
   candidates: [],
   rttMicros: 300,
-  answeredMs: 10,
   notes: [],
   ...rest,
 });
