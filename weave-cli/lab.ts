@@ -1,8 +1,9 @@
 /** `weave lab ...`: the subcommands, which call the functions of lab/. */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { type CommandText, command } from "./commands/command.ts";
 import { interruptible } from "./interruption.ts";
-import { labDownOrFail } from "./lab/down.ts";
+import { labDown } from "./lab/down.ts";
+import { labError } from "./lab/error.ts";
 import { labExec } from "./lab/exec.ts";
 import type { LineRule } from "./lab/line.ts";
 import { type LinkChoice, labCut, labHeal, labSetLine } from "./lab/link.ts";
@@ -13,7 +14,15 @@ import { pingMatrix } from "./lab/ping-matrix.ts";
 import { labKill, labStart, type Victim } from "./lab/power.ts";
 import { parseDurationUs, parseMtu, parsePercentPpm, parseRateBps } from "./lab/quantity.ts";
 import { labRoam } from "./lab/roam.ts";
-import { families, labNameDefault, parseFamily, type Topology, type Underlay } from "./lab/state.ts";
+import {
+  type Family,
+  families,
+  labNameDefault,
+  type Topology,
+  topologies,
+  type Underlay,
+  underlays,
+} from "./lab/state.ts";
 import { labUp } from "./lab/up.ts";
 import { demonstrate } from "./lab-demo.ts";
 import { labsText, labText, matrixText } from "./lab-text.ts";
@@ -27,8 +36,8 @@ interface NamedOptions extends OutputOptions {
 interface UpOptions extends NamedOptions {
   readonly hosts: string;
   readonly containers: string;
-  readonly topology: string;
-  readonly underlay: string;
+  readonly topology: Topology;
+  readonly underlay: Underlay;
   readonly nat?: string;
   readonly natTimeout: string;
   readonly open?: boolean;
@@ -87,8 +96,10 @@ function addLife(lab: Command): void {
   })
     .option("--hosts <N>", "number of hosts: h1, h2, ...", "3")
     .option("--containers <M>", "containers per host: h1c1, h1c2, ...", "1")
-    .option("--topology <SHAPE>", "full, line, ring or star", "full")
-    .option("--underlay <FAMILY>", "address families between the hosts: both or ipv6", "both")
+    .addOption(new Option("--topology <SHAPE>", "which hosts have links").choices(topologies).default("full"))
+    .addOption(
+      new Option("--underlay <FAMILY>", "address families between the hosts").choices(underlays).default("both"),
+    )
     .option("--nat <HOST=KIND,...>", natHelp)
     .option("--nat-timeout <SECONDS>", "how long a NAT keeps an unused mapping", "120")
     .option("--open", "launch the hosts with --open: no invitations, no encryption")
@@ -99,8 +110,8 @@ function addLife(lab: Command): void {
         name: options.name,
         hosts: Number(options.hosts),
         containers: Number(options.containers),
-        topology: options.topology as Topology,
-        underlay: options.underlay as Underlay,
+        topology: options.topology,
+        underlay: options.underlay,
         ...(options.nat === undefined ? {} : { nats: parseNats(options.nat) }),
         natTimeoutSeconds: Number(options.natTimeout),
         encrypt: options.open !== true,
@@ -121,7 +132,9 @@ function addLife(lab: Command): void {
       ["lab down --name other", ""],
     ],
   }).action(async (options: NamedOptions) => {
-    await labDownOrFail(options.name);
+    const { name } = options;
+    if (!(await labDown(name)))
+      throw labError("LAB_UNKNOWN", `there is no lab ${name}; see weave lab ls`, { lab: name });
     print(options, { done: true }, () => "");
   });
   command(lab, {
@@ -189,9 +202,11 @@ function addRoam(lab: Command): void {
       ["lab roam h1 --to ipv6", "to a network without IPv4"],
     ],
   })
-    .option("--to <FAMILY>", `address families in the new network: ${families.join(", ")} (default: as before)`)
-    .action(async (host: string, options: NamedOptions & { to?: string }) => {
-      const move = await labRoam(options.name, host, options.to === undefined ? undefined : parseFamily(options.to));
+    .addOption(
+      new Option("--to <FAMILY>", "address families in the new network (default: as before)").choices(families),
+    )
+    .action(async (host: string, options: NamedOptions & { to?: Family }) => {
+      const move = await labRoam(options.name, host, options.to);
       print(options, move, ({ from, to }) => `${host} moved from ${from} to ${to}`);
     });
 }

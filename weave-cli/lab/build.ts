@@ -20,7 +20,6 @@ import {
   labFolder,
   labNames,
   nameFlag,
-  underlays,
   writeLab,
 } from "./state.ts";
 import { takeTurn } from "./turn.ts";
@@ -90,9 +89,6 @@ function check(lab: Lab): void {
   checkLabName(lab.name);
   bounded(lab.hosts, 1, hostsMax, "hosts");
   bounded(lab.containers, 0, containersMax, "containers");
-  if (lab.underlay !== undefined && !underlays.includes(lab.underlay)) {
-    throw invalidArgument(lab.underlay, `an underlay is ${underlays.join(" or ")}, not ${lab.underlay}`);
-  }
   for (const name of Object.keys(lab.nats ?? {})) {
     if (hostNamed(lab, name).nat !== "none" && lab.underlay === "ipv6") {
       throw invalidArgument(name, `${name} cannot be behind a NAT: those are for IPv4, which this lab lacks`);

@@ -6,7 +6,6 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { namedNamespaces } from "../../host/netns.ts";
-import { labError } from "./error.ts";
 import type { ProcessRecord } from "./process.ts";
 import { checkLabName, isNetnsOf, labFolder, labNames, labsFolder, readJson } from "./state.ts";
 import { takeTurn } from "./turn.ts";
@@ -32,12 +31,6 @@ export async function clearLab(name: string): Promise<boolean> {
   await clearNamespaces(namespaces, await holdersOf(name));
   await rm(labFolder(name), { recursive: true, force: true });
   return true;
-}
-
-/** Throws unless there is something to remove. @throws LAB_UNKNOWN */
-export async function labDownOrFail(name: string): Promise<void> {
-  if (await labDown(name)) return;
-  throw labError("LAB_UNKNOWN", `there is no lab ${name}; weave lab ls shows those that are up`, { lab: name });
 }
 
 /** Reads every `holder.json`, because the lab's own description may be gone. */

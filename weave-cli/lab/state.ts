@@ -23,7 +23,8 @@ import { invalidArgument, labError } from "./error.ts";
 import type { NatKind } from "./nat.ts";
 import type { ProcessRecord } from "./process.ts";
 
-export type Topology = "full" | "line" | "ring" | "star";
+export const topologies = ["full", "line", "ring", "star"] as const;
+export type Topology = (typeof topologies)[number];
 
 /** The underlay's address families: both, with hosts dialled by IPv4; or IPv6 alone. */
 export const underlays = ["both", "ipv6"] as const;
@@ -104,13 +105,6 @@ export const containersMax = 100;
 /** How often one host can move to a new address. 10.99.255.0/24 is for the NAT probe. */
 export const movesMax = 254;
 const namePattern = /^[a-z0-9][a-z0-9-]{0,23}$/;
-
-/** @throws LAB_INVALID_ARGUMENT */
-export function parseFamily(text: string): Family {
-  const family = families.find((known) => known === text);
-  if (family !== undefined) return family;
-  throw invalidArgument(text, `a host has ${families.join(", ")}, not ${JSON.stringify(text)}`);
-}
 
 export function labFolder(name: string): string {
   return join(labsFolder, name);
