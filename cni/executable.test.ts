@@ -9,8 +9,8 @@ import { ensureBridge, overlayBridge } from "../host/bridge.ts";
 import { placePlugins } from "../host/cni-files.ts";
 import { writeRow } from "../host/endpoint-files.ts";
 import { run } from "../host/run.ts";
-import { type ScratchNamespace, scratchNamespace } from "../host/scratch-namespace.ts";
 import { restorePorts } from "../host/spoof.ts";
+import { type ScratchNamespace, scratchNamespace } from "../host/testing/scratch-namespace.ts";
 
 const standardPlugins = "/usr/lib/cni";
 const network = { cniVersion: "1.0.0", name: "weave" };

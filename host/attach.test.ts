@@ -9,10 +9,10 @@ import { ensureBridge, overlayBridge } from "./bridge.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { getLink } from "./netlink/link.ts";
 import { run } from "./run.ts";
-import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 import { restorePorts } from "./spoof.ts";
 import { attachOn } from "./testing/attached-on.ts";
 import { droppedFor } from "./testing/dropped.ts";
+import { type ScratchNamespace, scratchNamespace } from "./testing/scratch-namespace.ts";
 
 const bridgeMac = "02:00:00:00:00:01";
 

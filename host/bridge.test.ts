@@ -6,8 +6,8 @@ import { addBridgePort, ensureBridge, removeBridge } from "./bridge.ts";
 import { allowForwarding, withdrawForwarding } from "./firewall.ts";
 import { deleteLink, getLink } from "./netlink/link.ts";
 import { isInstalled } from "./run.ts";
-import { scratchNamespace } from "./scratch-namespace.ts";
 import { ensureTap } from "./tap.ts";
+import { scratchNamespace } from "./testing/scratch-namespace.ts";
 
 const options = { name: "weave", mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 };
 

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { resolveContainer } from "./container.ts";
 import { netnsIdentity } from "./netns.ts";
 import { run, runInBackground } from "./run.ts";
-import { scratchNamespace } from "./scratch-namespace.ts";
+import { scratchNamespace } from "./testing/scratch-namespace.ts";
 
 /** Stand-ins for the runtimes' programs, first on the path. They print the values of `PODMAN_*` and `CTR_*`. */
 let programs: string;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { overlayBridge } from "./bridge.ts";
 import { routesOverlapping } from "./route.ts";
-import { scratchNamespace } from "./scratch-namespace.ts";
+import { scratchNamespace } from "./testing/scratch-namespace.ts";
 
 test("routes and addresses in and around the range count; neighbours, the default route and our own bridge's do not", async () => {
   await using host = await scratchNamespace("route");

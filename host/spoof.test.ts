@@ -14,11 +14,11 @@ import { closeWithoutAddress, ensureBridge, overlayBridge } from "./bridge.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { everythingChanged } from "./kernel/watch.ts";
 import { getLink } from "./netlink/link.ts";
-import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 import { readRefusedSenders, restorePorts } from "./spoof.ts";
 import { attachedOn, attachOn } from "./testing/attached-on.ts";
 import { droppedFor } from "./testing/dropped.ts";
 import { frameMaker } from "./testing/frame-maker.ts";
+import { type ScratchNamespace, scratchNamespace } from "./testing/scratch-namespace.ts";
 
 async function hostWithBridge(): Promise<ScratchNamespace> {
   const host = await scratchNamespace("h");

@@ -1,7 +1,7 @@
 /** Settings that the router keeps, against the kernel's own in a scratch network namespace. */
 import { expect, test } from "vitest";
-import { scratchNamespace } from "./scratch-namespace.ts";
-import { scratchProgram } from "./scratch-program.ts";
+import { scratchNamespace } from "./testing/scratch-namespace.ts";
+import { scratchProgram } from "./testing/scratch-program.ts";
 
 const setUp = `
   import { readSysctl, releaseSysctls, restoreSysctls, writeSysctls } from "${new URL("./sysctl.ts", import.meta.url).pathname}";

@@ -1,7 +1,7 @@
 /** The kernel forgets the connections of an address, and no others. Needs root. */
 import { expect, test } from "vitest";
-import { scratchNamespace } from "./scratch-namespace.ts";
-import { scratchProgram } from "./scratch-program.ts";
+import { scratchNamespace } from "./testing/scratch-namespace.ts";
+import { scratchProgram } from "./testing/scratch-program.ts";
 
 const setUp = `
   import { createSocket } from "node:dgram";

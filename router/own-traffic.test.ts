@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { writeTable } from "../host/kernel/tables.ts";
 import { bridgeOf, tunnelDevices } from "../host/network-devices.ts";
-import { scratchNamespace } from "../host/scratch-namespace.ts";
+import { scratchNamespace } from "../host/testing/scratch-namespace.ts";
 import { ownTrafficRules } from "./own-traffic.ts";
 
 const sender = `

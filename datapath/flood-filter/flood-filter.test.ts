@@ -1,8 +1,8 @@
 /** The flood filter in a real kernel, as nftables rules and as an XDP program: which packets it drops, and which it never does. */
 import { describe, expect, test } from "vitest";
 import { run } from "../../host/run.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
-import { scratchProgram } from "../../host/scratch-program.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
+import { scratchProgram } from "../../host/testing/scratch-program.ts";
 
 const [control, vxlan, session] = [6783, 6784, 0x01020304];
 const prefixes = { ipv4: "10.7.0.", ipv6: "fd07::" };

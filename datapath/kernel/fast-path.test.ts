@@ -8,9 +8,9 @@ import { acceptedMark, addBridgePort, ensureBridge, priorityFor, sleeveMark } fr
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { everythingChanged } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { ensureTap } from "../../host/tap.ts";
 import { droppedFor } from "../../host/testing/dropped.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import {
   closeHostPorts,

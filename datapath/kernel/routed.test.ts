@@ -6,8 +6,8 @@ import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
 import { removeAllRouting } from "../../host/kernel/routing.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { routesOverlapping } from "../../host/route.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { ensureTap } from "../../host/tap.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { declareRoutes, routeOf } from "./host-routes.ts";
 import {
   ensureRouted,

@@ -1,8 +1,8 @@
 /** The edges of the rules that accept packets early (decision 0136), with real packets from a neighbour of the host. Needs root. */
 import { expect, test } from "vitest";
 import { writeTable } from "../../host/kernel/tables.ts";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { droppedFor } from "../../host/testing/dropped.ts";
+import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { entranceRules } from "./entrance-rules.ts";
 
 const guard = {

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { ensureBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { gatewayState } from "./gateway.ts";
 
 test("the bridge gets IPv6 addresses also where the host has IPv6 switched off for new interfaces", async () => {

@@ -1,7 +1,7 @@
 /** The kernel counts the flows between containers on a bridge and the host: initiator, replies and duration. */
 
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { type CountedFlow, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
 import { versions } from "./flow-rules.ts";
 

@@ -3,8 +3,8 @@
 import { expect, test } from "vitest";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "../../host/bridge.ts";
 import { writeTable } from "../../host/kernel/tables.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { lanRules } from "./lan-rules.ts";
 

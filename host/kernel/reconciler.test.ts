@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { accept, counterNamed, discard, jump, match, set } from "../nftables/rules.ts";
-import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
-import { scratchProgram } from "../scratch-program.ts";
+import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
+import { scratchProgram } from "../testing/scratch-program.ts";
 import { kernelOf, Reconciler } from "./reconciler.ts";
 import { chainsFrom, setOf, type TableSpec } from "./state.ts";
 import { removeAllTables } from "./tables.ts";

@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { mainTable } from "../netlink/route.ts";
-import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
-import { scratchProgram } from "../scratch-program.ts";
+import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
+import { scratchProgram } from "../testing/scratch-program.ts";
 import { Reconciler } from "./reconciler.ts";
 import { routeChanges } from "./routes.ts";
 import { removeAllRouting } from "./routing.ts";

@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { attachContainer, detachContainers } from "../attach.ts";
 import { ensureBridge, overlayBridge } from "../bridge.ts";
-import { scratchNamespace } from "../scratch-namespace.ts";
-import { scratchProgram } from "../scratch-program.ts";
+import { scratchNamespace } from "../testing/scratch-namespace.ts";
+import { scratchProgram } from "../testing/scratch-program.ts";
 
 const setUp = `
   import { linkSummaries, watchKernel } from "${new URL("./watch.ts", import.meta.url).pathname}";

@@ -1,6 +1,6 @@
 /** `ip` and `bridge` must show the objects that we write by rtnetlink, and the other way round. Needs root. */
 import { expect, test } from "vitest";
-import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
 import { addAddresses, listAddresses } from "./address.ts";
 import { addLink, deleteLink, getLink, listLinks, setLink } from "./link.ts";
 import { deleteMacEntries, listForwardingEntries, listGroupEntries, replaceMacEntries } from "./neighbour.ts";

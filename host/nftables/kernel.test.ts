@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { physdevRule } from "../bridged-frames.ts";
 import { run } from "../run.ts";
-import { scratchNamespace } from "../scratch-namespace.ts";
+import { scratchNamespace } from "../testing/scratch-namespace.ts";
 import { check, commit } from "./kernel.ts";
 import { hasTable, listChains, listCounters, listElements, listRules, listSets } from "./listing.ts";
 import { accept, counterNamed, discard, goto, match, type NamedSet, set } from "./rules.ts";

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { floodRules } from "../../datapath/flood-filter/flood-filter-rules.ts";
 import { writeTable } from "../kernel/tables.ts";
 import { run } from "../run.ts";
-import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
 import { commit } from "./kernel.ts";
 import {
   accept,

@@ -1,6 +1,6 @@
 /** Probes in a host with one neighbour. Each call is a process of its own in the host's namespace. */
 import { expect, test } from "vitest";
-import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
 import type { Probe, ProbeResult } from "./probe.ts";
 
 async function connect(host: ScratchNamespace, other: ScratchNamespace): Promise<void> {

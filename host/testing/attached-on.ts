@@ -1,7 +1,7 @@
 /** Attaches containers to a scratch host, and keeps the list that a router would have in its table. */
 import { type AttachRequest, attachContainer } from "../attach.ts";
 import type { Attachment } from "../attachment.ts";
-import type { ScratchNamespace } from "../scratch-namespace.ts";
+import type { ScratchNamespace } from "./scratch-namespace.ts";
 
 const lists = new WeakMap<ScratchNamespace, readonly Attachment[]>();
 

@@ -7,7 +7,7 @@ import { release } from "node:os";
 import { expect, test } from "vitest";
 import { installation } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import type { DoctorView } from "../../weave-cli/doctor/doctor.ts";
 import { cniCaller } from "../lab/cni-calls.ts";
 import { peerOf } from "../lab/fast-path-lab.ts";

@@ -3,7 +3,7 @@ import { globSync, renameSync } from "node:fs";
 import { expect, test } from "vitest";
 import { WeaveClient } from "../../api/client.ts";
 import { run } from "../../host/run.ts";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import type { DoctorView } from "../../weave-cli/doctor/doctor.ts";
 
 // Written out, so that a mistake in weave's own table shows.

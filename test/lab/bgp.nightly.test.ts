@@ -9,7 +9,7 @@ import { formatIpv4, parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
 import { approveRoute } from "./admin.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
 import type { AttachedView } from "../../api/containers.ts";
 import { ipOf } from "../../base/ip.ts";
-import type { ScratchNamespace } from "../../host/scratch-namespace.ts";
+import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { processesOf } from "../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { type CniRequest, cniCaller } from "./cni-calls.ts";

@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { ConnectionView } from "../../api/status.ts";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { filterBridges } from "./bridged-filtering.ts";
 import { cure, expectHealth, problemsAt, runRemedy, troublesAt } from "./doctor-ground.ts";

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ipOf } from "../../base/ip.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import type { ScratchNamespace } from "../../host/scratch-namespace.ts";
+import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { type ContainerLab, containerLab, type Member, soon } from "./container-lab.ts";
 import { peerOf } from "./fast-path-lab.ts";
 import { sendDatagram } from "./forged-datagram.ts";

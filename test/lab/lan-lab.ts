@@ -8,7 +8,7 @@ import { afterAll } from "vitest";
 import type { LanPortView } from "../../api/lan.ts";
 import { deleteLink } from "../../host/netlink/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { processesOf } from "../../weave-cli/lab/host-process.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";

@@ -1,7 +1,7 @@
 /** docs/guides/members.md: an admin approves names, invites hosts, ejects one, and confines another to a network. */
 
 import { expect, test } from "vitest";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { eventually, failure, stepsOn } from "./steps.ts";

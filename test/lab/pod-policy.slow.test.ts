@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { PodObject, PolicyObjects, PolicySpec } from "../../api/policy-types.ts";
 import { ipOf } from "../../base/ip.ts";
 import { seededRandom } from "../../base/random.ts";
-import type { ScratchNamespace } from "../../host/scratch-namespace.ts";
+import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { drawObjects, drawProbe } from "../policy/draw.ts";
 import { ports } from "../policy/draw-policy.ts";

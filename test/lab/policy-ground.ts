@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll } from "vitest";
 import type { PolicyObjects } from "../../api/policy-types.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { isSameAddress } from "../policy/digits.ts";
 import type { Place } from "../policy/draw.ts";
 import { type CniOutcome, cniCaller, network } from "./cni-calls.ts";

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ScratchNamespace } from "../../host/scratch-namespace.ts";
+import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
 
 const receiver = (port: number) => `
 import socket, signal, sys

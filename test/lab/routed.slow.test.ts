@@ -6,7 +6,7 @@ import type { TraceView } from "../../api/diagnosis.ts";
 import type { StatusView } from "../../api/status.ts";
 import { containerInterface } from "../../host/attach.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { addressOf, backMsMax, expectClean, pathBecomes } from "./fast-path-lab.ts";
 import { expectShutOut, reach } from "./intrusion.ts";
 import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";

@@ -1,6 +1,6 @@
 /** Namespaces that stand for containers, and are gone after the tests of the file or the `describe`. */
 import { afterAll } from "vitest";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 
 /** Returns a function that makes one. */
 export function scratchPods(): () => Promise<ScratchNamespace> {

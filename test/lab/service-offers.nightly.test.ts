@@ -9,7 +9,7 @@ import { beforeAll, expect, test } from "vitest";
 import type { PeerObject } from "../../api/policy-types.ts";
 import { ipOf } from "../../base/ip.ts";
 import { run } from "../../host/run.ts";
-import type { ScratchNamespace } from "../../host/scratch-namespace.ts";
+import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { withNodes } from "../../kube/node-blocks.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { type Box, containerLab, type Member, networkPolicy, selecting, soon } from "./container-lab.ts";

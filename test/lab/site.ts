@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { afterAll, beforeAll } from "vitest";
 import { run } from "../../host/run.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { filterBridges } from "./bridged-filtering.ts";
 import { netnsOf } from "./fast-path-lab.ts";

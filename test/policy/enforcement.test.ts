@@ -9,7 +9,7 @@ import { type Elements, type RuleSet, type Whole, wholeOf } from "../../features
 import { Enforcement } from "../../features/policy/enforcement.ts";
 import { readTable } from "../../features/policy/listing.ts";
 import { goto } from "../../host/nftables/rules.ts";
-import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { drawObjects } from "./draw.ts";
 import { drawChange } from "./draw-change.ts";
 import { withTiers } from "./draw-tiers.ts";

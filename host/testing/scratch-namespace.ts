@@ -2,8 +2,8 @@
  * Throw-away network namespaces for tests: `await using host = await scratchNamespace("host")`. The name holds our
  * process id, so that runs side by side do not meet, and the namespace goes whatever happens in the test.
  */
-import { netnsOfName } from "./netns.ts";
-import { anyStatus, run } from "./run.ts";
+import { netnsOfName } from "../netns.ts";
+import { anyStatus, run } from "../run.ts";
 
 export interface ScratchNamespace extends AsyncDisposable {
   readonly name: string;
