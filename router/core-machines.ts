@@ -20,20 +20,19 @@ import type { RouterDeps, RouterOptions } from "./core-types.ts";
 /** More than a mesh has hosts. */
 const cachedIdsMax = 8_192;
 
-export interface Machines {
-  readonly self: PeerKey;
-  readonly idOf: (peer: PeerKey) => HostId;
-  readonly members: Members;
-  readonly founding: Founding;
-  readonly mesh: Mesh;
-  readonly gossip: Gossip;
-  readonly ipam: Ipam;
-  readonly values: SharedValues;
-  readonly survey: Survey;
-  readonly datapath: DatapathControl;
-}
+/** Gossip's channels, by the machine that owns each. */
+export const channels = { members: "members", mesh: "topology", ipam: "ring", values: "values" } as const;
+export const unicastChannels = {
+  members: "admission",
+  founding: "founding",
+  ipam: "ipam",
+  datapath: "session",
+  survey: "survey",
+} as const;
 
-export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
+export type Machines = Readonly<ReturnType<typeof machinesOf>>;
+
+export function machinesOf(deps: RouterDeps, options: RouterOptions) {
   const { crypto, random, durable } = deps;
   const identity = identityOf(crypto, options.identitySeed);
   const clockAheadMs = (peer: PeerKey): number | undefined => mesh.clockAheadMs(peer);
@@ -42,14 +41,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     { identity, name: options.name, ...options.membership },
   );
   const mesh = new Mesh(
-    {
-      crypto,
-      random,
-      durable,
-      secrets: () => members.secrets(),
-      nameOf: (peer) => members.nameOf(peer),
-      members,
-    },
+    { crypto, random, durable, secrets: () => members.secrets(), nameOf: (peer) => members.nameOf(peer), members },
     { ...options, identity, relays: options.relayKbits !== 0, rangeText: formatCidr(options.range) },
   );
   const roundTripMs = () => mesh.roundTripMs();
@@ -101,22 +93,12 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     },
     identity,
   );
+  const states = Object.entries({ members, mesh, ipam, values }).map(
+    ([owner, { channelState }]) => [channels[owner as keyof typeof channels], channelState] as const,
+  );
   const gossip = new Gossip(
-    {
-      crypto,
-      random,
-      channels: new Map([
-        ["members", members.channelState],
-        ["topology", mesh.channelState],
-        ["ring", ipam.channelState],
-        ["values", values.channelState],
-      ]),
-    },
-    {
-      identity,
-      unicastChannels: ["admission", "check", "founding", "ipam", "session", "survey"],
-      limits: gossipDefaults,
-    },
+    { crypto, random, channels: new Map(states) },
+    { identity, unicastChannels: ["check", ...Object.values(unicastChannels)], limits: gossipDefaults },
   );
   const founding = new Founding(
     {

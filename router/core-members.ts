@@ -1,9 +1,16 @@
-/** The effects of membership on the router's other machines, and on requests to a host that is not a member. */
+/** The effects of membership on the router's other machines, and on requests to a host that is not a member or is fenced. */
+import { newIdentityRemedy } from "../base/remedies.ts";
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
+import type { MembersRequest } from "../mesh/members/members-types.ts";
 import type { Machines } from "./core-machines.ts";
-import type { InnerMessage } from "./core-messages.ts";
 import type { RouterRequest } from "./core-types.ts";
+import type { InnerMessage } from "./core-wiring.ts";
 import { exclusionOf } from "./status/exclusion.ts";
+
+export function isAboutMembers(body: RouterRequest): body is MembersRequest {
+  const ofAdmins = ["invite", "cancel-invitation", "eject", "admit", "admit-node", "rename", "confine", "recover"];
+  return [...ofAdmins, "vouch", "replace-key", "accept-key"].includes(body.kind);
+}
 
 /** Also at each start: the router may have ended after it stored an ejection, and before it acted on it. */
 export function afterMembersChanged(machines: Machines): readonly InnerMessage[] {
@@ -23,7 +30,7 @@ function refusalsOfWaiting(machines: Machines): readonly InnerMessage[] {
     if (reply === undefined || reply.ok) return [];
     return [
       { to: "ipam", input: { kind: "cancel", request } },
-      { to: "outside", output: { kind: "reply", request, reply } },
+      { to: "shell-later", input: { kind: "reply", request, reply } },
     ];
   });
 }
@@ -44,4 +51,12 @@ export function replyIfExcluded(
   if (message === undefined) return undefined;
   // No member would accept its addresses: an admin takes them.
   return kind === "leave" ? { ok: true, done: true } : { ok: false, code: "NOT_A_MEMBER", message };
+}
+
+/** Undefined: no twin of this host was seen, or the request does not conflict with one. */
+export function replyIfFenced({ mesh }: Machines, { kind }: RouterRequest): IpamReply | undefined {
+  if (!mesh.isFenced || !["allocate", "claim", "share", "found", "leave"].includes(kind)) return undefined;
+  const message = `another host has this host's identity. On the copy, run ${newIdentityRemedy}`;
+  // The twin owns the same addresses: this host cannot hand them over.
+  return kind === "leave" ? { ok: true, done: true } : { ok: false, code: "ROUTER_FENCED", message };
 }

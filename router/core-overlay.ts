@@ -10,13 +10,11 @@ import type { PeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
 import { isDatagramLink, isTunnelLink } from "../base/link-address.ts";
 import type { DatapathInput, OverlayPeer } from "../datapath/datapath-types.ts";
-import type { IpamInput } from "../ipam-crdt/ipam-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { PeerView, TopologyView } from "../mesh/mesh-types.ts";
 import { isPresent } from "../mesh/topology-view.ts";
 
 export type OverlayInput = Extract<DatapathInput, { readonly kind: "overlay" }>;
-export type PeersInput = Extract<IpamInput, { readonly kind: "peers" }>;
 
 /**
  * Peers that are reachable or stale, with their hops, and the peers to which we forward their broadcasts.
@@ -40,16 +38,9 @@ export function overlayOf(
   return { kind: "overlay", self: overlayPeer(self, []), peers, floods };
 }
 
-/** The present peers, always including this host. */
-export function peersOf(view: TopologyView): PeersInput {
-  const present = new Set<PeerKey>([view.self]);
-  for (const peer of view.peers.values()) if (isPresent(peer)) present.add(peer.key);
-  return { kind: "peers", present };
-}
-
-/** Empty before there is a view. */
+/** The present peers, always including this host. Empty before there is a view. */
 export function presentIn(view: TopologyView | undefined): ReadonlySet<PeerKey> {
-  return view === undefined ? new Set() : peersOf(view).present;
+  return new Set(view && [view.self, ...[...view.peers.values()].filter(isPresent).map(({ key }) => key)]);
 }
 
 /**
@@ -70,13 +61,6 @@ export function tunnelledPeers({ peers, self }: TopologyView): ReadonlySet<PeerK
   const isGuessed = (peer: PeerView) =>
     (own.get(peer.key) ?? peer.connections).every(({ remote }) => isTunnelLink(remote));
   return new Set([...peers.values()].filter(isGuessed).map(({ key }) => key));
-}
-
-/** Whether address management would see no difference. */
-export function samePeers(a: PeersInput, b: PeersInput): boolean {
-  if (a.present.size !== b.present.size) return false;
-  for (const key of a.present) if (!b.present.has(key)) return false;
-  return true;
 }
 
 /** `routes`: the next hops by links. Frames prefer the peer itself, as soon as it answers at its address in the topology. */

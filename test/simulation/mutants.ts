@@ -116,9 +116,9 @@ export const mutants: readonly Mutant[] = [
     name: "a fenced router gives",
     story: "a clone",
     violation: "is fenced and gives",
-    file: "router/core.ts",
-    find: 'this.#fenced = output.kind === "fenced";\n        for (const to of ["ipam", "values"] as const) this.#post({ to, input: { kind: output.kind } });',
-    replace: "",
+    file: "router/core-wiring.ts",
+    find: 'fenced: ["ipam", "values", "shell"],',
+    replace: 'fenced: (input, { mesh }) => Object.defineProperty(mesh, "isFenced", {}) && [{ to: "shell", input }],',
   },
   {
     name: "a newer record of one's own is not noticed",

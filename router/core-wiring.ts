@@ -1,0 +1,170 @@
+/** Where each input of the router and each output of its machines goes. */
+import type { PeerKey } from "../base/host-id.ts";
+import type { GossipOutput } from "../gossip/gossip-types.ts";
+import type { MeshInput } from "../mesh/mesh-types.ts";
+import { channels, type Machines, unicastChannels } from "./core-machines.ts";
+import { afterMembersChanged, takeOvers } from "./core-members.ts";
+import type { RouterInput, RouterOutput } from "./core-types.ts";
+
+export type MachineName = Exclude<keyof Machines, "self" | "idOf">;
+export type OutputOf<Name extends MachineName> = ReturnType<Machines[Name]["step"]>[number];
+
+/** `shell` gets an output at once, and `shell-later` when all messages before it have been worked off. */
+type Inputs = { readonly [Name in MachineName]: Parameters<Machines[Name]["step"]>[1] } & {
+  readonly [Name in "shell" | "shell-later"]: RouterOutput;
+};
+
+/** `request`: a request to share a value, which is answered after this input. */
+export type InnerMessage = {
+  [To in keyof Inputs]: { readonly to: To; readonly input: Inputs[To]; readonly request?: number };
+}[keyof Inputs];
+
+/** The receivers that take a message as it is, or a function that translates it. */
+type Wire<Message> =
+  | readonly { [To in keyof Inputs]: [Message] extends [Inputs[To]] ? To : never }[keyof Inputs][]
+  | ((message: Message, machines: Machines) => readonly InnerMessage[]);
+
+/** By kind. Each message needs a wire, unless it is of the type `Unlisted`. */
+type Wires<Message extends { readonly kind: string }, Unlisted> = {
+  readonly [One in Exclude<Message, Unlisted> as One["kind"]]: Wire<One>;
+} & { readonly [One in Extract<Message, Unlisted> as One["kind"]]?: Wire<One> };
+
+/** Each check of a host that is not a neighbour costs a signature. */
+const distantChecksMax = 16;
+
+/** Other inputs go to the mesh. */
+const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "request" }>, MeshInput> = {
+  "process-up": ["datapath"],
+  "process-down": ["datapath"],
+  process: ["datapath"],
+  probe: ["datapath"],
+  "accept-mtu": ["datapath"],
+  "fast-path-kernel": ["datapath"],
+  "fast-path-routes": ["datapath"],
+  "fast-path-used": ["datapath"],
+  cancel: ["ipam"],
+  look: ["survey"],
+  description: ["survey"],
+  check: checksOf,
+  "unix-time": (input, machines) => [
+    ...(["members", "mesh", "values", "ipam", "datapath"] as const).map((to) => ({ to, input })),
+    ...takeOvers(machines),
+  ],
+};
+
+type ForGossip = { readonly kind: "publish" | "unicast" };
+
+/** `publish` and `unicast` go to gossip, on the channel of their machine. Other outputs go to the shell. */
+const outputWires: { readonly [From in MachineName]: Wires<OutputOf<From>, RouterOutput | ForGossip> } = {
+  members: {
+    "sign-again": ["values"],
+    "members-changed": (input, machines) => [
+      { to: "mesh", input },
+      ...afterMembersChanged(machines),
+      { to: "ipam", input },
+      ...takeOvers(machines),
+      { to: "shell-later", input },
+    ],
+  },
+  founding: {
+    found: (input) => [
+      { to: "members", input: { kind: "admin-needed" } },
+      { to: "ipam", input },
+    ],
+  },
+  mesh: {
+    "neighbour-up": ["gossip", "shell"],
+    "neighbour-down": ["gossip", "datapath", "shell"],
+    // When the connection ends, the mesh must know whether the peer's datapath still answers.
+    "neighbour-overdue": ({ peer }) => [{ to: "datapath", input: { kind: "probe", peer } }],
+    "neighbour-backlog": (backlog) => [{ to: "gossip", input: { ...backlog, kind: "backlog" } }],
+    "topology-changed": ({ view }) => [{ to: "gossip", input: { kind: "routes", routes: view.routes } }],
+    lacking: ({ kind }) => [{ to: "gossip", input: { kind, channel: channels.mesh } }],
+    received: ["gossip"],
+    segment: ["datapath"],
+    "tcp-fallback": ["datapath"],
+    credentials: ["members"],
+    fenced: ["ipam", "values", "shell"],
+    "fence-lifted": ["ipam", "values", "shell"],
+  },
+  gossip: { send: ["mesh"], deliver: deliveryOf },
+  ipam: {
+    mesh: ({ meshId, mode }) => [
+      { to: "mesh", input: { kind: "mesh-id", meshId, mode } },
+      { to: "datapath", input: { kind: "mesh-id", meshId } },
+      { to: "shell-later", input: { kind: "ring-known" } },
+    ],
+  },
+  // The core replies with the refusal.
+  values: { refused: [] },
+  survey: {
+    describe: (input) => [
+      { to: "shell", input },
+      { to: "datapath", input: { kind: "watch" } },
+    ],
+  },
+  datapath: {
+    segment: ["mesh"],
+    "tcp-fallback": ["mesh"],
+    alive: (report, machines) => [
+      { to: "mesh", input: { ...report, kind: "datapath" } },
+      ...checksOf({ hosts: report.alive ? [] : [report.peer] }, machines),
+    ],
+  },
+};
+
+export function messagesOfInput(
+  input: Exclude<RouterInput, { readonly kind: "wake" | "request" }>,
+  machines: Machines,
+): readonly InnerMessage[] {
+  return follow(inputWires, input, machines) ?? [{ to: "mesh", input: input as MeshInput }];
+}
+
+export function messagesOfOutput(
+  from: MachineName,
+  output: OutputOf<MachineName>,
+  machines: Machines,
+): readonly InnerMessage[] {
+  if (output.kind !== "publish" && output.kind !== "unicast")
+    return follow(outputWires[from], output, machines) ?? [{ to: "shell", input: output as RouterOutput }];
+  const byMachine: Readonly<Record<string, string>> = output.kind === "publish" ? channels : unicastChannels;
+  return [{ to: "gossip", input: { ...output, channel: byMachine[from] as string } }];
+}
+
+/** Undefined: the message has no wire. The type `Wires` has checked that each receiver takes the message. */
+function follow(wires: object, input: { readonly kind: string }, machines: Machines) {
+  const wire = (wires as Readonly<Record<string, Wire<never>>>)[input.kind];
+  return typeof wire === "function"
+    ? wire(input as never, machines)
+    : wire?.map((to) => ({ to, input }) as InnerMessage);
+}
+
+/** Hands a payload of gossip to the owner of its channel. */
+function deliveryOf(
+  { channel, source, mode, payload }: Extract<GossipOutput, { readonly kind: "deliver" }>,
+  { members }: Machines,
+): readonly InnerMessage[] {
+  if (mode === "unicast") {
+    const owners = Object.keys(unicastChannels) as readonly (keyof typeof unicastChannels)[];
+    const to = owners.find((owner) => unicastChannels[owner] === channel);
+    // Only members are heard. Shared records are signed, and their sets check the authors.
+    return to && members.isMember(source) ? [{ to, input: { kind: "unicast", source, payload } }] : [];
+  }
+  if (channel === channels.mesh) return [{ to: "mesh", input: { kind: "topology", source, payload } }];
+  if (channel === channels.ipam) return [{ to: "ipam", input: { kind: "ring", source, payload } }];
+  const to = (["members", "values"] as const).find((owner) => channels[owner] === channel);
+  return to ? [{ to, input: { kind: "merge", payload } }] : [];
+}
+
+/** Each connection that carries a message is checked, so an empty unicast tests the whole way to a distant host. */
+function checksOf(
+  { hosts }: { readonly hosts: readonly PeerKey[] },
+  { mesh, self }: Machines,
+): readonly InnerMessage[] {
+  let unicasts = 0;
+  return hosts.flatMap((peer): readonly InnerMessage[] => {
+    if (mesh.isNeighbour(peer)) return [{ to: "mesh", input: { kind: "check", peer } }];
+    if (peer === self || !mesh.view.peers.get(peer)?.reachable || unicasts++ >= distantChecksMax) return [];
+    return [{ to: "gossip", input: { kind: "unicast", channel: "check", to: peer, payload: new Uint8Array() } }];
+  });
+}
