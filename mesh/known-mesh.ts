@@ -128,7 +128,7 @@ export class KnownMesh {
   /** Returns the `peers` that no chain of TCP connections reaches. Late and stale neighbours do not count. */
   withoutTcpChain(peers: readonly PeerKey[]): ReadonlySet<PeerKey> {
     const isTcp = (peer: PeerKey) => this.#active.get(peer)?.isTcp === true;
-    const isSilent = (peer: PeerKey) => this.#active.get(peer)?.isOverdue ?? this.own.isStale(peer);
+    const isSilent = (peer: PeerKey) => this.#active.get(peer)?.heartbeat.isOverdue ?? this.own.isStale(peer);
     return this.#graph.withoutTcpChain(
       this.#self,
       peers.filter((peer) => !isTcp(peer)),

@@ -22,7 +22,7 @@ import { DatagramTransport } from "./connections/datagram-transport.ts";
 import { dialLimitMs } from "./connections/destination.ts";
 import { FailedConnections, isUneventful } from "./connections/failed-connections.ts";
 import { OwnLaunch } from "./connections/launch-proof.ts";
-import { type NeighbourListener, Neighbours } from "./connections/neighbours.ts";
+import { type NeighbourDeps, Neighbours } from "./connections/neighbours.ts";
 import { PeerAdmission, type Refusal } from "./connections/peer-admission.ts";
 import { ReachabilityCheck } from "./connections/reachability-check.ts";
 import { stalenessAfter } from "./connections/stale-neighbours.ts";
@@ -32,7 +32,7 @@ import { KnownMesh } from "./known-mesh.ts";
 import { connectionStatuses } from "./mesh-status.ts";
 import type { MeshDeps, MeshInput, MeshOptions, MeshOutput, MeshStatus, TopologyView } from "./mesh-types.ts";
 import { throughMapping } from "./peer-endpoints.ts";
-import { alternativesMax, gossipBytesMax, type LaunchProof } from "./wire.ts";
+import { alternativesMax, gossipBytesMax } from "./wire.ts";
 
 /** A wake-up that is later than this means that this host lacked processor time, so silent neighbours get more time. */
 const starvedMs = 1_000;
@@ -66,7 +66,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#deps = deps;
     this.#options = options;
     this.#admission = new PeerAdmission(deps, options, () => this.#known.reachableRecords());
-    this.#neighbours = this.#makeNeighbours();
+    this.#neighbours = new Neighbours(this.#neighbourDeps());
     this.#known = this.#makeKnownMesh();
     this.#launch = new OwnLaunch(deps.crypto, this.#known.own, options);
     this.#maker = new ConnectionMaker(
@@ -78,17 +78,15 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       { neighbours: this.#neighbours, maker: this.#maker, known: this.#known },
       { self: options.identity.key, connectionLimit: options.connectionLimit, discovery: options.discovery },
     );
-    this.#reachability = new ReachabilityCheck(
-      this.#neighbours.active,
-      (one) => this.#neighbours.ping(this.#now, one),
-      (peer, seen) => throughMapping(seen, this.#known.mapped.get(peer)),
+    this.#reachability = new ReachabilityCheck(this.#neighbours.active, (peer, seen) =>
+      throughMapping(seen, this.#known.mapped.get(peer)),
     );
     this.#datagrams = new DatagramTransport({
       crypto: deps.crypto,
       random: deps.random,
       self: options.identity.key,
       send: (to, bytes) => void this.#outputs.push({ kind: "segment", to, bytes }),
-      report: (input) => this.#take(this.#now, input),
+      report: (input) => this.#neighbours.reported(this.#now, input),
     });
     this.#datagramDialer = new DatagramDialer({
       self: options.identity.key,
@@ -175,7 +173,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     }
     if (input.kind === "topology") this.#knownWakeAt = undefined;
     else if (input.kind !== "bytes" && input.kind !== "segment") this.#forgetWakeAts();
-    this.#take(now, input);
+    if ("connection" in input) this.#socketReported(now, input);
+    else this.#take(now, input);
     if (this.#earliestWake() <= now) this.#runTimers(now);
     this.#datagrams.flush(now);
     this.#wakeAt = Math.max(now, this.#earliestWake()); // not late, although a new deadline may lie in the past
@@ -217,21 +216,11 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     };
   }
 
-  #makeNeighbours(): Neighbours {
-    const { crypto, random } = this.#deps;
-    const deps = {
-      crypto,
-      random,
-      secrets: this.#deps.secrets,
-      launch: { proof: () => this.#launch.proof(), acceptTwin: (proof: LaunchProof) => this.#launch.acceptTwin(proof) },
-      admission: this.#admission,
-      listener: this.#neighbourListener(),
-    };
-    return new Neighbours(deps);
-  }
-
-  #neighbourListener(): NeighbourListener {
+  #neighbourDeps(): NeighbourDeps {
     return {
+      ...this.#deps,
+      admission: this.#admission,
+      launch: () => this.#launch,
       output: (output) => this.#fromNeighbours(output),
       count: (what) => this.#count(what),
       whyRefuse: (connection) => this.#whyRefuse(connection),
@@ -292,38 +281,23 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#targets.start(now, this.#options.targets);
   }
 
-  #take(now: Millis, input: Exclude<MeshInput, { readonly kind: "send" | "tcp-fallback" }>): void {
+  #socketReported(now: Millis, input: Extract<MeshInput, { readonly connection: unknown }>): void {
+    const { connection } = input;
+    // The dials of the reachability check have negative numbers.
+    if (connection < 0) {
+      this.#reachability.ended(now, connection, input.kind === "dialed");
+      if (input.kind === "dialed") this.#outputs.push({ kind: "close", connection });
+    } else if (input.kind !== "accepted") this.#neighbours.reported(now, input);
+    else if (this.#lifetime === "stopped") this.#outputs.push({ kind: "close", connection });
+    else this.#neighbours.accepted(now, connection, input.remote, input.local);
+  }
+
+  #take(now: Millis, input: Exclude<MeshInput, { kind: "send" | "tcp-fallback" } | { connection: unknown }>): void {
     switch (input.kind) {
       case "wake":
         return;
-      case "accepted":
-        if (this.#lifetime === "stopped") this.#outputs.push({ kind: "close", connection: input.connection });
-        else this.#neighbours.accepted(now, input.connection, input.remote, input.local);
-        return;
-      case "dialed":
-        if (this.#reachability.ended(now, input.connection, true))
-          this.#outputs.push({ kind: "close", connection: input.connection });
-        else this.#neighbours.dialed(now, input.connection, input.remote, input.local);
-        return;
-      case "dial-failed":
-      case "closed":
-        if (this.#reachability.ended(now, input.connection, false)) return;
-        this.#neighbours.closed(now, input.connection, input.reason, "code" in input ? input.code : undefined);
-        return;
-      case "forwarded":
-        this.#neighbours.forwarded(now, input.connection, input.client);
-        return;
-      case "secured":
-        this.#neighbours.secured(now, input.connection, input.channel);
-        return;
-      case "bytes":
-        this.#neighbours.received(now, input.connection, input.bytes);
-        return;
       case "segment":
         this.#segmentReceived(now, input);
-        return;
-      case "backlog":
-        this.#takeBacklog(input);
         return;
       case "resolved":
         this.#maker.resolved(now, input.target, input.endpoints);
@@ -350,10 +324,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         this.#neighbours.judgeWaiting(now);
         return;
       case "own-addresses":
-        this.#neighbours.sendAddresses(now, input.addresses);
+        this.#neighbours.sendAddresses(input.addresses);
         return;
       case "unix-time":
-        this.#neighbours.clock.set(now, input.unixMs);
+        this.#neighbours.unixOffsetMs = input.unixMs - now;
         return;
       case "datapath":
         this.#known.datapath(now, input.peer, input.alive ? this.#endpointOr(input.endpoint) : undefined);
@@ -383,11 +357,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     return reported ?? { host: dummyAddress, port: this.#options.port };
   }
 
-  #takeBacklog(input: Extract<MeshInput, { kind: "backlog" }>): void {
-    const peer = this.#neighbours.backlog(this.#now, input.connection, input.bytes);
-    if (peer !== undefined) this.#outputs.push({ kind: "neighbour-backlog", peer, bytes: input.bytes });
-  }
-
   #send(to: PeerKey, bytes: Uint8Array): void {
     assert(bytes.length <= gossipBytesMax, "gossip sends no more than fits a frame");
     if (!this.#neighbours.send(this.#now, to, "gossip", bytes)) this.#count("send-without-connection");
@@ -401,7 +370,9 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       record = this.#known.publishOwn(now);
     }
     this.#lifetime = "stopped";
-    this.#neighbours.closeAll(now, "stopping", undefined, record);
+    // The record goes only to members.
+    for (const connection of Array.from(this.#neighbours.connections))
+      connection.close(now, "stopping", undefined, connection.isAdmitted ? { record } : {});
   }
 
   /** Passes the credentials of a peer that is not a member yet to the members, which may then admit it. */
@@ -437,7 +408,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     for (const connection of Array.from(this.#neighbours.connections)) {
       const refusal =
         connection.remote && connection.isAdmitted && this.#admission.refusalOfMembers(connection.remote.key);
-      if (refusal) this.#neighbours.drop(this.#now, connection, refusal.code, refusal.record);
+      if (refusal) connection.close(this.#now, refusal.code, undefined, refusal);
     }
     this.#known.dropStrangers();
     this.#maker.dropStrangers(isMember);

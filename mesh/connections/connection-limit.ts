@@ -107,7 +107,7 @@ export class ConnectionLimit {
     this.#choice = this.#chooser.choose((peer) => maker.isUnavailable(now, peer));
     maker.discover(now, this.#triedNow(), this.#patience());
     if (this.#chooser.isSparse) this.#chooseAt = now + chooseEachMs;
-    this.#sendNeeds(now);
+    for (const [peer, connection] of this.#deps.neighbours.active) connection.sendNeed(this.#needOf(peer));
     this.#dropExcess(now);
   }
 
@@ -164,13 +164,6 @@ export class ConnectionLimit {
     return this.#isWellConnected ? patienceMs : 0;
   }
 
-  #sendNeeds(now: Millis): void {
-    for (const [peer, connection] of this.#deps.neighbours.active) {
-      const need = this.#needOf(peer);
-      if (need !== connection.ourNeed) this.#deps.neighbours.sendNeed(now, connection, need);
-    }
-  }
-
   #needOf(peer: PeerKey): Need {
     const { maker, known } = this.#deps;
     if (!this.isSparse) return "wanted";
@@ -199,7 +192,7 @@ export class ConnectionLimit {
       if (left === 0) return;
       // Checked for each: of two peers that reach the mesh only through each other and us, one must stay.
       if (!known.reachesWithout(peer)) continue;
-      neighbours.drop(now, connection, rank === 0 ? "not-needed" : "connection-limit");
+      connection.close(now, rank === 0 ? "not-needed" : "connection-limit");
       this.#dropNotBefore = now + dropEveryMs;
       left--;
     }

@@ -18,8 +18,7 @@ import { type HostId, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isLoopback, parseIp, unmapped } from "../../base/ip.ts";
 import { datagramLink, tunnelLink } from "../../base/link-address.ts";
 import { printable } from "../../base/printable.ts";
-import type { Millis } from "../../base/time.ts";
-import { never } from "../../base/time.ts";
+import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
 import { type RefusalCode, refusalCodeOf, refusalMeanings } from "../../crypto/refusal.ts";
@@ -28,7 +27,6 @@ import {
   type Control,
   decodeControl,
   encodeControl,
-  type Fence,
   frameBytesMax,
   type Hello,
   handshakeFrameBytesMax,
@@ -42,7 +40,6 @@ import { DatagramsInFlight } from "./datagrams-in-flight.ts";
 import { FrameReader, frame } from "./framing.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { secretProofOf } from "./secret-proof.ts";
-import type { WallClock } from "./wall-clock.ts";
 
 /** A refusal, or a failure that is not sent to the other side. */
 export type EndCode = RefusalCode | TunnelCode | "lost" | "unreachable" | "slow";
@@ -68,29 +65,10 @@ export interface RemoteIdentity {
   readonly id: HostId;
 }
 
-export type ConnectionEvent =
-  | { readonly kind: "write"; readonly bytes: Uint8Array }
-  /** `remote` is known. A listener must answer with `sendProof`. `helloFollows`: the peer does not wait for our hello. */
-  | { readonly kind: "proved"; readonly peer: PeerKey; readonly helloFollows: boolean }
-  /** `hello` is known. */
-  | { readonly kind: "hello" }
-  /** The time of `waitsUntil` has come. */
-  | { readonly kind: "waited" }
-  | { readonly kind: "remote-accepted" }
-  | { readonly kind: "gossip"; readonly bytes: Uint8Array }
-  | { readonly kind: "datagrams"; readonly bytes: Uint8Array }
-  | Fence
-  | { readonly kind: "pong"; readonly number: number; readonly launch: LaunchProof | undefined }
-  /** The peer is late with its answer to a check. */
-  | { readonly kind: "overdue" }
-  | { readonly kind: "roll-call"; readonly hops: number }
-  /** `theirNeed` changed. */
-  | { readonly kind: "need" }
-  /** `endpoints` changed. */
-  | { readonly kind: "addresses" }
-  | { readonly kind: "skipped" }
-  /** The socket must be closed, unless it is already. */
-  | { readonly kind: "ended"; readonly end: ConnectionEnd };
+/** A message that is in its order, and that the connection does not settle alone. `batch`: the announced datagrams. */
+export type Received =
+  | Exclude<Control, { readonly kind: "close" | "receipt" | "datagrams" }>
+  | { readonly kind: "batch"; readonly bytes: Uint8Array };
 
 /**
  * For each of the handshake's two stages: until the peer's proof, and from there until both ends accept. The measured round trip
@@ -111,17 +89,24 @@ const codesOfStrangers: readonly RefusalCode[] = ["wrong-password", "no-common-v
 
 export type ConnectionState = "connecting" | "handshaking" | "authenticated" | "active" | "ended";
 
-interface ConnectionDeps {
+export interface ConnectionDeps {
   readonly crypto: Crypto;
   /** The secrets of this host's mesh. */
   readonly secrets: () => readonly Uint8Array[];
   readonly launchProof: () => LaunchProof;
-  readonly clock: WallClock;
+  /** This host's wall clock at a monotonic time, in seconds; undefined: unknown. */
+  readonly unixTime: (at: Millis) => number | undefined;
+  /** Of this host's interfaces. */
+  readonly ownAddresses: () => readonly string[];
   /** The round trip of this host's slowest connection. */
   readonly slowestMs: () => Millis;
+  write(connection: Connection, bytes: Uint8Array): void;
+  received(now: Millis, connection: Connection, message: Received): void;
+  /** The socket must be closed, unless it is already. */
+  ended(now: Millis, connection: Connection, end: ConnectionEnd): void;
 }
 
-type Sendable = Exclude<Control, { kind: "unknown" }>;
+type Announcement = Extract<Control, { kind: "datagrams" }>;
 
 export class Connection {
   readonly id: ConnectionId;
@@ -137,6 +122,7 @@ export class Connection {
   readonly sessionPeer: PeerKey | undefined;
   /** The client's address, if a front forwarded the connection to us (fronts.ts). */
   forwardedFor: string | undefined;
+  readonly heartbeat: Heartbeat;
   state: ConnectionState = "connecting";
   remote: RemoteIdentity | undefined;
   hello: Hello | undefined;
@@ -168,12 +154,11 @@ export class Connection {
   /** The start and the time limit of the current stage, until the connection is active. */
   #stageSince: Millis;
   #deadline: Millis;
-  readonly #heartbeat: Heartbeat;
   #backlog = { bytes: 0, since: never };
   /** Most connections never carry datagrams. */
   #datagrams: DatagramsInFlight | undefined;
   /** Describes the next frame, if that is a batch of datagrams. */
-  #announced: Extract<Control, { kind: "datagrams" }> | undefined;
+  #announced: Announcement | undefined;
 
   constructor(
     deps: ConnectionDeps,
@@ -184,7 +169,7 @@ export class Connection {
     now: Millis,
   ) {
     this.#deps = deps;
-    this.#heartbeat = new Heartbeat(options.outbound);
+    this.heartbeat = new Heartbeat(options.outbound);
     this.id = options.id;
     this.outbound = options.outbound;
     this.ownNonce = options.ownNonce;
@@ -197,7 +182,9 @@ export class Connection {
 
   /** How far the other end's wall clock is ahead of ours; undefined when either is unknown. */
   get clockAheadMs(): number | undefined {
-    return this.#theirClock && this.#deps.clock.leadOf(this.#theirClock.unixTime, this.#theirClock.at);
+    const { unixTime: theirs, at = 0 } = this.#theirClock ?? {};
+    const ours = this.#deps.unixTime(at);
+    return ours === undefined || theirs === undefined ? undefined : 1_000 * (theirs - ours);
   }
 
   /** The mesh has found nothing against the peer, and the connection has not ended. */
@@ -207,10 +194,6 @@ export class Connection {
 
   get isTcp(): boolean {
     return this.sessionPeer === undefined;
-  }
-
-  get isOverdue(): boolean {
-    return this.#heartbeat.isOverdue;
   }
 
   get isTunnelled(): boolean {
@@ -254,88 +237,80 @@ export class Connection {
   }
 
   /** TLS is finished. The dialer proves its secrets first, so a stranger that dials gets nothing to test passwords against. */
-  secured(channel: SecureChannel): readonly ConnectionEvent[] {
+  secured(channel: SecureChannel): void {
     this.#channel = channel;
-    return this.outbound ? [this.sendProof(false)] : [];
+    if (this.outbound) this.sendProof(false);
   }
 
   /** `helloFollows`: see `Proof`. */
-  sendProof(helloFollows: boolean): ConnectionEvent {
+  sendProof(helloFollows: boolean): void {
     const secrets = (this.#secret ? [this.#secret] : this.#deps.secrets()).map((one) => this.#proofOf(one, "ours"));
-    return this.send({
-      kind: "proof",
-      versionMin: protocolVersion,
-      versionMax: protocolVersion,
-      secrets,
-      helloFollows,
-    });
+    this.send({ kind: "proof", versionMin: protocolVersion, versionMax: protocolVersion, secrets, helloFollows });
   }
 
-  sendHello(hello: Hello): ConnectionEvent {
+  /** `ofHost`: the fields that are the same on all connections. */
+  sendHello(ofHost: Omit<Hello, "connectionNonce">): void {
     this.hasSentHello = true;
-    return this.send({ kind: "hello", hello });
+    const [address] = this.#deps.ownAddresses();
+    const hello = { ...ofHost, connectionNonce: this.ownNonce, tunnelled: this.tunnel !== undefined, address };
+    this.send({ kind: "hello", hello });
   }
 
-  /** A generator, because the consumer may close the connection between two frames. */
-  *received(now: Millis, bytes: Uint8Array): Generator<ConnectionEvent> {
+  /** Any frame may end the connection, and the later ones are not read then. */
+  received(now: Millis, bytes: Uint8Array): void {
     this.#reader.push(bytes);
     while (this.state !== "ended") {
       const next = this.#reader.next(this.state === "handshaking" ? handshakeFrameBytesMax : frameBytesMax);
       if (next.kind === "more") return;
-      if (next.kind === "oversized") yield* this.close("malformed", "a frame is longer than allowed");
-      else yield* this.#frame(now, next.bytes);
+      if (next.kind === "oversized") this.close(now, "malformed", "a frame is longer than allowed");
+      else this.#frame(now, next.bytes);
     }
   }
 
   /** The socket is gone. */
-  socketClosed(reason: string, tunnelCode?: TunnelCode): readonly ConnectionEvent[] {
-    if (this.tunnel && this.state === "handshaking" && !this.#channel)
-      return this.close("tunnel-failed", `no router answers at ${this.address}: ${reason}`);
+  socketClosed(now: Millis, reason: string, tunnelCode?: TunnelCode): void {
     const code = tunnelCode ?? (this.state === "connecting" ? "unreachable" : "lost");
-    return this.#end({ code, message: printable(reason, reasonBytesMax), byRemote: false });
+    if (this.tunnel && this.state === "handshaking" && !this.#channel)
+      this.close(now, "tunnel-failed", `no router answers at ${this.address}: ${reason}`);
+    else this.#end(now, { code, message: printable(reason, reasonBytesMax), byRemote: false });
   }
 
-  send(control: Sendable): ConnectionEvent {
-    return this.#write(encodeControl(control));
-  }
-
-  /** The connection becomes active once both ends have accepted it. */
-  accept(): ConnectionEvent {
-    this.weAccepted = true;
-    return this.send({ kind: "accept" });
+  send(control: Exclude<Control, { kind: "unknown" }>): void {
+    this.#write(encodeControl(control));
   }
 
   /** Sends the reason to the other end, and ends. */
-  close(code: EndCode, text: string = meaningOf(code), details: CloseDetails = {}): readonly ConnectionEvent[] {
-    if (this.state === "ended") return [];
+  close(now: Millis, code: EndCode, text: string = meaningOf(code), details: CloseDetails = {}): void {
+    if (this.state === "ended") return;
     const message = printable(text, reasonBytesMax);
-    const end = this.#end({ code, message, byRemote: false });
-    if (!this.#channel) return end;
     const { record = new Uint8Array(), alternatives = [] } = details;
-    return [this.send({ kind: "close", code, message, record, alternatives }), ...end];
+    if (this.#channel) this.send({ kind: "close", code, message, record, alternatives });
+    this.#end(now, { code, message, byRemote: false });
   }
 
-  sendNeed(need: Need): ConnectionEvent {
+  sendNeed(need: Need): void {
+    if (need !== this.ourNeed) this.send({ kind: "need", need });
     this.ourNeed = need;
-    return this.send({ kind: "need", need });
   }
 
-  /** Sends the addresses of our interfaces. */
-  sendAddresses(addresses: readonly string[]): readonly ConnectionEvent[] {
-    return addresses.length > 0 ? [this.send({ kind: "addresses", addresses })] : [];
+  sendAddresses(): void {
+    const addresses = this.#deps.ownAddresses();
+    if (addresses.length > 0) this.send({ kind: "addresses", addresses });
   }
 
-  wake(now: Millis): readonly ConnectionEvent[] {
-    if (now >= this.waitsUntil) return [{ kind: "waited" }];
-    if (this.state !== "active") return now >= this.#deadline ? this.#deadlinePassed() : [];
+  /** Call it at `wakeAt`. True: the peer is late with its answer to a check. */
+  wake(now: Millis): boolean {
     const { bytes, since } = this.#backlog;
-    if (bytes > backlogBytesMax || now >= since + backlogMs)
-      return this.close("slow", "the peer does not take our data");
-    const due = this.#heartbeat.wake(now);
-    if (due === "dead")
-      return this.close("timeout", `nothing was heard for ${Math.round((now - this.heardAt) / 1_000)} s`);
-    if (due === "overdue") return [{ kind: "overdue" }];
-    return due === "ping" ? [this.ping(now)] : [];
+    if (this.state === "connecting") this.close(now, "unreachable", "no answer to the dial");
+    else if (this.state !== "active") this.close(now, "timeout");
+    else if (bytes > backlogBytesMax || now >= since + backlogMs)
+      this.close(now, "slow", "the peer does not take our data");
+    if (this.state !== "active") return false;
+    const due = this.heartbeat.wake(now);
+    const silentSeconds = Math.round((now - this.heartbeat.heardAt) / 1_000);
+    if (due === "dead") this.close(now, "timeout", `nothing was heard for ${silentSeconds} s`);
+    if (due === "ping") this.ping(now);
+    return due === "overdue";
   }
 
   wakeAt(): Millis {
@@ -343,56 +318,27 @@ export class Connection {
     if (this.state !== "active") return Math.min(this.#deadline, this.waitsUntil);
     return this.#backlog.bytes > backlogBytesMax
       ? 0
-      : Math.min(this.#heartbeat.wakeAt(), this.#backlog.since + backlogMs);
+      : Math.min(this.heartbeat.wakeAt(), this.#backlog.since + backlogMs);
   }
 
-  /** Gossip or datagrams were sent. */
-  messageSent(now: Millis): void {
-    this.#heartbeat.messageSent(now);
-  }
-
-  /** Ends the connection within seconds unless the peer answers. */
-  check(now: Millis): void {
-    this.#heartbeat.checkSoon(now);
-  }
-
-  /** Checks at once, and passes a roll call on. */
-  callRoll(now: Millis, hops: number): ConnectionEvent {
-    this.#heartbeat.beginCheck(now);
-    return this.ping(now, { rollCallHops: hops });
-  }
-
-  /** The answer repeats the number, which is `lastPing` from now on. */
-  ping(now: Millis, asks: { readonly rollCallHops?: number; readonly wantsLaunch?: boolean } = {}): ConnectionEvent {
-    return this.send({
+  /** The answer repeats the number, which is `heartbeat.number` from now on. */
+  ping(now: Millis, asks: { readonly rollCallHops?: number; readonly wantsLaunch?: boolean } = {}): void {
+    this.send({
       kind: "ping",
-      number: this.#heartbeat.ping(now),
+      number: this.heartbeat.ping(now),
       cannotDial: this.weCannotDial,
       ...asks,
       slowestMs: this.#deps.slowestMs(),
     });
   }
 
-  get heardAt(): Millis {
-    return this.#heartbeat.heardAt;
-  }
-
-  get lastPing(): number {
-    return this.#heartbeat.number;
-  }
-
   get rttMs(): Millis | undefined {
-    return this.#heartbeat.roundTrip.latestMs || undefined;
+    return this.heartbeat.roundTrip.latestMs || undefined;
   }
 
   /** 0: unknown. */
   get expectedRttMs(): Millis {
-    return this.#heartbeat.roundTrip.expectedMs;
-  }
-
-  /** To add to the time limit for an answer of the peer. */
-  get marginMs(): Millis {
-    return this.#heartbeat.marginMs;
+    return this.heartbeat.roundTrip.expectedMs;
   }
 
   /** `bytes`: how many the kernel has not taken yet. */
@@ -400,50 +346,35 @@ export class Connection {
     this.#backlog = { bytes, since: bytes === 0 ? never : Math.min(now, this.#backlog.since) };
   }
 
-  /** Drops the datagrams and returns nothing while the connection is busy: gossip must not wait behind them. Only TCP takes any. */
-  sendDatagrams(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
-    if (!this.isTcp) return [];
+  /** Drops the datagrams and returns false while the connection is busy: gossip must not wait behind them. Only TCP takes any. */
+  sendDatagrams(now: Millis, bytes: Uint8Array): boolean {
+    if (!this.isTcp) return false;
     this.#datagrams ??= new DatagramsInFlight();
     const admitted = this.#datagrams.admit(now, bytes.length, this.#backlog.bytes > 0);
-    if (!admitted) return [];
-    const announcement = encodeControl({ kind: "datagrams", length: bytes.length, ...admitted });
-    return [this.#write(announcement, bytes)];
+    if (admitted) this.#write(encodeControl({ kind: "datagrams", length: bytes.length, ...admitted }), bytes);
+    return admitted !== undefined;
   }
 
   /** Our own wake-up was late by this much. */
   extendDeadline(byMs: number): void {
     this.#deadline += byMs;
     this.#stageSince += byMs;
-    this.#heartbeat.extend(byMs);
+    this.heartbeat.extend(byMs);
   }
 
   /** The dial takes one round trip, and TLS with the proofs one or two. An accepted socket has no dial. */
   #nextStage(now: Millis): void {
-    if (now > this.#stageSince) this.#heartbeat.roundTrip.sample(now - this.#stageSince);
+    if (now > this.#stageSince) this.heartbeat.roundTrip.sample(now - this.#stageSince);
     this.#stageSince = now;
-    this.#deadline = now + handshakeMs + this.marginMs;
+    this.#deadline = now + handshakeMs + this.heartbeat.marginMs;
   }
 
-  #deadlinePassed(): readonly ConnectionEvent[] {
-    switch (this.state) {
-      case "connecting":
-        return this.#end({ code: "unreachable", message: "no answer to the dial", byRemote: false });
-      case "handshaking":
-      case "authenticated":
-        return this.close("timeout");
-      case "active":
-      case "ended":
-        return [];
-    }
-  }
-
-  #frame(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
-    this.#heartbeat.heard(now);
-    if (this.#announced) return this.#batch(now, bytes);
-    const decoded = decodeControl(bytes);
-    if (!decoded.ok) return this.close("malformed", decoded.error);
-    const { kind } = decoded.value;
-    return this.#expects(kind) ? this.#control(now, decoded.value) : this.close("malformed", `an unexpected ${kind}`);
+  #frame(now: Millis, bytes: Uint8Array): void {
+    this.heartbeat.heard(now);
+    const announced = this.#announced;
+    this.#announced = undefined;
+    const problem = announced ? this.#batch(now, announced, bytes) : this.#control(now, bytes);
+    if (problem !== undefined) this.close(now, "malformed", problem);
   }
 
   /** The order of the handshake: proof, hello, then all other messages. */
@@ -454,19 +385,19 @@ export class Connection {
     return this.hasSentHello && kind !== "proof" && kind !== "hello";
   }
 
-  #proofReceived(now: Millis, proof: Proof): readonly ConnectionEvent[] {
-    if (protocolVersion < proof.versionMin || protocolVersion > proof.versionMax)
-      return this.close("no-common-version");
+  /** Returns why the proof is refused. */
+  #proofReceived(now: Millis, proof: Proof): RefusalCode | undefined {
+    if (protocolVersion < proof.versionMin || protocolVersion > proof.versionMax) return "no-common-version";
     // By datagrams the peer can choose the same exporter again, so it may have many attempts.
     this.#secret = this.#deps.secrets().find((secret) => {
       const expected = this.#proofOf(secret, "theirs");
       return proof.secrets.some((shown) => secretsEqual(shown, expected));
     });
-    if (!this.#secret) return this.close("wrong-password");
+    if (!this.#secret) return "wrong-password";
     const { publicKey } = this.#channel as SecureChannel;
     this.remote = { key: peerKeyOf(publicKey), id: hostIdOf(this.#deps.crypto, publicKey) };
     this.#nextStage(now);
-    return [{ kind: "proved", peer: this.remote.key, helloFollows: proof.helloFollows }];
+    return undefined;
   }
 
   #proofOf(secret: Uint8Array, whose: "ours" | "theirs"): Uint8Array {
@@ -474,107 +405,83 @@ export class Connection {
     return secretProofOf(this.#deps.crypto, secret, (this.#channel as SecureChannel).exporter, role);
   }
 
-  #closeReceived(close: Extract<Control, { kind: "close" }>): readonly ConnectionEvent[] {
+  #endIn(close: Extract<Control, { kind: "close" }>): ConnectionEnd {
     const code = refusalCodeOf(close.code);
     // This end finds out itself that an address leads back to it. Otherwise any host there could make it avoid the address.
     const isBelieved = this.remote ? code !== "self" : codesOfStrangers.includes(code);
-    if (!this.remote || !isBelieved) {
-      const shown = isBelieved ? code : "malformed";
-      return this.#end({ code: shown, message: refusalMeanings[shown], byRemote: true });
-    }
+    const shown = isBelieved ? code : "malformed";
+    if (!this.remote || !isBelieved) return { code: shown, message: refusalMeanings[shown], byRemote: true };
     const { message, record, alternatives } = close;
-    return this.#end({
-      code,
-      message,
-      byRemote: true,
-      ...(record.length > 0 && { record }),
-      ...(alternatives.length > 0 && { alternatives }),
-    });
+    const details = { ...(record.length > 0 && { record }), ...(alternatives.length > 0 && { alternatives }) };
+    return { code, message, byRemote: true, ...details };
   }
 
-  #batch(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
-    const announced = this.#announced;
-    this.#announced = undefined;
-    if (bytes.length !== announced?.length)
-      return this.close("malformed", "datagrams do not have the announced length");
-    const receipts = announced.wantsReceipt ? [this.send({ kind: "receipt", clock: now })] : [];
-    return [...receipts, { kind: "datagrams", bytes }];
+  /** Returns why the frame is malformed. */
+  #batch(now: Millis, { length, wantsReceipt }: Announcement, bytes: Uint8Array): string | undefined {
+    if (bytes.length !== length) return "datagrams do not have the announced length";
+    if (wantsReceipt) this.send({ kind: "receipt", clock: now });
+    this.#deps.received(now, this, { kind: "batch", bytes });
+    return undefined;
   }
 
-  #control(now: Millis, control: Control): readonly ConnectionEvent[] {
-    switch (control.kind) {
-      case "proof":
-        return this.#proofReceived(now, control);
-      case "hello":
-        this.hello = control.hello;
-        return [{ kind: "hello" }];
-      case "gossip":
-        this.#heartbeat.gossipReceived(now);
-        return [{ kind: "gossip", bytes: control.bytes }];
-      case "datagrams":
-        if (!this.isTcp) return this.close("malformed", "datagrams in a connection by datagrams");
-        this.#announced = control;
-        return [];
-      case "receipt":
-        return this.#datagrams?.receipt(now, control.clock) === true
-          ? []
-          : this.close("malformed", "no receipt is due");
-      case "ping":
-        this.theyCannotDial = control.cannotDial;
-        this.theirSlowestMs = control.slowestMs ?? 0;
-        this.#heartbeat.answered(now);
-        return [
-          this.send({
-            kind: "pong",
-            number: control.number,
-            unixTime: this.#deps.clock.unixTime(now),
-            ...(control.wantsLaunch && { launch: this.#deps.launchProof() }),
-            slowestMs: this.#deps.slowestMs(),
-          }),
-          ...(control.rollCallHops ? [{ kind: "roll-call", hops: control.rollCallHops - 1 } as const] : []),
-        ];
-      case "pong":
-        this.theirSlowestMs = control.slowestMs ?? 0;
-        if (this.#heartbeat.ponged(now, control.number)) {
-          this.#theirClock = { unixTime: control.unixTime, at: now - (this.rttMs ?? 0) / 2 };
-        }
-        return [{ kind: "pong", number: control.number, launch: control.launch }];
-      case "close":
-        return this.#closeReceived(control);
-      case "accept":
-        this.remoteAccepted = true;
-        return [{ kind: "remote-accepted" }];
-      case "fence":
-        return [control];
-      case "need":
-        this.theirNeed = control.need;
-        return [{ kind: "need" }];
-      case "addresses":
-        this.theirAddresses = control.addresses;
-        return [{ kind: "addresses" }];
-      case "unknown":
-        return [{ kind: "skipped" }];
+  /** Returns why the frame is malformed. */
+  #control(now: Millis, bytes: Uint8Array): string | undefined {
+    const decoded = decodeControl(bytes);
+    if (!decoded.ok) return decoded.error;
+    const control = decoded.value;
+    if (!this.#expects(control.kind)) return `an unexpected ${control.kind}`;
+    if (control.kind === "receipt")
+      return this.#datagrams?.receipt(now, control.clock) ? undefined : "no receipt is due";
+    if (control.kind === "datagrams") {
+      this.#announced = control;
+      return this.isTcp ? undefined : "datagrams in a connection by datagrams";
     }
+    const refusal = control.kind === "proof" ? this.#proofReceived(now, control) : undefined;
+    if (refusal) this.close(now, refusal);
+    else if (control.kind === "close") this.#end(now, this.#endIn(control));
+    else {
+      if (control.kind === "ping" || control.kind === "pong") this.#beatReceived(now, control);
+      this.#deps.received(now, this, control);
+    }
+    return undefined;
+  }
+
+  #beatReceived(now: Millis, beat: Extract<Control, { kind: "ping" | "pong" }>): void {
+    const { number } = beat;
+    this.theirSlowestMs = beat.slowestMs ?? 0;
+    if (beat.kind === "ping") {
+      this.theyCannotDial = beat.cannotDial;
+      this.heartbeat.answered(now);
+      const launch = beat.wantsLaunch ? this.#deps.launchProof() : undefined;
+      this.send({
+        kind: "pong",
+        number,
+        launch,
+        unixTime: this.#deps.unixTime(now),
+        slowestMs: this.#deps.slowestMs(),
+      });
+    } else if (this.heartbeat.ponged(now, number))
+      this.#theirClock = { unixTime: beat.unixTime, at: now - (this.rttMs ?? 0) / 2 };
   }
 
   /** Both ends accepted: from now on silence ends the connection. */
   becomeActive(now: Millis): void {
     this.state = "active";
     this.activeSince = now;
-    this.#heartbeat.heard(now);
+    this.heartbeat.heard(now);
   }
 
-  #write(...frames: readonly Uint8Array[]): ConnectionEvent {
+  #write(...frames: readonly Uint8Array[]): void {
     const framed = frame(...frames);
     this.bytesOut += framed.length;
-    return { kind: "write", bytes: framed };
+    this.#deps.write(this, framed);
   }
 
-  #end(end: ConnectionEnd): readonly ConnectionEvent[] {
-    if (this.state === "ended") return [];
+  #end(now: Millis, end: ConnectionEnd): void {
+    if (this.state === "ended") return;
     this.state = "ended";
     this.waitsUntil = never;
-    return [{ kind: "ended", end }];
+    this.#deps.ended(now, this, end);
   }
 }
 

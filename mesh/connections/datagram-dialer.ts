@@ -97,8 +97,7 @@ export class DatagramDialer {
 
   #keepOrClose(now: Millis, connection: Connection, isNeeded: boolean): void {
     if (isNeeded || !this.#neededAt.has(connection)) this.#neededAt.set(connection, now);
-    if (now - (this.#neededAt.get(connection) as Millis) >= keepMs)
-      this.#deps.neighbours.drop(now, connection, "not-needed");
+    if (now - (this.#neededAt.get(connection) as Millis) >= keepMs) connection.close(now, "not-needed");
     // The back-off ends with a connection that lasts.
     if (now - connection.activeSince >= keepMs) this.#wanted.delete(connection.sessionPeer as PeerKey);
   }

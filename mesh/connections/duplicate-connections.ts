@@ -15,7 +15,7 @@ import { bytesEqual, compareBytes, concatBytes } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { LaunchProof } from "../wire.ts";
-import type { Connection, ConnectionEvent } from "./connection.ts";
+import type { Connection } from "./connection.ts";
 
 const answerMs = 2_000;
 /** Two connections that became active within this time crossed: the peer knows both. */
@@ -34,8 +34,6 @@ interface Probe {
 }
 
 export interface DuplicateDeps {
-  /** Handles the events that a method of the connection returned. */
-  run(now: Millis, connection: Connection, events: Iterable<ConnectionEvent>): void;
   accept(now: Millis, connection: Connection): void;
   twinsFound(peer: PeerKey, addresses: readonly string[]): void;
 }
@@ -71,14 +69,14 @@ export class DuplicateConnections {
       return;
     }
     if (earlierLaunch) {
-      this.#deps.run(now, earlierLaunch, earlierLaunch.close("lost", "the peer restarted"));
+      earlierLaunch.close(now, "lost", "the peer restarted");
       this.#deps.accept(now, fresh);
       return;
     }
     const survivor = others.find((other) => compareDuplicates(other, fresh) < 0);
     if (!survivor) this.#deps.accept(now, fresh);
     else if (survivor.state === "active" && now - survivor.activeSince >= crossingMs) this.#probe(now, survivor, fresh);
-    else this.#deps.run(now, fresh, fresh.close("duplicate-connection"));
+    else fresh.close(now, "duplicate-connection");
   }
 
   /** The peer accepted a connection that we have not accepted. If it had the old one it would have refused this one. */
@@ -109,7 +107,7 @@ export class DuplicateConnections {
     if (!answered.has(old)) return;
     if (sameLaunch(old, fresh)) {
       this.#probes.delete(peer);
-      this.#deps.run(now, fresh, fresh.close("duplicate-connection"));
+      fresh.close(now, "duplicate-connection");
     } else if (answered.has(fresh)) {
       this.#probes.delete(peer);
       this.#foundTwins(now, peer, probe);
@@ -123,21 +121,20 @@ export class DuplicateConnections {
   #probe(now: Millis, old: Connection, fresh: Connection, isRepeated = false): void {
     const peer = (fresh.remote as { key: PeerKey }).key;
     if (this.#probes.has(peer)) {
-      const why = "another connection of the same identity is being examined";
-      this.#deps.run(now, fresh, fresh.close("rate-limited", why));
+      fresh.close(now, "rate-limited", "another connection of the same identity is being examined");
       return;
     }
     const wantsLaunch = !sameLaunch(old, fresh);
-    this.#deps.run(now, old, [old.ping(now, { wantsLaunch })]);
+    old.ping(now, { wantsLaunch });
     this.#probes.set(peer, {
       old,
       fresh,
-      pingNumber: old.lastPing,
-      until: now + answerMs + Math.max(old.marginMs, fresh.marginMs),
+      pingNumber: old.heartbeat.number,
+      until: now + answerMs + Math.max(old.heartbeat.marginMs, fresh.heartbeat.marginMs),
       answered: new Map(),
       isRepeated,
     });
-    if (wantsLaunch) this.#deps.run(now, fresh, [fresh.ping(now, { wantsLaunch })]);
+    if (wantsLaunch) fresh.ping(now, { wantsLaunch });
   }
 
   #timedOut(now: Millis, probe: Probe): void {
@@ -145,24 +142,18 @@ export class DuplicateConnections {
     const isFreshAlive = sameLaunch(old, fresh) || answered.has(fresh);
     if (isFreshAlive && !answered.has(old)) this.#replace(now, probe);
     // `ended` then removes the probe.
-    else this.#deps.run(now, fresh, fresh.close("lost", "it does not answer"));
+    else fresh.close(now, "lost", "it does not answer");
   }
 
   /** The old connection did not answer, or ended. */
   #replace(now: Millis, { old, fresh }: Probe): void {
     const peer = fresh.remote?.key;
     if (peer !== undefined) this.#probes.delete(peer);
-    const accept = () => {
-      if (fresh.state === "authenticated") this.#deps.accept(now, fresh);
-    };
-    if (sameLaunch(old, fresh)) {
-      // Accept first, so that the peer stays a neighbour throughout.
-      accept();
-      this.#deps.run(now, old, old.close("lost", "the peer made another connection"));
-    } else {
-      this.#deps.run(now, old, old.close("lost", "the peer restarted"));
-      accept();
-    }
+    const hasRestarted = !sameLaunch(old, fresh);
+    if (hasRestarted) old.close(now, "lost", "the peer restarted");
+    // For the same launch accept first, so that the peer stays a neighbour throughout.
+    if (fresh.state === "authenticated") this.#deps.accept(now, fresh);
+    if (!hasRestarted) old.close(now, "lost", "the peer made another connection");
   }
 
   #foundTwins(now: Millis, peer: PeerKey, { old, fresh, answered, isRepeated }: Probe): void {
@@ -172,14 +163,14 @@ export class DuplicateConnections {
       [old, answered.get(fresh)],
       [fresh, answered.get(old)],
     ] as const)
-      if (twin) this.#deps.run(now, to, [to.send({ kind: "fence", firstAddress, secondAddress, twin })]);
+      if (twin) to.send({ kind: "fence", firstAddress, secondAddress, twin });
     // The twin with the higher incarnation ignores the first proof. The other twin is above it now, so its second proof counts.
     if (!isRepeated) {
       this.#probe(now, old, fresh, true);
       return;
     }
     this.#deps.twinsFound(peer, [firstAddress, secondAddress]);
-    this.#deps.run(now, fresh, fresh.close("cloned-identity"));
+    fresh.close(now, "cloned-identity");
   }
 }
 

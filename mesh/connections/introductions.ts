@@ -8,71 +8,45 @@
  *
  * A verdict that credentials may still change is put off for a moment, so that a new host joins with its first connection.
  */
-import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { Connection, ConnectionEvent } from "./connection.ts";
+import type { Connection, RemoteIdentity } from "./connection.ts";
 import type { PeerAdmission, Refusal } from "./peer-admission.ts";
 
 /** For an admin's answer. One round trip is added. */
 const waitMs = 1_000;
 
-export interface IntroductionDeps {
-  readonly admission: Pick<PeerAdmission, "hello" | "isWelcome" | "refusalOfEjected">;
-  /** Handles the events that a method of the connection returned. */
-  run(now: Millis, connection: Connection, events: Iterable<ConnectionEvent>): void;
-  /** An address of this host's interfaces. */
-  ownAddress(): string | undefined;
-  /** Why a peer whose hello has arrived may not become a neighbour. */
-  whyRefuse(connection: Connection): Refusal | undefined;
-  /** The connection is `authenticated` now. */
-  admitted(now: Millis, connection: Connection): void;
+/** The peer has proved the secret. `helloFollows`: it is a listener that does not wait for our hello. */
+export function introduce(now: Millis, admission: PeerAdmission, connection: Connection, helloFollows: boolean): void {
+  if (!connection.outbound) {
+    const isWelcome = admission.isWelcome(connection);
+    connection.sendProof(isWelcome);
+    if (isWelcome) connection.sendHello(admission.hello());
+  } else if (!helloFollows) {
+    const refusal = admission.refusalOfEjected((connection.remote as RemoteIdentity).key);
+    if (refusal) connection.close(now, refusal.code, refusal.message, refusal);
+    else connection.sendHello(admission.hello());
+  }
 }
 
-export class Introductions {
-  readonly #deps: IntroductionDeps;
-
-  constructor(deps: IntroductionDeps) {
-    this.#deps = deps;
+/**
+ * Call it when the peer's hello has arrived. While the connection waits, call it again when members change, and in the end.
+ * `whyRefuse`: why the peer may not become a neighbour. True: the connection is `authenticated` now.
+ */
+export function judge(
+  now: Millis,
+  admission: PeerAdmission,
+  connection: Connection,
+  whyRefuse: (connection: Connection) => Refusal | undefined,
+): boolean {
+  // Also before a refusal, so that the peer comes to the same result.
+  if (admission.isWelcome(connection) && !connection.hasSentHello) connection.sendHello(admission.hello());
+  const refusal = whyRefuse(connection);
+  if (refusal?.code === "admission-pending" && now < connection.waitsUntil) {
+    connection.waitsUntil = Math.min(connection.waitsUntil, now + waitMs + connection.expectedRttMs);
+    return false;
   }
-
-  /** The peer has proved the secret. `helloFollows`: it is a listener that does not wait for our hello. */
-  proved(now: Millis, connection: Connection, peer: PeerKey, helloFollows: boolean): void {
-    const { admission } = this.#deps;
-    if (!connection.outbound) {
-      const isWelcome = admission.isWelcome(connection);
-      this.#deps.run(now, connection, [connection.sendProof(isWelcome)]);
-      if (isWelcome) this.#sendHello(now, connection);
-    } else if (!helloFollows) {
-      const refusal = admission.refusalOfEjected(peer);
-      if (refusal) this.#refuse(now, connection, refusal);
-      else this.#sendHello(now, connection);
-    }
-  }
-
-  /** Call it when the peer's hello has arrived. While the connection waits, call it again when members change, and in the end. */
-  judge(now: Millis, connection: Connection): void {
-    const isWelcome = this.#deps.admission.isWelcome(connection);
-    // Also before a refusal, so that the peer comes to the same result.
-    if (isWelcome && !connection.hasSentHello) this.#sendHello(now, connection);
-    const refusal = this.#deps.whyRefuse(connection);
-    if (refusal?.code === "admission-pending" && now < connection.waitsUntil) {
-      connection.waitsUntil = Math.min(connection.waitsUntil, now + waitMs + connection.expectedRttMs);
-      return;
-    }
-    connection.waitsUntil = never;
-    if (refusal) this.#refuse(now, connection, refusal);
-    else {
-      connection.state = "authenticated";
-      this.#deps.admitted(now, connection);
-    }
-  }
-
-  #sendHello(now: Millis, connection: Connection): void {
-    const hello = this.#deps.admission.hello(connection, this.#deps.ownAddress());
-    this.#deps.run(now, connection, [connection.sendHello(hello)]);
-  }
-
-  #refuse(now: Millis, connection: Connection, refusal: Refusal): void {
-    this.#deps.run(now, connection, connection.close(refusal.code, refusal.message, refusal));
-  }
+  connection.waitsUntil = never;
+  if (refusal) connection.close(now, refusal.code, refusal.message, refusal);
+  else connection.state = "authenticated";
+  return refusal === undefined;
 }

@@ -9,39 +9,36 @@ import type { DialTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto.ts";
-import type { ConnectionId, MeshOutput, SecureChannel, TunnelCode } from "../mesh-types.ts";
-import type { Need } from "../wire.ts";
-import { Connection, type ConnectionEnd, type ConnectionEvent, type EndCode } from "./connection.ts";
+import type { ConnectionId, MeshOutput, TransportInput } from "../mesh-types.ts";
+import {
+  Connection,
+  type ConnectionDeps,
+  type ConnectionEnd,
+  type Received,
+  type RemoteIdentity,
+} from "./connection.ts";
 import { compareDuplicates, DuplicateConnections, sameLaunch } from "./duplicate-connections.ts";
 import { Fronts } from "./fronts.ts";
 import { type HandshakeLimit, HandshakeSlots } from "./handshake-limit.ts";
-import { type IntroductionDeps, Introductions } from "./introductions.ts";
+import { introduce, judge } from "./introductions.ts";
 import type { OwnLaunch } from "./launch-proof.ts";
-import type { Refusal } from "./peer-admission.ts";
+import type { PeerAdmission, Refusal } from "./peer-admission.ts";
 import { RollCall, rollCallHopsMax, type Suspicion } from "./roll-call.ts";
-import { WallClock } from "./wall-clock.ts";
 
 /** Limits how long a neighbour that lies can make this host wait. */
 const roundTripMsMax: Millis = 15_000;
 
-export interface NeighbourDeps {
-  readonly crypto: Crypto;
+export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"> {
   readonly random: Random;
-  readonly secrets: () => readonly Uint8Array[];
-  readonly admission: IntroductionDeps["admission"];
-  readonly launch: Pick<OwnLaunch, "proof" | "acceptTwin">;
-  readonly listener: NeighbourListener;
-}
-
-export interface NeighbourListener {
+  readonly admission: PeerAdmission;
+  launch(): OwnLaunch;
   /** For the shell, gossip or the datapath; nothing in the mesh depends on it. */
   output(output: MeshOutput): void;
   count(what: string): void;
   /** The peer's hello has arrived. */
   introduced(connection: Connection): void;
   /** Why a peer whose hello has arrived may not become a neighbour. */
-  whyRefuse(connection: Connection): Refusal | undefined;
+  readonly whyRefuse: (connection: Connection) => Refusal | undefined;
   /** The peer has proved its key and the mesh's secret. */
   proved(connection: Connection, peer: PeerKey): void;
   /** `restarted`: the peer was a neighbour until now, in its earlier launch. */
@@ -61,11 +58,10 @@ export interface NeighbourListener {
 
 export class Neighbours {
   readonly #deps: NeighbourDeps;
-  readonly #listener: NeighbourListener;
+  readonly #connectionDeps: ConnectionDeps;
   readonly #connections = new Map<ConnectionId, Connection>();
   readonly #active = new Map<PeerKey, Connection>();
   readonly #duplicates: DuplicateConnections;
-  readonly #introductions: Introductions;
   readonly #directSlots = new HandshakeSlots();
   /** For the clients of fronts. They are separate, so that invented clients cannot lock out hosts that connect directly. */
   readonly #forwardedSlots = new HandshakeSlots();
@@ -75,24 +71,26 @@ export class Neighbours {
   readonly #fronts = new Fronts();
   #lastId: ConnectionId = -1;
   #ownAddresses: readonly string[] = [];
-  readonly clock: WallClock = new WallClock();
+  /** Unix time minus monotonic time, for comparison with the neighbours' clocks: an invitation expires by its issuer's. */
+  unixOffsetMs: number | undefined;
   /** A lower bound of the earliest deadline. Most are extended before they pass, so the exact one is computed lazily. */
   #earliest: Millis = never;
 
   constructor(deps: NeighbourDeps) {
     this.#deps = deps;
-    this.#listener = deps.listener;
-    this.#introductions = new Introductions({
-      admission: deps.admission,
-      run: (now, connection, events) => this.#run(now, connection, events),
-      ownAddress: () => this.#ownAddresses[0],
-      whyRefuse: (connection) => this.#listener.whyRefuse(connection),
-      admitted: (now, connection) => this.#admitted(now, connection),
-    });
+    this.#connectionDeps = {
+      ...deps,
+      launchProof: () => deps.launch().proof(),
+      unixTime: (at) => (this.unixOffsetMs === undefined ? undefined : (at + this.unixOffsetMs) / 1_000),
+      ownAddresses: () => this.#ownAddresses,
+      slowestMs: () => Math.round(Math.max(0, ...Array.from(this.#active.values(), (one) => one.expectedRttMs))),
+      write: ({ id }, bytes) => deps.output({ kind: "write", connection: id, bytes }),
+      received: (now, connection, message) => this.#received(now, connection, message),
+      ended: (now, connection, end) => this.#ended(now, connection, end),
+    };
     this.#duplicates = new DuplicateConnections({
-      run: (now, connection, events) => this.#run(now, connection, events),
       accept: (now, connection) => this.#accept(now, connection),
-      twinsFound: (peer, addresses) => this.#listener.twinsFound(peer, addresses),
+      twinsFound: deps.twinsFound,
     });
   }
 
@@ -121,12 +119,6 @@ export class Neighbours {
     return Math.min(roundTripMsMax, most);
   }
 
-  readonly #slowestMs = (): Millis => {
-    let most = 0;
-    for (const { expectedRttMs } of this.#active.values()) most = Math.max(most, expectedRttMs);
-    return Math.round(most);
-  };
-
   /** How many peers other than `peer` have a connection that we accepted. */
   acceptedPeersBut(peer: PeerKey): number {
     const peers = new Set<PeerKey>();
@@ -141,93 +133,88 @@ export class Neighbours {
   }
 
   accepted(now: Millis, id: ConnectionId, remote: Endpoint, local: Endpoint): void {
-    if (!this.#admit(now, id, this.#directSlots, remote.host)) {
-      this.#listener.output({ kind: "close", connection: id });
-      return;
-    }
-    const connection = this.#add(now, id, false, remote);
-    connection.opened(now, local);
-    this.#wakeBy(connection.wakeAt());
+    if (this.#admit(now, id, this.#directSlots, remote.host)) this.#open(now, this.#add(now, id, false, remote), local);
+    else this.#deps.output({ kind: "close", connection: id });
   }
 
   dial(now: Millis, endpoint: DialTarget, dialMs: Millis): ConnectionId {
     const id = this.#newId();
     this.#wakeBy(this.#add(now, id, true, endpoint, { dialMs }).wakeAt());
-    this.#listener.output({ kind: "dial", connection: id, endpoint });
+    this.#deps.output({ kind: "dial", connection: id, endpoint });
     return id;
   }
 
   /** A connection in the datapath's session with a member, so the limits for strangers do not apply. */
   openedByDatagrams(now: Millis, sessionPeer: PeerKey, remote: Endpoint, outbound: boolean): ConnectionId {
     const connection = this.#add(now, this.#newId(), outbound, remote, { sessionPeer });
-    connection.opened(now);
-    this.#wakeBy(connection.wakeAt());
+    this.#open(now, connection);
     return connection.id;
   }
 
-  dialed(now: Millis, id: ConnectionId, remote: Endpoint, local: Endpoint): void {
-    const connection = this.#connections.get(id);
-    if (connection?.state !== "connecting") return;
-    connection.remoteEndpoint = remote;
+  #open(now: Millis, connection: Connection, local?: Endpoint): void {
     connection.opened(now, local);
+    this.#wakeBy(connection.wakeAt());
+  }
+
+  /** A report of a connection's socket. */
+  reported(now: Millis, input: Exclude<TransportInput, { readonly kind: "accepted" | "resolved" }>): void {
+    const connection = this.#connections.get(input.connection);
+    if (!connection) return;
+    switch (input.kind) {
+      case "dialed":
+        if (connection.state !== "connecting") return;
+        connection.remoteEndpoint = input.remote;
+        connection.opened(now, input.local);
+        break;
+      case "forwarded":
+        this.#forwarded(now, connection, input.client);
+        break;
+      case "secured":
+        connection.secured(input.channel);
+        break;
+      case "bytes":
+        connection.received(now, input.bytes);
+        break;
+      case "dial-failed":
+      case "closed":
+        connection.socketClosed(now, input.reason, "code" in input ? input.code : undefined);
+        break;
+      case "backlog":
+        connection.backlog(now, input.bytes);
+        if (connection.state === "active" && connection.remote)
+          this.#deps.output({ kind: "neighbour-backlog", peer: connection.remote.key, bytes: input.bytes });
+    }
+    this.#wakeBy(connection.wakeAt());
   }
 
   /** A front named its client. The handshake counts against that client from now on, and no longer against the front. */
-  forwarded(now: Millis, id: ConnectionId, client: string | undefined): void {
-    const connection = this.#connections.get(id);
-    const counted = this.#halfOpen.get(id);
-    if (!connection || !counted) return;
+  #forwarded(now: Millis, connection: Connection, client: string | undefined): void {
+    const counted = this.#halfOpen.get(connection.id);
+    if (!counted) return;
     const front = connection.remoteEndpoint.host;
     const isBelieved = client !== undefined && this.#fronts.has(front, connection.localEndpoint?.host);
     connection.forwardedFor = isBelieved ? client : front;
     if (!isBelieved) return;
     this.#finishHalfOpen(connection);
     counted.limit.refund(front);
-    if (!this.#admit(now, id, this.#forwardedSlots, client)) this.drop(now, connection, "lost");
-  }
-
-  secured(now: Millis, id: ConnectionId, channel: SecureChannel): void {
-    const connection = this.#connections.get(id);
-    if (connection) this.#run(now, connection, connection.secured(channel));
-  }
-
-  received(now: Millis, id: ConnectionId, bytes: Uint8Array): void {
-    const connection = this.#connections.get(id);
-    if (!connection) return;
-    this.#run(now, connection, connection.received(now, bytes));
-    this.#wakeBy(connection.wakeAt());
-  }
-
-  /** The socket closed, or could not be opened. */
-  closed(now: Millis, id: ConnectionId, reason: string, code?: TunnelCode): void {
-    const connection = this.#connections.get(id);
-    if (connection) this.#run(now, connection, connection.socketClosed(reason, code));
-  }
-
-  /** Returns the neighbour whose connection it is. */
-  backlog(now: Millis, id: ConnectionId, bytes: number): PeerKey | undefined {
-    const connection = this.#connections.get(id);
-    if (!connection) return undefined;
-    connection.backlog(now, bytes);
-    this.#wakeBy(connection.wakeAt());
-    return connection.state === "active" ? connection.remote?.key : undefined;
+    if (!this.#admit(now, connection.id, this.#forwardedSlots, client)) connection.close(now, "lost");
   }
 
   /** False when the peer is not a neighbour, or when its connection is too busy for datagrams. */
   send(now: Millis, peer: PeerKey, kind: "gossip" | "datagrams", bytes: Uint8Array): boolean {
     const connection = this.#active.get(peer);
     if (!connection) return false;
-    const events = kind === "gossip" ? [connection.send({ kind, bytes })] : connection.sendDatagrams(now, bytes);
-    this.#run(now, connection, events);
-    connection.messageSent(now);
+    if (kind === "gossip") connection.send({ kind, bytes });
+    const isSent = kind === "gossip" || connection.sendDatagrams(now, bytes);
+    connection.heartbeat.messageSent(now);
     this.#wakeBy(connection.wakeAt());
-    return events.length > 0;
+    return isSent;
   }
 
   /** Ends the connection to the peer within seconds unless the peer answers. */
   check(now: Millis, peer: PeerKey): void {
     const connection = this.#active.get(peer);
-    connection?.check(now);
+    connection?.heartbeat.checkSoon(now);
     this.#wakeBy(connection?.wakeAt() ?? never);
   }
 
@@ -239,51 +226,39 @@ export class Neighbours {
   /** Starts a roll call, or passes on the one that came over `from`. */
   #callRoll(now: Millis, hops = rollCallHopsMax, from?: Connection): void {
     if (!this.#rollCall.begin(now)) return;
-    this.#listener.count("roll-call");
+    this.#deps.count("roll-call");
     this.#wakeBy(this.#rollCall.wakeAt());
     for (const connection of this.#active.values()) {
       if (connection === from) continue;
-      this.#run(now, connection, [connection.callRoll(now, Math.min(hops, rollCallHopsMax))]);
+      connection.heartbeat.beginCheck(now);
+      connection.ping(now, { rollCallHops: Math.min(hops, rollCallHopsMax) });
       this.#wakeBy(connection.wakeAt());
     }
-  }
-
-  ping(now: Millis, connection: Connection): void {
-    if (connection.state === "active") this.#run(now, connection, [connection.ping(now)]);
-  }
-
-  drop(now: Millis, connection: Connection, code: EndCode, proof?: Uint8Array): void {
-    this.#run(now, connection, connection.close(code, undefined, { record: proof }));
   }
 
   /** Members changed, so a peer that waits for its admission may have it now. */
   judgeWaiting(now: Millis): void {
     for (const connection of Array.from(this.#connections.values()))
-      if (connection.waitsUntil !== never) this.#introductions.judge(now, connection);
+      if (connection.waitsUntil !== never) this.#judge(now, connection);
   }
 
   /** Sends our addresses to all neighbours if they changed. */
-  sendAddresses(now: Millis, addresses: readonly string[]): void {
+  sendAddresses(addresses: readonly string[]): void {
     if (addresses.join() === this.#ownAddresses.join()) return;
     this.#ownAddresses = addresses;
-    for (const one of this.#active.values()) this.#run(now, one, one.sendAddresses(addresses));
-  }
-
-  sendNeed(now: Millis, connection: Connection, need: Need): void {
-    this.#run(now, connection, [connection.sendNeed(need)]);
-  }
-
-  /** `record` goes only to members. */
-  closeAll(now: Millis, code: EndCode, message?: string, record?: Uint8Array): void {
-    for (const connection of Array.from(this.#connections.values()))
-      this.#run(now, connection, connection.close(code, message, connection.isAdmitted ? { record } : {}));
+    for (const one of this.#active.values()) one.sendAddresses();
   }
 
   wake(now: Millis): void {
     if (now < this.#earliest) return;
-    if (this.#rollCall.wake(now)) for (const connection of this.#active.values()) connection.check(now);
-    for (const connection of Array.from(this.#connections.values()))
-      if (connection.wakeAt() <= now) this.#run(now, connection, connection.wake(now));
+    if (this.#rollCall.wake(now)) for (const connection of this.#active.values()) connection.heartbeat.checkSoon(now);
+    for (const connection of Array.from(this.#connections.values())) {
+      if (connection.waitsUntil <= now) this.#judge(now, connection);
+      else if (connection.wakeAt() <= now && connection.wake(now)) {
+        this.#deps.output({ kind: "neighbour-overdue", peer: (connection.remote as RemoteIdentity).key });
+        this.suspect(now, "overdue");
+      }
+    }
     this.#duplicates.wake(now);
     this.#earliest = Math.min(this.#duplicates.wakeAt(), this.#rollCall.wakeAt());
     for (const connection of this.#connections.values()) this.#wakeBy(connection.wakeAt());
@@ -311,7 +286,7 @@ export class Neighbours {
     const limit = slots.limitFor(host);
     const admitted = limit.admit(now, host);
     if (admitted === "admitted") this.#halfOpen.set(id, { limit, host });
-    else this.#listener.count(`admission ${admitted}`);
+    else this.#deps.count(`admission ${admitted}`);
     return admitted === "admitted";
   }
 
@@ -328,83 +303,76 @@ export class Neighbours {
     { dialMs = 0, sessionPeer }: { readonly dialMs?: Millis; readonly sessionPeer?: PeerKey } = {},
   ): Connection {
     const ownNonce = this.#deps.random.bytes(8);
-    const { crypto, secrets, launch } = this.#deps;
-    const deps = { crypto, secrets, launchProof: () => launch.proof(), clock: this.clock, slowestMs: this.#slowestMs };
-    const connection = new Connection(deps, { id, outbound, remote, ownNonce, dialMs, sessionPeer }, now);
+    const connection = new Connection(
+      this.#connectionDeps,
+      { id, outbound, remote, ownNonce, dialMs, sessionPeer },
+      now,
+    );
     this.#connections.set(id, connection);
     return connection;
   }
 
-  #run(now: Millis, connection: Connection, events: Iterable<ConnectionEvent>): void {
-    for (const event of events) this.#event(now, connection, event);
-  }
-
-  #event(now: Millis, connection: Connection, event: ConnectionEvent): void {
-    const peer = connection.remote?.key;
-    switch (event.kind) {
-      case "write":
-        this.#listener.output({ kind: "write", connection: connection.id, bytes: event.bytes });
-        return;
-      case "proved":
-        this.#listener.proved(connection, event.peer);
-        this.#introductions.proved(now, connection, event.peer, event.helloFollows);
+  #received(now: Millis, connection: Connection, message: Received): void {
+    // A connection passes nothing on before the peer's proof.
+    const peer = (connection.remote as RemoteIdentity).key;
+    const isActive = connection.state === "active";
+    switch (message.kind) {
+      case "proof":
+        this.#deps.proved(connection, peer);
+        introduce(now, this.#deps.admission, connection, message.helloFollows);
         return;
       case "hello":
-        this.#listener.introduced(connection);
-        this.#introductions.judge(now, connection);
+        connection.hello = message.hello;
+        this.#deps.introduced(connection);
+        this.#judge(now, connection);
         return;
-      case "waited":
-        this.#introductions.judge(now, connection);
-        return;
-      case "remote-accepted":
+      case "accept":
+        connection.remoteAccepted = true;
         if (connection.weAccepted) this.#activate(now, connection);
         else this.#duplicates.remoteAccepted(now, connection);
         return;
       case "gossip":
-        if (connection.state === "active" && peer !== undefined)
-          this.#listener.output({ kind: "received", from: peer, bytes: event.bytes });
+        connection.heartbeat.gossipReceived(now);
+        if (isActive) this.#deps.output({ kind: "received", from: peer, bytes: message.bytes });
         return;
-      case "datagrams":
-        if (connection.state === "active" && peer !== undefined)
-          this.#listener.output({ kind: "tcp-fallback", peer, datagrams: event.bytes });
+      case "batch":
+        if (isActive) this.#deps.output({ kind: "tcp-fallback", peer, datagrams: message.bytes });
         return;
       case "fence":
-        if (connection.isAdmitted && this.#deps.launch.acceptTwin(event.twin))
-          this.#listener.fenced([event.firstAddress, event.secondAddress]);
-        else this.#listener.count("fence-without-proof");
+        if (connection.isAdmitted && this.#deps.launch().acceptTwin(message.twin))
+          this.#deps.fenced([message.firstAddress, message.secondAddress]);
+        else this.#deps.count("fence-without-proof");
         return;
       case "need":
-        if (peer !== undefined) this.#listener.needChanged();
+        connection.theirNeed = message.need;
+        this.#deps.needChanged();
         return;
       case "addresses":
-        if (peer !== undefined) this.#listener.endpointsChanged(peer, connection.endpoints);
+        connection.theirAddresses = message.addresses;
+        this.#deps.endpointsChanged(peer, connection.endpoints);
+        return;
+      case "ping":
+        if (isActive && message.rollCallHops) this.#callRoll(now, message.rollCallHops - 1, connection);
         return;
       case "pong":
-        this.#duplicates.ponged(now, connection, event.number, event.launch);
+        this.#duplicates.ponged(now, connection, message.number, message.launch);
         return;
-      case "overdue":
-        if (peer !== undefined) this.#listener.output({ kind: "neighbour-overdue", peer });
-        this.suspect(now, "overdue");
-        return;
-      case "roll-call":
-        if (connection.state === "active") this.#callRoll(now, event.hops, connection);
-        return;
-      case "skipped":
-        this.#listener.count("newer-message-skipped");
-        return;
-      case "ended":
-        this.#ended(now, connection, event.end);
+      case "unknown":
+        this.#deps.count("newer-message-skipped");
     }
   }
 
-  #admitted(now: Millis, connection: Connection): void {
+  #judge(now: Millis, connection: Connection): void {
+    if (!judge(now, this.#deps.admission, connection, this.#deps.whyRefuse)) return;
     this.#finishHalfOpen(connection);
     this.#duplicates.authenticated(now, connection, this.#othersOf(connection));
     this.#wakeBy(this.#duplicates.wakeAt());
   }
 
+  /** The connection becomes active once both ends have accepted it. */
   #accept(now: Millis, connection: Connection): void {
-    this.#run(now, connection, [connection.accept()]);
+    connection.weAccepted = true;
+    connection.send({ kind: "accept" });
     if (connection.remoteAccepted) this.#activate(now, connection);
   }
 
@@ -424,22 +392,23 @@ export class Neighbours {
     const restarted = before !== undefined && !sameLaunch(before, connection);
     for (const other of this.#othersOf(connection))
       if (!sameLaunch(other, connection) || compareDuplicates(other, connection) > 0)
-        this.#run(now, other, other.close("duplicate-connection"));
-    this.#listener.up(connection, peer, restarted);
-    this.#run(now, connection, connection.sendAddresses(this.#ownAddresses));
+        other.close(now, "duplicate-connection");
+    this.#deps.up(connection, peer, restarted);
+    connection.sendAddresses();
   }
 
   #ended(now: Millis, connection: Connection, end: ConnectionEnd): void {
     this.#connections.delete(connection.id);
     this.#finishHalfOpen(connection);
-    this.#listener.output({ kind: "close", connection: connection.id });
-    this.#listener.ended(connection, end);
+    this.#deps.output({ kind: "close", connection: connection.id });
+    this.#deps.ended(connection, end);
     const peer = connection.remote?.key;
     if (peer === undefined) return;
     if (this.#active.get(peer) === connection) {
       this.#active.delete(peer);
-      this.#listener.down(connection, peer, end);
-      if (end.code === "timeout" && !end.byRemote && connection.heardAt >= this.#rollCall.begunAt) this.#callRoll(now);
+      this.#deps.down(connection, peer, end);
+      if (end.code === "timeout" && !end.byRemote && connection.heartbeat.heardAt >= this.#rollCall.begunAt)
+        this.#callRoll(now);
     }
     this.#duplicates.ended(now, connection);
   }

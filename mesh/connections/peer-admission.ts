@@ -47,16 +47,12 @@ export class PeerAdmission {
     this.meshId = new Uint8Array(meshId);
   }
 
-  /** `address`: one of this host's. */
-  hello(connection: Connection, address: string | undefined): Hello {
+  hello(): Omit<Hello, "connectionNonce"> {
     const { identity, bootNonce, port, rangeText, rangeExplicit } = this.#options;
     return {
       name: printable(this.#deps.nameOf(identity.key), hostNameBytesMax),
       bootNonce,
       port,
-      connectionNonce: connection.ownNonce,
-      tunnelled: connection.tunnel !== undefined,
-      address,
       range: rangeText,
       rangeExplicit,
       mode: this.#mode,

@@ -29,18 +29,10 @@ export class ReachabilityCheck {
   /** Negative, so that it is never the id of a neighbour's connection. */
   #nextId: ConnectionId = -1;
   #checkAt: Millis = 0;
-
   readonly #listensAt: (peer: PeerKey, seen: Endpoint) => Endpoint;
-  readonly #changed: (neighbour: Connection) => void;
 
-  /** `changed`: called when a neighbour's `weCannotDial` has changed. */
-  constructor(
-    neighbours: ReadonlyMap<PeerKey, Connection>,
-    changed: (neighbour: Connection) => void,
-    listensAt: (peer: PeerKey, seen: Endpoint) => Endpoint,
-  ) {
+  constructor(neighbours: ReadonlyMap<PeerKey, Connection>, listensAt: (peer: PeerKey, seen: Endpoint) => Endpoint) {
     this.#listensAt = listensAt;
-    this.#changed = changed;
     this.#neighbours = neighbours;
   }
 
@@ -61,18 +53,17 @@ export class ReachabilityCheck {
     return [{ kind: "close", connection: id }];
   }
 
-  /** The dial succeeded or failed. False for a connection that is not one of ours. */
-  ended(now: Millis, id: ConnectionId, isAnswered: boolean): boolean {
-    if (this.#dial?.id !== id) return id < 0;
+  /** The dial succeeded or failed. */
+  ended(now: Millis, id: ConnectionId, isAnswered: boolean): void {
+    if (this.#dial?.id !== id) return;
     const { neighbour } = this.#dial;
     if (neighbour.weCannotDial === isAnswered) {
       neighbour.weCannotDial = !isAnswered;
-      this.#changed(neighbour);
+      if (neighbour.state === "active") neighbour.ping(now);
     }
     this.#dueAt.set(neighbour, isAnswered ? never : now + againAfterMs);
     this.#dial = undefined;
     this.#checkAt = now;
-    return true;
   }
 
   #dialNext(now: Millis): readonly MeshOutput[] {
@@ -80,7 +71,7 @@ export class ReachabilityCheck {
       const { outbound, activeSince, remoteEndpoint, hello } = neighbour;
       if (outbound || !neighbour.isTcp || neighbour.isTunnelled || !hello) continue;
       if (now < (this.#dueAt.get(neighbour) ?? activeSince + firstAfterMs)) continue;
-      this.#dial = { id: this.#nextId--, neighbour, until: now + timeoutMs + neighbour.marginMs };
+      this.#dial = { id: this.#nextId--, neighbour, until: now + timeoutMs + neighbour.heartbeat.marginMs };
       const endpoint = this.#listensAt(peer, { host: remoteEndpoint.host, port: hello.port });
       return [{ kind: "dial", connection: this.#dial.id, endpoint }];
     }

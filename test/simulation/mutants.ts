@@ -109,8 +109,8 @@ export const mutants: readonly Mutant[] = [
     story: "a clone",
     violation: "no host was fenced",
     file: "mesh/connections/duplicate-connections.ts",
-    find: 'this.#deps.run(now, to, [to.send({ kind: "fence", firstAddress, secondAddress, twin })]);',
-    replace: "this.#deps.run(now, to, []);",
+    find: 'to.send({ kind: "fence", firstAddress, secondAddress, twin });',
+    replace: ";",
   },
   {
     name: "a fenced router gives",
@@ -165,8 +165,8 @@ export const mutants: readonly Mutant[] = [
     story: "ejections",
     violation: "is ejected, and is connected",
     file: "mesh/mesh.ts",
-    find: "if (refusal) this.#neighbours.drop(this.#now, connection, ",
-    replace: "if (refusal && !connection.outbound) this.#neighbours.drop(this.#now, connection, ",
+    find: "if (refusal) connection.close(this.#now, ",
+    replace: "if (refusal && !connection.outbound) connection.close(this.#now, ",
   },
   {
     name: "an ejected host may connect again",
