@@ -1,4 +1,5 @@
 /** Maps that fill or limit themselves. */
+import type { Millis } from "./time.ts";
 
 /** Returns the value of `key`, after storing the result of `create` if there was none. */
 export function getOrCreate<Key, Value>(
@@ -16,4 +17,35 @@ export function setLatest<Key, Value>(map: Map<Key, Value>, key: Key, value: Val
   map.delete(key);
   map.set(key, value);
   if (map.size > sizeMax) map.delete(map.keys().next().value as Key);
+}
+
+/** The latest `sizeMax` entries, each for `keepMs` after it was last set. The latest is the last. */
+export class RecentMap<Key, Value> {
+  readonly #sizeMax: number;
+  readonly #keepMs: Millis;
+  readonly #entries = new Map<Key, { readonly value: Value; readonly at: Millis }>();
+
+  constructor(sizeMax: number, keepMs: Millis) {
+    this.#sizeMax = sizeMax;
+    this.#keepMs = keepMs;
+  }
+
+  set(now: Millis, key: Key, value: Value): void {
+    setLatest(this.#entries, key, { value, at: now }, this.#sizeMax);
+  }
+
+  /** Returns the value, and removes it. */
+  take(now: Millis, key: Key): Value | undefined {
+    const entry = this.#entries.get(key);
+    this.#entries.delete(key);
+    return entry && now - entry.at <= this.#keepMs ? entry.value : undefined;
+  }
+
+  deleteWhere(matches: (key: Key, value: Value) => boolean): void {
+    for (const [key, { value }] of this.#entries) if (matches(key, value)) this.#entries.delete(key);
+  }
+
+  values(now: Millis): readonly Value[] {
+    return [...this.#entries.values()].flatMap(({ value, at }) => (now - at <= this.#keepMs ? [value] : []));
+  }
 }

@@ -1,6 +1,6 @@
 /**
  * The control machine's state for one peer of the overlay: its sessions, the current and the next handshake, its
- * counters, and whether its datapath answers. In a large mesh most peers have no traffic, so the state of sessions is
+ * counters, and whether its datapath answers. In a large mesh most peers have no traffic, so the state of the handshake is
  * created on first use.
  */
 import type { Endpoint } from "../base/address.ts";
@@ -8,11 +8,9 @@ import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { DatapathOptions, OverlayPeer } from "./datapath-types.ts";
 import { Liveness } from "./liveness.ts";
-import type { PendingHandshake } from "./pending-handshakes.ts";
-import type { PeerCounters, SessionEntry } from "./process-messages.ts";
+import type { PeerCounters } from "./process-messages.ts";
 import { PeerSessions, rekeyAfterBytes, rekeyAt } from "./session.ts";
-import { type AgreedSession, type HandshakeDeps, SessionHandshake } from "./session-handshake.ts";
-import type { SessionRefusal } from "./session-refusal.ts";
+import { type HandshakeDeps, SessionHandshake } from "./session-handshake.ts";
 
 /** Sessions without traffic for this time are closed, unless the peer needs a permanent session. */
 const idleAfterMs = 5 * 60_000;
@@ -33,12 +31,9 @@ const abandonedAfterMs = 30_000;
 /** The most idle paths that are probed for a status request. A host's description lists as many. */
 const watchedMax = 32;
 
-/** A session that we answered, and that the peer has not used yet. */
-interface Unconfirmed extends Pick<AgreedSession, "theirSettings" | "ourSettings"> {
-  readonly entry: SessionEntry;
-}
-
 export class ControlPeer {
+  readonly sessions = new PeerSessions();
+  readonly liveness = new Liveness();
   peer: OverlayPeer;
   /** It is a neighbour, or we meet it (reunion.ts). */
   isNeeded = false;
@@ -47,8 +42,8 @@ export class ControlPeer {
   keepsUs = false;
   /** See crypto/pair-keys.ts; undefined before a handshake. */
   pairShare: Uint8Array | undefined;
-  /** Why there can be none, until there is one. */
-  refusal: SessionRefusal | undefined;
+  /** Why there can be no session, until there is one. */
+  refusal: string | undefined;
   /** After a refused handshake, waiting frames start no new one until this time. */
   refusedUntil: Millis = 0;
   /** Whether the peer relays unicast for others, according to its newest session in use. */
@@ -58,8 +53,6 @@ export class ControlPeer {
   counters: PeerCounters | undefined;
   /** Our settings as the peer has them, encoded; undefined: there was no handshake. */
   announced: Uint8Array | undefined;
-  /** The peer's last init, if it arrived before our process was up or before the overlay showed the peer. */
-  early: PendingHandshake | undefined;
   /** When a frame was last sent or received. */
   trafficAt: Millis;
   /** When the peer was first found silent after its last frame or answer. */
@@ -68,9 +61,6 @@ export class ControlPeer {
   #wasDeaf = false;
   readonly #deps: HandshakeDeps;
   readonly #options: DatapathOptions;
-  #sessions: PeerSessions | undefined;
-  #liveness: Liveness | undefined;
-  #waiting: Map<number, Unconfirmed> | undefined;
   #handshake: SessionHandshake | undefined;
 
   constructor(deps: HandshakeDeps, options: DatapathOptions, peer: OverlayPeer, now: Millis) {
@@ -90,22 +80,6 @@ export class ControlPeer {
     return this.counters?.path === "alive" && !this.counters.isTcpFallback;
   }
 
-  get sessions(): PeerSessions {
-    this.#sessions ??= new PeerSessions();
-    return this.#sessions;
-  }
-
-  get liveness(): Liveness {
-    this.#liveness ??= new Liveness();
-    return this.#liveness;
-  }
-
-  /** Entries that the process shall send on only later; their keys are forgotten then. */
-  get waiting(): Map<number, Unconfirmed> {
-    this.#waiting ??= new Map();
-    return this.#waiting;
-  }
-
   get handshake(): SessionHandshake {
     const { identity } = this.#options;
     this.#handshake ??= new SessionHandshake(this.#deps, { identity, remotePublicKey: keyBytes(this.peer.key) });
@@ -123,9 +97,8 @@ export class ControlPeer {
 
   /** True if the peer has no session, needs none, and its datapath was never heard. Then it has no timers. */
   get isIdle(): boolean {
-    const isWanted = this.eager || this.handshakeAt !== never || this.early !== undefined;
-    const hasSessions = this.#sessions !== undefined && this.#sessions.all.length > 0;
-    return !isWanted && this.#handshake === undefined && !hasSessions && !this.#liveness?.wasHeard;
+    const isWanted = this.eager || this.handshakeAt !== never;
+    return !isWanted && this.#handshake === undefined && this.sessions.all.length === 0 && !this.liveness.wasHeard;
   }
 
   /** A handshake no later than `at`. */
@@ -149,11 +122,6 @@ export class ControlPeer {
   /** When the sessions are closed for want of traffic. */
   idleAt(): Millis {
     return this.eager || this.keepsUs || this.sessions.all.length === 0 ? never : this.trafficAt + idleAfterMs;
-  }
-
-  /** Frames passed that the process does not see. */
-  passed(now: Millis): void {
-    this.trafficAt = now;
   }
 
   countersReceived(now: Millis, counters: PeerCounters): void {

@@ -7,15 +7,14 @@ import type {
   DatapathPath,
   DatapathPeerStatus,
   DatapathStatus,
-  PathMtu,
+  FlappingMac,
   PeerTraffic,
 } from "./datapath-types.ts";
 import type { FastPath } from "./fast-path.ts";
-import type { FlappingMac } from "./flapping-macs.ts";
 import { answersDirectly, type CandidateSources, pathCandidates, tcpFallbackWhy } from "./path-candidates.ts";
-import type { FromProcess, PeerCounters } from "./process-messages.ts";
+import type { FromProcess } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
-import { noCommonSuite, refusalText } from "./session-refusal.ts";
+import { noCommonSuite } from "./session-refusal.ts";
 
 interface StatusSources extends CandidateSources {
   readonly tables: ProcessTables;
@@ -55,8 +54,9 @@ export function controlStatus(sources: StatusSources): DatapathStatus {
 
 function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerStatus {
   const { peer, counters, liveness } = control;
-  const echoMs = echoAge(sources, control);
+  const echoMs = counters && counters.echoMs >= 0 ? counters.echoMs + sources.now - sources.countersAt : undefined;
   const { path, why } = pathOf(sources, control);
+  const firstHop = path.kind === "relay" ? sources.peers.get(path.via)?.counters : counters;
   const { heardAt } = liveness;
   const session = control.sessions.current;
   return {
@@ -66,26 +66,16 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
     underlay: peer.underlay,
     path,
     why,
-    mtu: mtuOf(path.kind === "relay" ? sources.peers.get(path.via)?.counters : counters),
+    mtu: firstHop && { bytes: firstHop.mtu, state: firstHop.mtuState },
     rttMicros: counters && counters.rttMicros >= 0 ? counters.rttMicros : undefined,
     heardMs: heardAt === undefined ? undefined : sources.now - heardAt,
     echoMs,
     candidates: pathCandidates(sources, control, echoMs),
     session: session && { suite: session.suite, confirmed: session.confirmed },
-    refusal: control.refusal && { code: noCommonSuite, why: refusalText(control.refusal) },
+    refusal: control.refusal === undefined ? undefined : { code: noCommonSuite, why: control.refusal },
     handshaking: control.isHandshaking,
     fast: sources.fastPath.probesOf(peer.key),
   };
-}
-
-function mtuOf(counters: PeerCounters | undefined): PathMtu | undefined {
-  return counters && { bytes: counters.mtu, state: counters.mtuState };
-}
-
-/** Undefined: never. */
-function echoAge({ now, countersAt }: StatusSources, { counters }: ControlPeer): number | undefined {
-  const echoMs = counters?.echoMs ?? -1;
-  return echoMs < 0 ? undefined : echoMs + now - countersAt;
 }
 
 function pathOf(
@@ -98,7 +88,7 @@ function pathOf(
     return { path: { kind: "fast", ...(fast.carrier && { carrier: fast.carrier }) }, why: fast.why };
   if (!sources.tables.facts) return none("the datapath process is not there");
   if (peer.hops.length === 0) return none("no established links lead to the peer");
-  if (!sessions.current && refusal) return none(refusalText(refusal));
+  if (!sessions.current && refusal) return none(refusal);
   if (!sessions.current) return none(isHandshaking ? "the session is being agreed" : "no traffic, so no session");
   if (!counters) return none("nothing was sent or heard yet");
   // The process names a hop when it sends; an idle pair is known by its heartbeats.

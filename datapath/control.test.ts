@@ -1,7 +1,7 @@
 /** The control machine with toy processes and a toy gossip under virtual time: sessions, tables, whose datapath answers. */
 import { describe, expect, it } from "vitest";
 import { realCrypto } from "../crypto/primitives.ts";
-import { flappingMax } from "./flapping-macs.ts";
+import { flappingMax } from "./control.ts";
 import { expectAgreement, pinging } from "./testing/expectations.ts";
 import { calm, type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 

@@ -13,6 +13,7 @@ import { formatEndpoint } from "../base/address.ts";
 import { fromHex, toHex } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { type EventOutput, event, type Machine } from "../base/machine.ts";
+import { getOrCreate, RecentMap } from "../base/maps.ts";
 import { type Millis, never } from "../base/time.ts";
 import { ControlPeer, eagerness, restingAmong } from "./control-peer.ts";
 import { controlStatus } from "./control-status.ts";
@@ -22,24 +23,27 @@ import type {
   DatapathOptions,
   DatapathOutput,
   DatapathStatus,
+  FlappingMac,
+  Overlay,
   OverlayPeer,
 } from "./datapath-types.ts";
 import { FastPath } from "./fast-path.ts";
 import type { FastPathInput } from "./fast-path-types.ts";
-import { FlappingMacs } from "./flapping-macs.ts";
 import { KeptPaths } from "./kept-paths.ts";
 import { NatKeepalive } from "./nat-keepalive.ts";
 import { ownershipMessage } from "./ownership-table.ts";
-import { PendingHandshakes } from "./pending-handshakes.ts";
 import type { FromProcess, PeerCounters, ToProcess } from "./process-messages.ts";
 import { ProcessTables } from "./process-tables.ts";
 import { hasOrdinaryLink, isMissing, Reunion } from "./reunion.ts";
-import { type FastPathOffers, SessionControl } from "./session-control.ts";
+import { SessionControl } from "./session-control.ts";
 import type { HandshakeDeps } from "./session-handshake.ts";
-import { type Overlay, tablesOf, withOwnShortIds } from "./tables.ts";
+import { tablesOf, withOwnShortIds } from "./tables.ts";
 
 /** If our wake-up is this late, silence is blamed on us and not on the peers. */
 const lateMs: Millis = 200;
+export const flappingMax = 32;
+/** The process reports a flapping MAC once a minute. */
+const flappingForMs: Millis = 180_000;
 
 type Message<Kind extends FromProcess["kind"]> = Extract<FromProcess, { readonly kind: Kind }>;
 
@@ -52,7 +56,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   readonly #natKeepalive: NatKeepalive;
   readonly #reunion: Reunion;
   readonly #keptPaths = new KeptPaths();
-  readonly #flapping = new FlappingMacs();
+  readonly #flapping = new RecentMap<string, FlappingMac>(flappingMax, flappingForMs);
   readonly #peers = new Map<PeerKey, ControlPeer>();
   readonly #peersByShortId = new Map<number, ControlPeer>();
   /** Sessions that the process has with peers that our overlay does not show yet. */
@@ -61,7 +65,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #shown: Overlay | undefined;
   #counters: Message<"counters"> | undefined;
   #countersAt: Millis = 0;
-  readonly #pendingHandshakes = new PendingHandshakes();
   #now: Millis = 0;
   /** Unix time minus monotonic time. */
   #unixOffsetMs = 0;
@@ -76,11 +79,16 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#fastPath = new FastPath(options.fastPath);
     this.#natKeepalive = new NatKeepalive(deps.random);
     this.#reunion = new Reunion(deps, options.identity, (output) => this.#outputs.push(output));
-    const offers: FastPathOffers = {
-      to: (peer) => this.#fastPath.offerTo(peer),
-      received: (peer, offer) => this.#fast({ kind: "offered", peer, offer }),
-    };
-    this.#sessions = new SessionControl(deps, options, this.#tables, offers, (output) => this.#emit(output));
+    this.#sessions = new SessionControl(
+      {
+        ...deps,
+        tables: this.#tables,
+        offerTo: (peer) => this.#fastPath.offerTo(peer),
+        offered: (peer, offer) => this.#fast({ kind: "offered", peer, offer }),
+        emit: (output) => this.#emit(output),
+      },
+      options,
+    );
   }
 
   step(now: Millis, input: DatapathInput): readonly DatapathOutput[] {
@@ -111,7 +119,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       counters: this.#counters,
       countersAt: this.#countersAt,
       fastPath: this.#fastPath,
-      flapping: this.#flapping.at(this.#now),
+      flapping: this.#flapping.values(this.#now),
     });
   }
 
@@ -132,7 +140,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         this.#tables.setOwnership(ownershipMessage(this.#options.identity.key, input));
         break;
       case "mesh-id":
-        this.#sessions.setMeshId(input.meshId);
+        this.#sessions.meshId = input.meshId;
         break;
       case "unix-time":
         this.#unixOffsetMs = input.unixMs - this.#now;
@@ -150,10 +158,13 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       case "process":
         this.#processSaid(input.message);
         break;
-      case "probe":
-        this.#withPeer(this.#peers.get(input.peer), (peer) => this.#sessions.probed(this.#now, peer));
-        this.#probePath(this.#peers.get(input.peer));
+      case "probe": {
+        const peer = this.#peers.get(input.peer);
+        if (peer) this.#sessions.probed(this.#now, peer);
+        this.#advance(peer);
+        this.#probePath(peer);
         break;
+      }
       case "neighbour-down":
         this.#probePath(this.#peers.get(input.peer));
         break;
@@ -163,15 +174,16 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       case "accept-mtu":
       case "fast-path-kernel":
         if (input.kind === "accept-mtu") this.#sessions.acceptMtu(input.mtu);
-        else this.#fast({ ...input, kind: "kernel" });
+        else this.#fast(input);
         this.#peersWakeAt = this.#now;
         break;
       case "fast-path-routes":
-        this.#fast({ ...input, kind: "routes" });
+        this.#fast(input);
         break;
       case "fast-path-used":
-        this.#fast({ kind: "used", peers: input.peers });
-        for (const shortId of input.peers) this.#peersByShortId.get(shortId)?.passed(this.#now);
+        this.#fast(input);
+        // The process does not see these frames.
+        for (const peer of input.peers.flatMap((id) => this.#peersByShortId.get(id) ?? [])) peer.trafficAt = this.#now;
         break;
       case "tcp-fallback": {
         const peer = this.#peers.get(input.peer)?.peer.shortId;
@@ -184,7 +196,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         break;
       }
       case "unicast":
-        this.#unicastReceived(input.source, input.payload);
+        this.#sessions.received(this.#now, input.source, this.#peers.get(input.source), input.payload);
+        this.#advance(this.#peers.get(input.source));
         break;
     }
   }
@@ -217,20 +230,17 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   #peerSeen(peer: OverlayPeer): ControlPeer {
-    const known = this.#peers.get(peer.key);
-    if (known) {
-      // The process names sessions by short id, so they do not outlive a change of it.
-      if (known.peer.shortId !== peer.shortId) this.#sessions.clear(known);
-      known.peer = peer;
-      return known;
-    }
-    const made = new ControlPeer(this.#deps, this.#options, peer, this.#now);
-    made.early = this.#pendingHandshakes.take(peer.key);
-    this.#peers.set(peer.key, made);
-    return made;
+    const known = getOrCreate(this.#peers, peer.key, () => new ControlPeer(this.#deps, this.#options, peer, this.#now));
+    // The process names sessions by short id, so they do not outlive a change of it.
+    if (known.peer.shortId !== peer.shortId) this.#sessions.clear(known);
+    known.peer = peer;
+    return known;
   }
 
   #processSaid(message: FromProcess): void {
+    // The peer may have left the overlay in the meantime.
+    const peer = "peer" in message ? this.#peersByShortId.get(message.peer) : undefined;
+    const report = (name: string, facts = {}) => peer && this.#event("info", name, { peer: peer.peer.id, ...facts });
     switch (message.kind) {
       case "state":
         this.#stateReceived(message);
@@ -243,39 +253,16 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         this.#fast({ kind: "macs", macs: [[message.mac, message.peer]] });
         break;
       case "macs":
-        this.#fast({ kind: "macs", macs: message.macs });
+      case "fast-path":
+        this.#fast(message);
         break;
       case "mac-flapping":
         this.#macFlaps(message);
         break;
-      case "fast-path":
-        this.#fast({ kind: "live", peer: message.peer, live: message.live });
-        break;
-      case "session-wanted":
-        this.#withPeer(this.#peersByShortId.get(message.peer), (peer) => this.#sessions.wanted(this.#now, peer));
-        break;
       case "session-confirmed": {
-        const { localIndex } = message;
-        this.#withPeer(this.#sessions.owner(localIndex), (peer) => this.#sessions.used(this.#now, peer, localIndex));
-        break;
-      }
-      case "path":
-        this.#withPeer(this.#peersByShortId.get(message.peer), (peer) => this.#pathChanged(peer, message.alive));
-        break;
-      case "endpoint-changed": {
-        const peer = this.#peersByShortId.get(message.peer);
-        const address = message.endpoint ? formatEndpoint(message.endpoint) : "TCP fallback";
-        if (peer) this.#event("info", "endpoint-changed", { peer: peer.peer.id, address });
-        break;
-      }
-      case "segment": {
-        const [from, bytes] = [this.#peersByShortId.get(message.peer), fromHex(message.payload)];
-        if (from && bytes) this.#outputs.push({ kind: "segment", peer: from.peer.key, endpoint: from.endpoint, bytes });
-        break;
-      }
-      case "tcp-fallback": {
-        const to = this.#peersByShortId.get(message.peer)?.peer.key;
-        if (to !== undefined) this.#outputs.push({ kind: "tcp-fallback", to, datagrams: message.datagrams });
+        const peer = this.#sessions.owner(message.localIndex);
+        if (peer) this.#sessions.used(this.#now, peer, message.localIndex);
+        this.#advance(peer);
         break;
       }
       case "probe":
@@ -285,11 +272,29 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         this.#natKeepalive.measured(this.#now, message);
         this.#event("debug", "nat-timeout-measured", { silenceMs: message.silenceMs, outcome: message.outcome });
         break;
-      case "path-mtu": {
-        const peer = this.#peersByShortId.get(message.peer);
-        if (peer) this.#event("info", "path-mtu", { peer: peer.peer.id, mtu: message.mtu });
+      case "session-wanted":
+        if (peer) this.#sessions.wanted(this.#now, peer);
+        this.#advance(peer);
+        break;
+      case "path":
+        peer?.liveness.path(this.#now, message.alive);
+        report(message.alive ? "direct-path-lives" : "direct-path-died");
+        this.#advance(peer);
+        break;
+      case "path-mtu":
+        report("path-mtu", { mtu: message.mtu });
+        break;
+      case "endpoint-changed":
+        report("endpoint-changed", { address: message.endpoint ? formatEndpoint(message.endpoint) : "TCP fallback" });
+        break;
+      case "segment": {
+        const bytes = fromHex(message.payload);
+        if (peer && bytes) this.#outputs.push({ kind: "segment", peer: peer.peer.key, endpoint: peer.endpoint, bytes });
         break;
       }
+      case "tcp-fallback":
+        if (peer) this.#outputs.push({ kind: "tcp-fallback", to: peer.peer.key, datagrams: message.datagrams });
+        break;
       case "networks": // For router/network-ports.ts.
       case "groups": // For multicast/.
       case "group-rates":
@@ -304,7 +309,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     // A neighbour's handshakes come by its connection, so these may be from a copy of it.
     if (!peer || hasOrdinaryLink(peer.peer)) return;
     if (heard.isNew) this.#event("info", "peer-found", { peer: peer.peer.id, address: formatEndpoint(probe.endpoint) });
-    if (heard.payload) this.#sessions.received(this.#now, peer, heard.payload);
+    if (heard.payload) this.#sessions.received(this.#now, heard.peer, peer, heard.payload);
     // The peer may have lost the sessions that we still have.
     else if (heard.isNew && isMissing(heard.peer, this.#peers) && !peer.isHandshaking) peer.plan(this.#now);
     this.#advance(peer);
@@ -312,16 +317,10 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   #macFlaps({ mac, peers: [a, b] }: Message<"mac-flapping">): void {
     const [one, other] = [this.#peersByShortId.get(a)?.peer, this.#peersByShortId.get(b)?.peer];
-    if (!this.#flapping.heard(this.#now, { mac, between: [one?.key, other?.key] })) return;
+    const isNews = this.#flapping.take(this.#now, mac) === undefined;
+    this.#flapping.set(this.#now, mac, { mac, between: [one?.key, other?.key] });
     const name = (peer: OverlayPeer | undefined) => peer?.id ?? "this host";
-    this.#event("warn", "mac-flapping", { mac, between: `${name(one)} ${name(other)}` });
-  }
-
-  /** Does nothing if the peer has left the overlay in the meantime. */
-  #withPeer(peer: ControlPeer | undefined, act: (peer: ControlPeer) => void): void {
-    if (!peer) return;
-    act(peer);
-    this.#advance(peer);
+    if (isNews) this.#event("warn", "mac-flapping", { mac, between: `${name(one)} ${name(other)}` });
   }
 
   #stateReceived(state: Message<"state">): void {
@@ -360,7 +359,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#counters = counters;
     this.#countersAt = this.#now;
     for (const entry of counters.peers) this.#counted(this.#peersByShortId.get(entry.peer), entry);
-    this.#fast({ kind: "counters", peers: counters.peers });
+    this.#fast(counters);
     if (this.#tables.isUp) {
       const isIdle = (shortId: number) => this.#peersByShortId.get(shortId)?.isResting(this.#now) ?? false;
       this.#tellProcess(this.#natKeepalive.counted(this.#now, counters.peers, isIdle));
@@ -404,18 +403,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#outputs.push(...this.#fastPath.step(this.#now, input));
   }
 
-  #pathChanged(peer: ControlPeer, lives: boolean): void {
-    peer.liveness.path(this.#now, lives);
-    this.#event("info", lives ? "direct-path-lives" : "direct-path-died", { peer: peer.peer.id });
-  }
-
-  #unicastReceived(source: PeerKey, payload: Uint8Array): void {
-    const peer = this.#peers.get(source);
-    if (!peer && !this.#pendingHandshakes.keep(this.#now, source, payload))
-      this.#sessions.drop(source, "no such peer in the overlay");
-    this.#withPeer(peer, (sender) => this.#sessions.received(this.#now, sender, payload));
-  }
-
   #busyPeers(): readonly ControlPeer[] {
     return [...this.#peers.values()].filter((peer) => !peer.isIdle);
   }
@@ -426,8 +413,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   /** Runs one peer's timers and schedules its next deadline. */
-  #advance(peer: ControlPeer): void {
-    if (peer.isIdle) return;
+  #advance(peer: ControlPeer | undefined): void {
+    if (peer) this.#sessions.answerEarly(this.#now, peer);
+    if (!peer || peer.isIdle) return;
     this.#sessions.advance(this.#now, peer);
     const { liveness } = peer;
     if (liveness.update(this.#now))

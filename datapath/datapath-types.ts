@@ -10,8 +10,14 @@ import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
-import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions, FastPathPeer } from "./fast-path-types.ts";
-import type { FlappingMac } from "./flapping-macs.ts";
+import type {
+  Carrier,
+  FastPathInput,
+  FastPathKernel,
+  FastPathOptions,
+  FastPathPeer,
+  KernelPathInput,
+} from "./fast-path-types.ts";
 import type { AddressOwnership } from "./ownership-table.ts";
 import type { DatagramBatch, FromProcess, MtuState, PeerCounters, ToProcess } from "./process-messages.ts";
 import type { Session } from "./session.ts";
@@ -28,15 +34,16 @@ export interface OverlayPeer extends FastPathPeer {
   readonly byDatagrams?: boolean;
 }
 
+export interface Overlay {
+  readonly self: OverlayPeer;
+  readonly peers: readonly OverlayPeer[];
+  /** By source: the peers to which this host forwards the source's broadcast frames. */
+  readonly floods: ReadonlyMap<PeerKey, readonly PeerKey[]>;
+}
+
 export type DatapathInput =
   | Wake
-  /** `floods` by source: the peers to which this host forwards the source's broadcast frames. */
-  | {
-      readonly kind: "overlay";
-      readonly self: OverlayPeer;
-      readonly peers: readonly OverlayPeer[];
-      readonly floods: ReadonlyMap<PeerKey, readonly PeerKey[]>;
-    }
+  | ({ readonly kind: "overlay" } & Overlay)
   | Extract<FastPathInput, { readonly kind: "ejected" }>
   | ({ readonly kind: "ownership" } & AddressOwnership)
   /** The wall clock, from which handshakes take their sequence. */
@@ -54,11 +61,7 @@ export type DatapathInput =
   | { readonly kind: "watch" }
   /** Its control connection ended, so check at once whether its datapath answers. */
   | { readonly kind: "neighbour-down"; readonly peer: PeerKey }
-  /** The fast path's state in this host's kernel. Sent before `process-up`, and after each change. */
-  | (Omit<Extract<FastPathInput, { readonly kind: "kernel" }>, "kind"> & { readonly kind: "fast-path-kernel" })
-  | (Omit<Extract<FastPathInput, { readonly kind: "routes" }>, "kind"> & { readonly kind: "fast-path-routes" })
-  /** Short ids of peers to which the kernel's own path recently sent frames. */
-  | { readonly kind: "fast-path-used"; readonly peers: readonly number[] }
+  | KernelPathInput
   /** Datagrams for us that the control connection with the peer carried. */
   | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly datagrams: DatagramBatch }
   /** A segment of a control connection by datagrams, to send in the peer's session. It may be lost. */
@@ -136,8 +139,14 @@ export interface DatapathStatus {
   readonly totals: Readonly<Record<string, number>>;
   /** Entries of the process's MAC table. */
   readonly macs: number;
-  /** The MACs that two hosts claim in turn. */
   readonly flapping: readonly FlappingMac[];
+}
+
+/** A MAC that two hosts claim in turn (RFC 7432 section 15.1). The packet thread limits its moves (native/mac_table.h). */
+export interface FlappingMac {
+  readonly mac: string;
+  /** Undefined: this host, or one that has left the mesh. */
+  readonly between: readonly [PeerKey | undefined, PeerKey | undefined];
 }
 
 export interface DatapathProcessStatus

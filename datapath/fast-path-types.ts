@@ -4,7 +4,7 @@ import type { Endpoint, Ipv4 } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { Prefix } from "../base/ip.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
-import type { FastPathDevicesEntry, PeerCounters, ToProcess } from "./process-messages.ts";
+import type { FastPathDevicesEntry, FromProcess, PeerCounters, ToProcess } from "./process-messages.ts";
 
 /** The peers with which this host accepts a fast path. */
 export type FastPathPolicy =
@@ -89,35 +89,34 @@ export interface FastPathInherited {
   readonly endpoints: ReadonlyMap<string, string>;
 }
 
-export type FastPathInput =
-  | Wake
-  | { readonly kind: "peers"; readonly peers: readonly FastPathPeer[] }
-  /** All hosts that are not members any more. Process and kernel know hosts by name, also those of an earlier router. */
-  | { readonly kind: "ejected"; readonly names: ReadonlySet<string> }
-  /** The kernel's devices; with `unusable` their index is 0. */
+/** The reports of the kernel's path (datapath/kernel/). */
+export type KernelPathInput =
+  /** The kernel's devices; with `unusable` their index is 0. Sent before `process-up`, and after each change. */
   | {
-      readonly kind: "kernel";
+      readonly kind: "fast-path-kernel";
       readonly devices: FastPathDevicesEntry;
       readonly unusable: string | undefined;
       /** The mesh routes. Peers that agree are reached by plain routes, and datapath/kernel/ probes and selects these. */
       readonly isRouted?: boolean;
-      /**
-       * In a mesh that routes: this host's own address in the range, once it has one. Peers probe their direct routes
-       * with it.
-       */
+      /** In a mesh that routes: this host's own address in the range, once it has one. Peers probe their routes with it. */
       readonly hostAddress?: Ipv4 | undefined;
       readonly tunnelAddresses?: TunnelAddresses;
     }
   /** In a mesh that routes: the state of the route to each peer that agrees. */
-  | { readonly kind: "routes"; readonly routes: ReadonlyMap<HostId, RouteState> }
+  | { readonly kind: "fast-path-routes"; readonly routes: ReadonlyMap<HostId, RouteState> }
+  /** Peers, by short id, to which the kernel sent frames lately. */
+  | { readonly kind: "fast-path-used"; readonly peers: readonly number[] };
+
+export type FastPathInput =
+  | Wake
+  | KernelPathInput
+  | Extract<FromProcess, { readonly kind: "macs" | "fast-path" }>
+  | { readonly kind: "counters"; readonly peers: readonly PeerCounters[] }
+  | { readonly kind: "peers"; readonly peers: readonly FastPathPeer[] }
+  /** All hosts that are not members any more. Process and kernel know hosts by name, also those of an earlier router. */
+  | { readonly kind: "ejected"; readonly names: ReadonlySet<string> }
   /** A peer's offer in the handshake of a session; undefined: it has no fast path. */
   | { readonly kind: "offered"; readonly peer: PeerKey; readonly offer: FastPathOffer | undefined }
-  | { readonly kind: "macs"; readonly macs: readonly (readonly [mac: string, shortId: number])[] }
-  | { readonly kind: "counters"; readonly peers: readonly PeerCounters[] }
-  /** The process started or stopped to use the fast path to a peer, given by its short id. */
-  | { readonly kind: "live"; readonly peer: number; readonly live: boolean }
-  /** Peers, by short id, to which the kernel sent frames lately. */
-  | { readonly kind: "used"; readonly peers: readonly number[] }
   /** A new datapath process is connected and has no entries yet. */
   | { readonly kind: "process-known" };
 

@@ -93,7 +93,7 @@ class Testbed {
 
   /** With a kernel, and peers 2 and 3. */
   begin(...peers: readonly OverlayPeer[]): this {
-    this.step({ kind: "kernel", devices, unusable: undefined });
+    this.step({ kind: "fast-path-kernel", devices, unusable: undefined });
     this.step({ kind: "peers", peers: peers.length > 0 ? peers : [peerOf(2), peerOf(3)] });
     return this;
   }
@@ -123,7 +123,7 @@ describe("a fast path", () => {
     expect(testbed.why(2)).toMatch(/down: full-size probes are not answered: UDP port 6784/);
     testbed.step({ kind: "counters", peers: [counters(2, live)] });
     expect(testbed.why(2)).toMatch(/in-use: both hosts agree, and full-size probes pass in both directions$/);
-    testbed.step({ kind: "live", peer: 2, live: false });
+    testbed.step({ kind: "fast-path", peer: 2, live: false });
     expect(testbed.events).toContain("fast-path-left");
     expect(testbed.why(2)).not.toMatch(/in-use/);
   });
@@ -151,7 +151,7 @@ describe("a fast path", () => {
     testbed.run(200);
     expect([...testbed.told.values()]).toMatchObject([{ peer: 2, ipv6: true }]);
     expect(testbed.kernel?.peers).toMatchObject([{ shortId: 2, address: "fd00::2" }]);
-    testbed.step({ kind: "kernel", devices: { ...devices, vxlan6: 0 }, unusable: undefined });
+    testbed.step({ kind: "fast-path-kernel", devices: { ...devices, vxlan6: 0 }, unusable: undefined });
     testbed.step({ kind: "peers", peers: [peer] });
     expect(testbed.why(2)).toMatch(/unavailable: .* is IPv6/);
     expect(testbed.told.size).toBe(0);
@@ -200,7 +200,7 @@ describe("a fast path", () => {
     expect(off.machine.offerTo(keyOf(2))?.consents).toBe(false);
     expect(off.machine.wakeAt()).toBe(Number.POSITIVE_INFINITY);
     const poor = new Testbed().begin();
-    poor.step({ kind: "kernel", devices: { ...devices, vxlan: 0 }, unusable: "no VXLAN" });
+    poor.step({ kind: "fast-path-kernel", devices: { ...devices, vxlan: 0 }, unusable: "no VXLAN" });
     poor.offered(2);
     expect(poor.why(2)).toBe("unavailable: this host cannot: no VXLAN");
     poor.run(settleMs);
@@ -228,7 +228,12 @@ describe("a mesh that routes", () => {
     const testbed = new Testbed().begin();
     testbed.offered(2);
     expect(testbed.told.size).toBe(1);
-    testbed.step({ kind: "kernel", devices: { ...devices, vxlan: 0, vxlan6: 0 }, unusable: undefined, isRouted: true });
+    testbed.step({
+      kind: "fast-path-kernel",
+      devices: { ...devices, vxlan: 0, vxlan6: 0 },
+      unusable: undefined,
+      isRouted: true,
+    });
     expect(testbed.told.size).toBe(0);
     testbed.offered(3);
     testbed.run(200);
@@ -236,7 +241,7 @@ describe("a mesh that routes", () => {
     expect(testbed.kernel?.peers.map(({ address }) => address)).toEqual(["10.0.0.2", "10.0.0.3"]);
     expect(testbed.why(2)).toMatch(/down: both hosts agree/);
     const routes = new Map([[peerOf(2).id, { state: "in-use", why: "by a plain route" } as const]]);
-    testbed.step({ kind: "routes", routes });
+    testbed.step({ kind: "fast-path-routes", routes });
     expect(testbed.why(2)).toBe("in-use: by a plain route");
     testbed.offered(2, { consents: false, port: 6784 });
     expect(testbed.why(2)).toMatch(/unavailable: the peer does not agree/);
@@ -246,7 +251,7 @@ describe("a mesh that routes", () => {
 
   it("tells peers the host's own address in the range, and hears theirs from themselves", () => {
     const testbed = new Testbed().begin();
-    const kernel = { kind: "kernel", devices, unusable: undefined, isRouted: true } as const;
+    const kernel = { kind: "fast-path-kernel", devices, unusable: undefined, isRouted: true } as const;
     testbed.step(kernel);
     const said = () => testbed.machine.offerTo(keyOf(2));
     expect(said()).toEqual({ consents: true, port: 6784 });
@@ -264,7 +269,7 @@ describe("a mesh that routes", () => {
   it("offers the addresses of the tunnels that the host has", () => {
     const testbed = new Testbed().begin();
     const addresses = { hostAddress: 0x0a200001, tunnelAddresses: { ipip: 0xfe200002 } };
-    testbed.step({ kind: "kernel", devices, unusable: undefined, isRouted: true, ...addresses });
+    testbed.step({ kind: "fast-path-kernel", devices, unusable: undefined, isRouted: true, ...addresses });
     const offer = testbed.machine.offerTo(keyOf(2));
     testbed.offered(2, offer);
     testbed.run(200);
@@ -388,7 +393,7 @@ it("a path without traffic is probed slowly, until there is some", () => {
   expect(testbed.told.get(2)?.busy).toBe(true);
   testbed.run(61_000);
   expect(testbed.told.get(2)?.busy).toBe(false);
-  testbed.step({ kind: "used", peers: [2] });
+  testbed.step({ kind: "fast-path-used", peers: [2] });
   expect(testbed.told.get(2)?.busy).toBe(true);
 });
 

@@ -13,6 +13,7 @@
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import { familyOf, isIp, linkLocalIpv6, parseIp, prefixContains, unmapped } from "../base/ip.ts";
 import { event } from "../base/machine.ts";
+import { getOrCreate } from "../base/maps.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { FastPathProbes } from "./datapath-types.ts";
 import { FastPathMacs, fastMacsPerPeerMax } from "./fast-path-macs.ts";
@@ -39,14 +40,17 @@ interface FastPeer {
   peer: FastPathPeer;
   address: string | undefined;
   /** "silent": the peer's handshake had no offer. Undefined: no handshake yet. */
-  offer: FastPathOffer | "silent" | undefined;
-  counters: PeerCounters["fast"];
+  offer?: FastPathOffer | "silent";
+  counters?: PeerCounters["fast"];
   busyUntil: Millis;
   /** The last entry sent to the process; undefined: none. */
-  told: FastPathEntry | undefined;
+  told?: FastPathEntry | undefined;
 }
 
-type Verdict = { readonly agreed: true } | ({ readonly agreed: false; readonly final: boolean } & FastPathReason);
+/** Why there is no fast path with a peer. `final`: later information cannot change that, so one of an earlier router must go. */
+type Refusal = FastPathReason & { readonly final: boolean };
+
+const refused = (why: string, final = true): Refusal => ({ state: "unavailable", why, final });
 
 export class FastPath {
   readonly #options: FastPathOptions;
@@ -55,7 +59,7 @@ export class FastPath {
   /** How many peers have each underlay address. */
   readonly #addresses = new Map<string, number>();
   readonly #macs = new FastPathMacs();
-  #kernel: Extract<FastPathInput, { readonly kind: "kernel" }> | undefined;
+  #kernel: Extract<FastPathInput, { readonly kind: "fast-path-kernel" }> | undefined;
   /** Used only in a mesh that routes. */
   #routes: ReadonlyMap<HostId, RouteState> = new Map();
   #ejected: ReadonlySet<string> = new Set();
@@ -105,8 +109,8 @@ export class FastPath {
     if (policy.kind === "never") return { state: "unavailable", why: policy.why };
     const peer = this.#peers.get(key);
     if (!peer) return { state: "unavailable", why: "the peer has left the mesh" };
-    const verdict = this.#verdictOn(peer);
-    if (!verdict.agreed) return { state: verdict.state, why: verdict.why };
+    const refusal = this.#refusalOf(peer);
+    if (refusal) return { state: refusal.state, why: refusal.why };
     if (this.#kernel?.isRouted) return this.#routes.get(peer.peer.id) ?? notRoutedYet;
     return reasonOfProbes(peer.counters, this.#options);
   }
@@ -126,7 +130,7 @@ export class FastPath {
       case "peers":
         this.#peersSeen(now, input.peers);
         break;
-      case "kernel":
+      case "fast-path-kernel":
         // The mesh turned out to route: the process must stop its probes.
         if (input.isRouted && this.#byShortId.size > 0) this.#send([], [...this.#byShortId.keys()]);
         this.#kernel = input;
@@ -136,7 +140,7 @@ export class FastPath {
         this.#ejected = input.names;
         this.#isDirty ||= !this.#isGraceOver && input.names.size > 0;
         break;
-      case "routes":
+      case "fast-path-routes":
         this.#routes = input.routes;
         break;
       case "offered":
@@ -149,10 +153,10 @@ export class FastPath {
       case "counters":
         this.#countersReceived(input.peers);
         break;
-      case "live":
+      case "fast-path":
         this.#liveChanged(input.peer, input.live);
         break;
-      case "used":
+      case "fast-path-used":
         for (const shortId of input.peers) {
           const peer = this.#byShortId.get(shortId);
           if (peer) peer.busyUntil = now + busyForMs;
@@ -189,29 +193,22 @@ export class FastPath {
   }
 
   #peerSeen(now: Millis, peer: FastPathPeer): void {
-    const known = this.#peers.get(peer.key);
-    if (known === undefined) {
-      const address = addressOf(peer);
-      const fresh = { offer: undefined, counters: undefined, busyUntil: now + busyForMs, told: undefined };
-      this.#peers.set(peer.key, { peer, address, ...fresh });
-      return;
-    }
-    if (known.peer.shortId !== peer.shortId) {
-      // Kernel and process know the peer by its short id.
-      if (known.told) this.#send([], [known.peer.shortId]);
-      this.#macs.forget(known.peer.shortId);
-      known.told = undefined;
-      this.#isDirty = true;
-    }
+    const known = getOrCreate(this.#peers, peer.key, () => ({
+      peer,
+      address: addressOf(peer),
+      busyUntil: now + busyForMs,
+    }));
     // A peer whose router is not running keeps its last address.
     const address = addressOf(peer) ?? known.address;
-    if (address !== known.address) {
-      this.#isDirty = true;
-      // The probes' results are for the old address. The sleeve carries the traffic until probes of the new address
-      // pass.
-      if (known.told) this.#send([], [peer.shortId]);
+    // Kernel and process know the peer by its short id.
+    const hasNewId = known.peer.shortId !== peer.shortId;
+    if (hasNewId) this.#macs.forget(known.peer.shortId);
+    // The probes' results are for the old address. The sleeve carries the traffic until probes of the new address pass.
+    if (address !== known.address) known.counters = undefined;
+    if (hasNewId || address !== known.address) {
+      if (known.told) this.#send([], [known.peer.shortId]);
       known.told = undefined;
-      known.counters = undefined;
+      this.#isDirty = true;
     }
     known.address = address;
     known.peer = peer;
@@ -258,47 +255,43 @@ export class FastPath {
     this.#macs.forgetOurs();
   }
 
-  /** Whether both hosts agree on a fast path. `final`: they do not, so remove any path that an earlier router set up. */
-  #verdictOn(peer: FastPeer): Verdict {
-    const refused = (why: string, final = true): Verdict => ({ agreed: false, final, state: "unavailable", why });
-    // After a restart the view of the mesh is incomplete for a while, so a missing peer or address is not final.
+  /** Undefined: both hosts agree on a fast path. */
+  #refusalOf(peer: FastPeer): Refusal | undefined {
     const objection = this.#objection(peer);
-    if (objection !== undefined) return refused(objection.why, objection.final || this.#isGraceOver);
+    if (objection) return objection;
     const { offer } = peer;
-    if (offer === undefined) {
-      return { agreed: false, final: false, state: "idle", why: "no session, so nothing is agreed with the peer" };
-    }
+    const { port } = this.#options;
+    if (offer === undefined)
+      return { state: "idle", why: "no session, so nothing is agreed with the peer", final: false };
     if (offer === "silent") return refused("the peer offers no fast path");
     if (!offer.consents) return refused("the peer does not agree: its own weave status connections says why");
-    const { port } = this.#options;
-    if (offer.port !== port) {
-      return refused(`the two hosts use different VXLAN ports (${port} here, ${offer.port} there)`);
-    }
-    return { agreed: true };
+    if (offer.port === port) return undefined;
+    return refused(`the two hosts use different VXLAN ports (${port} here, ${offer.port} there)`);
   }
 
-  /** This host's own reason against a fast path with the peer. `final`: later information cannot change it. */
-  #objection({ peer, address }: FastPeer): { readonly why: string; readonly final: boolean } | undefined {
+  /** This host's own reason against a fast path with the peer. */
+  #objection({ peer, address }: FastPeer): Refusal | undefined {
     const { policy } = this.#options;
-    const never = (why: string) => ({ why, final: true });
-    const notYet = (why: string) => ({ why, final: false });
+    // After a restart the view of the mesh is incomplete for a while, so a missing peer or address is not final.
+    const notYet = (why: string) => refused(why, this.#isGraceOver);
     if (this.#kernel === undefined) return notYet("this host's kernel is being prepared");
-    if (this.#kernel.unusable !== undefined) return never(`this host cannot: ${this.#kernel.unusable}`);
-    if (peer.networks) return never("the peer is confined to some networks, and the kernel checks no sender");
+    if (this.#kernel.unusable !== undefined) return refused(`this host cannot: ${this.#kernel.unusable}`);
+    if (peer.networks) return refused("the peer is confined to some networks, and the kernel checks no sender");
     if (!peer.hops.includes(peer.key)) return notYet("the peer's underlay address is unknown");
     if (address === undefined) return notYet("no underlay address of the peer is known");
     const isIpv6 = familyOf(address) === "IPv6";
     if (isIpv6 && (!isIp(address) || prefixContains(linkLocalIpv6, address))) {
-      return never(`the peer's underlay address ${address} is of this link only, and VXLAN is not sent to such`);
+      return refused(`the peer's underlay address ${address} is of this link only, and VXLAN is not sent to such`);
     }
-    if (isIpv6 && this.#kernel.isRouted) return never("the peer's underlay address is IPv6, and routes are IPv4's");
+    if (isIpv6 && this.#kernel.isRouted) return refused("the peer's underlay address is IPv6, and routes are IPv4's");
     if (isIpv6 && this.#kernel.devices.vxlan6 === 0) {
-      return never("the peer's underlay address is IPv6, and this host's kernel has no VXLAN device for that");
+      return refused("the peer's underlay address is IPv6, and this host's kernel has no VXLAN device for that");
     }
     if (policy.kind === "trusted" && !policy.networks.some((network) => prefixContains(network, address))) {
-      return never(`this host does not trust the underlay of ${address} (--fast-path trusted=)`);
+      return refused(`this host does not trust the underlay of ${address} (--fast-path trusted=)`);
     }
-    if ((this.#addresses.get(address) ?? 0) > 1) return never(`another peer has the underlay address ${address}, too`);
+    if ((this.#addresses.get(address) ?? 0) > 1)
+      return refused(`another peer has the underlay address ${address}, too`);
     return undefined;
   }
 
@@ -308,21 +301,21 @@ export class FastPath {
     const remove: number[] = [];
     this.#busyChangesAt = never;
     for (const peer of this.#peers.values()) {
-      const verdict = this.#verdictOn(peer);
+      const refusal = this.#refusalOf(peer);
       const { shortId, id: mac } = peer.peer;
-      if (verdict.agreed && shortId !== 0) {
+      if (!refusal && shortId !== 0) {
         const busy = now < peer.busyUntil;
         if (busy) this.#busyChangesAt = Math.min(this.#busyChangesAt, peer.busyUntil);
         if (!peer.told) this.#isDirty = true;
         if (peer.told?.busy === busy) continue;
         peer.told = { peer: shortId, mac, busy, ipv6: familyOf(peer.address ?? "") === "IPv6" };
         set.push(peer.told);
-      } else if (peer.told || (!verdict.agreed && verdict.final && peer.counters !== undefined)) {
+      } else if (peer.told || (refusal?.final && peer.counters !== undefined)) {
         this.#isDirty = true;
         peer.told = undefined;
         peer.counters = undefined;
         remove.push(shortId);
-      } else if (!verdict.agreed && verdict.final) this.#isDirty ||= !this.#isGraceOver;
+      } else if (refusal?.final) this.#isDirty ||= !this.#isGraceOver;
     }
     if (devices && this.#kernel) this.#send(set, remove, this.#kernel.devices);
     else if (set.length + remove.length > 0) this.#send(set, remove);
@@ -357,12 +350,9 @@ export class FastPath {
   }
 
   #againstInherited(): FastPathInherited {
-    const refused = new Set<string>();
-    for (const peer of this.#peers.values()) {
-      const verdict = this.#verdictOn(peer);
-      if (peer.address !== undefined && !verdict.agreed && verdict.final) refused.add(peer.address);
-    }
-    for (const { told, address } of this.#peers.values()) if (told) refused.delete(address as string);
+    const peers = [...this.#peers.values()];
+    const refused = new Set(peers.flatMap((peer) => (this.#refusalOf(peer)?.final && peer.address) || []));
+    for (const { told, address } of peers) if (told) refused.delete(address as string);
     const endpoints = new Map<string, string>();
     for (const [mac, shortId] of this.#macs.owners()) {
       const address = this.#byShortId.get(shortId)?.address;

@@ -6,7 +6,7 @@ import { type Cidr, cidrContains, cidrSize, type Ipv4 } from "../base/address.ts
 import { toHex } from "../base/bytes.ts";
 import { macPrefixOf } from "../base/derived-mac.ts";
 import type { PeerKey } from "../base/host-id.ts";
-import type { OwnershipMessage } from "./process-messages.ts";
+import { getOrCreate } from "../base/maps.ts";
 
 export interface AddressOwnership {
   readonly range: Cidr;
@@ -22,14 +22,13 @@ export interface AddressOwnership {
   readonly clients: AddressOwnership["permitted"];
 }
 
-/** O(blocks). */
-export function ownershipMessage(self: PeerKey, ownership: AddressOwnership): OwnershipMessage {
+export type OwnershipMessage = ReturnType<typeof ownershipMessage>;
+
+/** The whole table. Each row has its first address and its last one, as numbers, and then indexes of `hosts`. O(blocks). */
+export function ownershipMessage(self: string, ownership: AddressOwnership) {
   const { range, ipv6Prefix } = ownership;
-  const indexes = new Map<PeerKey, number>();
-  const indexOf = (host: PeerKey) => {
-    if (!indexes.has(host)) indexes.set(host, indexes.size);
-    return indexes.get(host) as number;
-  };
+  const indexes = new Map<string, number>();
+  const indexOf = (host: PeerKey) => getOrCreate(indexes, host, () => indexes.size);
   const blocks = ownership.blocks.map(({ start, end, hosts }) => [start, end - 1, ...hosts.map(indexOf)]);
   const routed = ownership.approvals
     .filter(({ network }) => network.prefixLength >= range.prefixLength && cidrContains(range, network.address))
@@ -37,9 +36,10 @@ export function ownershipMessage(self: PeerKey, ownership: AddressOwnership): Ow
   const permitted = ownership.permitted.map(({ start, end, host }) => [start, end - 1, indexOf(host)]);
   const clients = ownership.clients.map(({ start, end, host }) => [start, end - 1, indexOf(host)]);
   return {
-    kind: "ownership",
+    kind: "ownership" as const,
     first: range.address,
     size: cidrSize(range.prefixLength),
+    // The bytes before the IPv4 address in a container's IPv6 address and in its MAC.
     ipv6Prefix: toHex(ipv6Prefix),
     macPrefix: toHex(macPrefixOf(ipv6Prefix)),
     self,

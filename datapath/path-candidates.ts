@@ -15,7 +15,6 @@ import type { BlockedUdp, PathCandidate } from "./datapath-types.ts";
 import type { FastPath } from "./fast-path.ts";
 import type { PeerCounters, RelayCounters } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
-import { refusalText } from "./session-refusal.ts";
 
 export interface CandidateSources {
   readonly now: Millis;
@@ -79,7 +78,7 @@ function direct(
   if (!peer.hops.includes(peer.key)) return { state: "unavailable", why: "the peer's underlay address is unknown" };
   if (!peer.underlay) return { state: "unavailable", why: "no underlay address of the peer is known" };
   if (!sessions.current) {
-    if (refusal) return { state: "down", why: refusalText(refusal) };
+    if (refusal) return { state: "down", why: refusal };
     if (handshake.underWay) return { state: "down", why: "the session is being agreed, over the control connections" };
     return { state: "idle", why: `no traffic, so no session; ${lastGood(sources.now, liveness.heardAt)}` };
   }
@@ -160,7 +159,7 @@ function relay(sources: CandidateSources, control: ControlPeer, via: PeerKey): R
   if (hop.relays === false) return { state: "unavailable", why: "the host does not relay (launched with --relay off)" };
   if (!hop.liveness.alive)
     return { state: "down", why: `the relay does not answer probes (${lastGood(sources.now, hop.liveness.heardAt)})` };
-  if (!sessions.current && refusal) return { state: "down", why: refusalText(refusal) };
+  if (!sessions.current && refusal) return { state: "down", why: refusal };
   if (!sessions.current) return { state: "idle", why: "the relay answers, and there is no session with the peer yet" };
   const relays = counters?.relays ?? [];
   const way = relays.find((one) => one.hop === hop.peer.shortId);

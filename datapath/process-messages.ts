@@ -9,6 +9,7 @@
  */
 import * as v from "valibot";
 import { listOf } from "../base/wire-fields.ts";
+import type { OwnershipMessage } from "./ownership-table.ts";
 import type { DataSuite } from "./suite.ts";
 
 /** Changes with the messages; the router replaces a process that has another one. The same as in native/reports.h. */
@@ -58,29 +59,6 @@ export interface FastPathDevicesEntry {
   readonly tap: number;
   readonly mtu: number;
   readonly mac: string;
-}
-
-/** The whole table of native/ownership.h. Addresses are IPv4, as numbers. */
-export interface OwnershipMessage {
-  readonly kind: "ownership";
-  /** The mesh's range. */
-  readonly first: number;
-  readonly size: number;
-  /** The bytes before the IPv4 address in a container's IPv6 address and in its MAC; hex. */
-  readonly ipv6Prefix: string;
-  readonly macPrefix: string;
-  /** Public keys, hex. */
-  readonly self: string;
-  readonly hosts: readonly string[];
-  /** Each is the first address, the last one, and the indexes of the hosts that may use them. Sorted and disjoint. */
-  readonly blocks: readonly (readonly number[])[];
-  /** The same for hosts that may route for the addresses; in no order. */
-  readonly routed: readonly (readonly number[])[];
-  /** The first and last addresses behind routes, and the parts of them that confined hosts may use; in no order. */
-  readonly behindRoutes: readonly (readonly number[])[];
-  readonly permitted: readonly (readonly number[])[];
-  /** The parts that confined hosts may use only as the sources of packets for the mesh's range; in no order. */
-  readonly clients: readonly (readonly number[])[];
 }
 
 /** The multicast groups that have listeners on a host, in one network. */

@@ -5,7 +5,8 @@
  * entries inherited from an earlier router.
  */
 import { type Millis, never } from "../base/time.ts";
-import type { FromProcess, OwnershipMessage, SessionEntry, ToProcess } from "./process-messages.ts";
+import type { OwnershipMessage } from "./ownership-table.ts";
+import type { FromProcess, SessionEntry, ToProcess } from "./process-messages.ts";
 import { differences, emptyTables, joinInherited, parts, settleMs, type Tables, withoutPeers } from "./tables.ts";
 
 const askAgainAfterMs = 2_000;

@@ -17,10 +17,9 @@ import { hostIdOf, type Identity } from "../crypto/identity.ts";
 import { pairKeyOf } from "../crypto/pair-keys.ts";
 import { type Contact, Contacts } from "./contacts.ts";
 import type { ControlPeer } from "./control-peer.ts";
-import type { DatapathDeps, DatapathOutput, OverlayPeer } from "./datapath-types.ts";
+import type { DatapathDeps, DatapathOutput, Overlay, OverlayPeer } from "./datapath-types.ts";
 import { cookieBytes, decodeProbe, encodeProbe, type Probe } from "./probe-wire.ts";
 import type { ProbeMessage } from "./process-messages.ts";
-import type { Overlay } from "./tables.ts";
 
 /** Requests are a fifth of the absence apart, within these limits. The longest leaves a margin to NATs that forget after 30 s. */
 const intervalMsMin: Millis = 1_000;
@@ -211,15 +210,7 @@ export class Reunion {
 
   #absentPeer(key: PeerKey, shortId: number): OverlayPeer {
     const id = hostIdOf(this.#deps.crypto, keyBytes(key));
-    return {
-      key,
-      id,
-      shortId,
-      underlay: undefined,
-      hops: [],
-      linked: false,
-      networks: this.#deps.networksOf(key),
-    };
+    return { key, id, shortId, underlay: undefined, hops: [], linked: false, networks: this.#deps.networksOf(key) };
   }
 
   #pushIndexes(): void {

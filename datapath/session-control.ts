@@ -6,17 +6,17 @@
 import { bytesEqual, toHex } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { type EventOutput, event } from "../base/machine.ts";
-import { type Random, randomFraction } from "../base/random.ts";
+import { RecentMap } from "../base/maps.ts";
+import { randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import { pairShareOf } from "../crypto/pair-keys.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { DatapathDeps, DatapathOptions, DatapathOutput } from "./datapath-types.ts";
 import type { FastPathOffer } from "./fast-path-types.ts";
-import type { SessionEntry } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
-import { type SessionChanges, sessionLifetimeMs } from "./session.ts";
+import { type Session, sessionLifetimeMs } from "./session.ts";
 import { type AgreedSession, type HandshakeStep, initBackoffMs, initIntervalMs } from "./session-handshake.ts";
-import { isSameRefusal, noCommonSuite, type SessionRefusal } from "./session-refusal.ts";
+import { noCommonSuite, refusalText } from "./session-refusal.ts";
 import { encodeSettings } from "./session-settings.ts";
 import { decode, encode, type SessionMessage } from "./wire.ts";
 
@@ -33,45 +33,40 @@ const overtakenMs = 1_500;
 /** Changes of our settings wait this long and share one handshake, because the view of the mesh changes often at first. */
 const announceAfterMs = 1_000;
 
-/** The fast path's part of the settings: ours for a peer, and the peer's. */
-export interface FastPathOffers {
-  to(peer: PeerKey): FastPathOffer | undefined;
-  received(peer: PeerKey, offer: FastPathOffer | undefined): void;
+/** Inits that wait for the process or the overlay, at most one of each member. */
+const earlyInitsMax = 1_024;
+
+interface SessionDeps extends Pick<DatapathDeps, "crypto" | "random"> {
+  readonly tables: ProcessTables;
+  /** The fast path's part of the settings: ours for a peer, and the peer's. */
+  offerTo(peer: PeerKey): FastPathOffer | undefined;
+  offered(peer: PeerKey, offer: FastPathOffer | undefined): void;
+  emit(output: DatapathOutput): void;
 }
 
 type Close = Extract<SessionMessage, { readonly kind: "close" }>;
 
 export class SessionControl {
-  readonly #random: Random;
+  /** 16 bytes, or empty while there is none. */
+  meshId: Uint8Array;
+  readonly #deps: SessionDeps;
   readonly #options: DatapathOptions;
-  readonly #tables: ProcessTables;
-  readonly #emit: (output: DatapathOutput) => void;
-  readonly #offers: FastPathOffers;
+  /**
+   * Inits that came before our process was up, or before the overlay showed their sender. Without them hosts that start together
+   * would wait for a retransmission. An older init is useless: its sender has given up.
+   */
+  readonly #earlyInits = new RecentMap<PeerKey, Uint8Array>(earlyInitsMax, Math.max(...initBackoffMs));
   /** By the local index of each session, including inherited ones. */
   readonly #owners = new Map<number, ControlPeer>();
   readonly #pairShare: Uint8Array;
-  #meshId: Uint8Array;
   /** Announced in place of the MTU of our containers. */
   #largerMtu: number | undefined;
 
-  constructor(
-    { crypto, random }: DatapathDeps,
-    options: DatapathOptions,
-    tables: ProcessTables,
-    offers: FastPathOffers,
-    emit: (output: DatapathOutput) => void,
-  ) {
-    this.#offers = offers;
-    this.#random = random;
+  constructor(deps: SessionDeps, options: DatapathOptions) {
+    this.#deps = deps;
     this.#options = options;
-    this.#pairShare = pairShareOf(crypto, options.identity);
-    this.#meshId = options.meshId;
-    this.#tables = tables;
-    this.#emit = emit;
-  }
-
-  setMeshId(meshId: Uint8Array): void {
-    this.#meshId = meshId;
+    this.#pairShare = pairShareOf(deps.crypto, options.identity);
+    this.meshId = options.meshId;
   }
 
   /** The next `advance` plans a handshake for it. */
@@ -84,14 +79,21 @@ export class SessionControl {
     return this.#owners.get(localIndex);
   }
 
-  /** A message of a known peer, on the channel `session`. */
-  received(now: Millis, peer: ControlPeer, payload: Uint8Array): void {
+  /** A message on the channel `session`. `peer`: the sender's state; undefined: the overlay does not show it. */
+  received(now: Millis, source: PeerKey, peer: ControlPeer | undefined, payload: Uint8Array): void {
     const message = decode(payload);
-    if (!message.ok) this.drop(peer.peer.key, message.error);
-    else if (!this.#tables.isUp && message.value.kind === "init") peer.early = { payload, at: now };
-    else if (!this.#tables.isUp) this.drop(peer.peer.key, "no datapath process");
-    else if (message.value.kind === "close") this.#closeReceived(peer, message.value);
+    if (!message.ok) this.#drop(source, message.error);
+    else if (!peer || !this.#deps.tables.isUp) {
+      if (message.value.kind === "init") this.#earlyInits.set(now, source, payload);
+      else this.#drop(source, peer ? "no datapath process" : "no such peer in the overlay");
+    } else if (message.value.kind === "close") this.#closeReceived(peer, message.value);
     else this.#applyStep(now, peer, this.#handshakeStep(now, peer, message.value));
+  }
+
+  /** Answers the peer's init that came too early, if the process is up now. */
+  answerEarly(now: Millis, peer: ControlPeer): void {
+    const payload = this.#deps.tables.isUp && this.#earlyInits.take(now, peer.peer.key);
+    if (payload) this.received(now, peer.peer.key, peer, payload);
   }
 
   #handshakeStep(now: Millis, peer: ControlPeer, message: Exclude<SessionMessage, Close>): HandshakeStep {
@@ -99,11 +101,11 @@ export class SessionControl {
     if (message.kind === "refusal") return peer.handshake.refusalReceived(message);
     if (message.kind === "reply") return peer.handshake.replyReceived(message.initIndex, message.reply, suites);
     const index = this.#freeIndex();
-    return peer.handshake.initReceived(now, message.init, index, suites, this.#meshId, this.#settingsFor(peer));
+    return peer.handshake.initReceived(now, message.init, index, suites, this.meshId, this.#settingsFor(peer));
   }
 
   /** Reports a message that had no effect. */
-  drop(peer: string, why: string): void {
+  #drop(peer: string, why: string): void {
     this.#event("debug", "session-message-dropped", { peer, why });
   }
 
@@ -126,7 +128,11 @@ export class SessionControl {
     this.#event("debug", "session-confirmed", { peer: peer.peer.id });
     // Otherwise each side would retire the session on which the other sends.
     if (peer.sessions.isOvertaken(localIndex)) peer.plan(now);
-    this.#carryOut(peer, peer.sessions.confirm(now, localIndex));
+    const session = peer.sessions.confirm(now, localIndex);
+    if (!session) return;
+    if (session.unused) this.#tellProcess(peer, session.unused, true);
+    session.unused = undefined;
+    peer.handshakeAt = never;
   }
 
   /** Adds a session that the process has from an earlier router. */
@@ -145,8 +151,8 @@ export class SessionControl {
         this.used(now, peer, session.localIndex); // we were away when it was
       else if (!kept) {
         lost++;
-        peer.sessions.drop(session);
-        this.#forget(peer, session.localIndex);
+        peer.sessions.drop([session]);
+        this.#owners.delete(session.localIndex);
         peer.plan(now);
       }
     }
@@ -155,31 +161,19 @@ export class SessionControl {
 
   /** Forgets the peer's sessions, here and in the process. */
   clear(peer: ControlPeer): void {
-    this.#carryOut(peer, peer.sessions.clear());
+    this.#remove(peer.sessions.drop(peer.sessions.all));
   }
 
   /** Does everything that is due for one peer's sessions. */
   advance(now: Millis, peer: ControlPeer): void {
-    this.#carryOut(peer, peer.sessions.expire(now));
+    this.#remove(peer.sessions.expire(now));
     if (peer.idleAt() <= now) this.#closeIdle(peer);
     this.#reconcileSettings(now, peer);
-    if (this.#tables.isUp) {
-      this.#answerEarly(now, peer);
+    if (this.#deps.tables.isUp) {
       if (peer.eager) this.#want(now, peer);
       if (peer.handshakeDue() <= now) this.#initiate(now, peer);
     }
     this.#applyStep(now, peer, peer.handshake.wake(now));
-  }
-
-  /**
-   * Answers an init that arrived before the process was ready. Otherwise hosts that start together would wait for its
-   * retransmission.
-   */
-  #answerEarly(now: Millis, peer: ControlPeer): void {
-    const { early } = peer;
-    peer.early = undefined;
-    // An older init is useless: its sender has given up.
-    if (early && now - early.at < Math.max(...initBackoffMs)) this.received(now, peer, early.payload);
   }
 
   /** Plans a handshake unless one is planned or under way, or we have a session of our own. */
@@ -194,7 +188,7 @@ export class SessionControl {
   #initiate(now: Millis, peer: ControlPeer): void {
     peer.handshakeAt = never;
     const settings = this.#settingsFor(peer);
-    const step = peer.handshake.start(now, this.#freeIndex(), this.#options.suites, this.#meshId, settings);
+    const step = peer.handshake.start(now, this.#freeIndex(), this.#options.suites, this.meshId, settings);
     this.#applyStep(now, peer, step);
   }
 
@@ -202,7 +196,7 @@ export class SessionControl {
     return encodeSettings({
       overlayMtu: this.#largerMtu ?? this.#options.overlayMtu,
       relays: this.#options.relayKbits !== 0,
-      fastPath: this.#offers.to(peer.key),
+      fastPath: this.#deps.offerTo(peer.key),
       pairShare: this.#pairShare,
       keepsPath: isKept,
     });
@@ -217,23 +211,14 @@ export class SessionControl {
     peer.plan(Math.max(now + announceAfterMs, awaited ? awaited.since + retryAfterMs : now));
   }
 
-  /** Call this only when the peer is known to have the session's keys: an init alone may be a replay. */
-  #applySettings(peer: ControlPeer, agreed: Pick<AgreedSession, "theirSettings" | "ourSettings">): void {
-    peer.announced = agreed.ourSettings;
-    peer.relays = agreed.theirSettings.relays;
-    peer.pairShare = agreed.theirSettings.pairShare;
-    peer.keepsUs = agreed.theirSettings.keepsPath ?? false;
-    this.#offers.received(peer.peer.key, agreed.theirSettings.fastPath);
-  }
-
   #applyStep(now: Millis, peer: ControlPeer, step: HandshakeStep | undefined): void {
     if (step?.kind === "send") this.#unicast(peer, step.payload);
-    else if (step?.kind === "dropped") this.drop(peer.peer.key, step.why);
+    else if (step?.kind === "dropped") this.#drop(peer.peer.key, step.why);
     else if (step?.kind === "refused") this.#refusal(now, peer, step);
     else if (step?.kind === "start-again") peer.plan(now + initIntervalMs);
     else if (step?.kind === "unanswered") {
       this.#event("warn", "session-handshake-unanswered", { peer: peer.peer.id });
-      if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#random)));
+      this.#retryLater(now, peer);
     } else if (step?.kind === "agreed") {
       this.#install(now, peer, step.session);
       if (step.reply) this.#unicast(peer, step.reply);
@@ -245,45 +230,54 @@ export class SessionControl {
     if (payload) this.#unicast(peer, payload);
     else this.#close(peer);
     if (!peer.sessions.own) this.#noSuite(peer, theirs);
-    if (!payload) this.#tryLater(now, peer);
+    if (payload) return;
+    peer.refusedUntil = now + retryAfterMs;
+    this.#retryLater(now, peer);
   }
 
-  #tryLater(now: Millis, peer: ControlPeer): void {
-    peer.refusedUntil = now + retryAfterMs;
-    if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#random)));
+  #retryLater(now: Millis, peer: ControlPeer): void {
+    if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#deps.random)));
   }
 
   /** Reports the refusal if it differs from the last one. */
   #noSuite(peer: ControlPeer, theirs: readonly string[]): void {
-    const refusal: SessionRefusal = { ours: this.#options.suites, theirs };
-    if (!isSameRefusal(peer.refusal, refusal)) {
-      const facts = { reason: noCommonSuite, ours: refusal.ours.join(" "), theirs: theirs.join(" ") };
-      this.#event("warn", "session-refused", { peer: peer.peer.id, ...facts });
-    }
+    const { suites } = this.#options;
+    const refusal = refusalText(suites, theirs);
+    const facts = { peer: peer.peer.id, reason: noCommonSuite, ours: suites.join(" "), theirs: theirs.join(" ") };
+    if (refusal !== peer.refusal) this.#event("warn", "session-refused", facts);
     peer.refusal = refusal;
   }
 
-  #install(now: Millis, peer: ControlPeer, agreed: AgreedSession): void {
-    const { localIndex, remoteIndex, suite, keys, initiator, theirSettings, ourSettings } = agreed;
+  /** `sending`: the peer is known to have the session's keys. Its settings count only then, because an init alone may be a replay. */
+  #tellProcess(peer: ControlPeer, agreed: AgreedSession, sending: boolean): void {
+    const { localIndex, remoteIndex, suite, keys, theirSettings, ourSettings } = agreed;
     const { overlayMtu: peerMtu, relays } = theirSettings;
     // The process reads the MTU and `relays` only from the session on which it sends.
-    const entry: SessionEntry = {
+    this.#deps.tables.setSession({
       localIndex,
       remoteIndex,
       peer: peer.peer.shortId,
       suite,
       sendKey: toHex(keys.send),
       receiveKey: toHex(keys.receive),
-      sending: initiator,
+      sending,
       lifetimeMs: sessionLifetimeMs,
       ...(peerMtu !== undefined && { peerMtu }),
       relays,
-    };
-    if (initiator) this.#applySettings(peer, agreed);
-    else peer.waiting.set(localIndex, { entry, theirSettings, ourSettings });
+    });
+    if (!sending) return;
+    peer.announced = ourSettings;
+    peer.relays = relays;
+    peer.pairShare = theirSettings.pairShare;
+    peer.keepsUs = theirSettings.keepsPath ?? false;
+    this.#deps.offered(peer.peer.key, theirSettings.fastPath);
+  }
+
+  #install(now: Millis, peer: ControlPeer, agreed: AgreedSession): void {
+    const { localIndex, remoteIndex, suite, initiator } = agreed;
     this.#owners.set(localIndex, peer);
-    this.#tables.setSession(entry);
-    const changes = peer.sessions.add(now, {
+    this.#tellProcess(peer, agreed, initiator);
+    const displaced = peer.sessions.add(now, {
       localIndex,
       remoteIndex,
       suite,
@@ -291,9 +285,10 @@ export class SessionControl {
       since: now,
       expiresAt: now + sessionLifetimeMs,
       bytesOutBefore: peer.counters?.bytesOut ?? 0,
+      unused: initiator ? undefined : agreed,
       sending: initiator,
     });
-    this.#carryOut(peer, changes);
+    this.#remove(displaced);
     peer.refusal = undefined;
     peer.refusedUntil = 0;
     peer.handshakeAt = never;
@@ -303,8 +298,8 @@ export class SessionControl {
 
   #closeReceived(peer: ControlPeer, close: Close): void {
     const session = peer.sessions.byRemoteIndex(close.index);
-    if (session) this.#carryOut(peer, peer.sessions.drop(session));
-    else this.drop(peer.peer.key, "close of no session");
+    if (session) this.#remove(peer.sessions.drop([session]));
+    else this.#drop(peer.peer.key, "close of no session");
   }
 
   #closeIdle(peer: ControlPeer): void {
@@ -318,39 +313,25 @@ export class SessionControl {
     this.clear(peer);
   }
 
-  #carryOut(peer: ControlPeer, { promote, remove }: SessionChanges): void {
-    if (promote) {
-      const waiting = peer.waiting.get(promote.localIndex);
-      if (waiting) {
-        this.#tables.setSession({ ...waiting.entry, sending: true });
-        this.#applySettings(peer, waiting);
-      }
-      peer.waiting.delete(promote.localIndex);
-      peer.handshakeAt = never;
+  #remove(sessions: readonly Session[]): void {
+    for (const { localIndex } of sessions) {
+      this.#owners.delete(localIndex);
+      this.#deps.tables.removeSession(localIndex);
     }
-    for (const { localIndex } of remove) {
-      this.#forget(peer, localIndex);
-      this.#tables.removeSession(localIndex);
-    }
-  }
-
-  #forget(peer: ControlPeer, localIndex: number): void {
-    this.#owners.delete(localIndex);
-    peer.waiting.delete(localIndex);
   }
 
   #freeIndex(): number {
     for (;;) {
-      const index = this.#random.uint32();
+      const index = this.#deps.random.uint32();
       if (index !== 0 && !this.#owners.has(index)) return index;
     }
   }
 
   #unicast(peer: ControlPeer, payload: Uint8Array): void {
-    this.#emit({ kind: "unicast", to: peer.peer.key, payload });
+    this.#deps.emit({ kind: "unicast", to: peer.peer.key, payload });
   }
 
   #event(level: EventOutput["level"], name: string, facts: EventOutput["facts"]): void {
-    this.#emit(event(level, name, facts));
+    this.#deps.emit(event(level, name, facts));
   }
 }

@@ -21,8 +21,8 @@ describe("of two sessions that were answered one after the other", () => {
     const sessions = new PeerSessions();
     sessions.add(0, answered(1, 0));
     sessions.add(400, answered(2, 400));
-    expect(sessions.confirm(500, 1).promote?.localIndex).toBe(1);
-    expect(sessions.expire(60_000).remove).toEqual([]);
+    expect(sessions.confirm(500, 1)?.localIndex).toBe(1);
+    expect(sessions.expire(60_000)).toEqual([]);
     expect(sessions.current?.localIndex).toBe(1);
   });
 
@@ -32,7 +32,7 @@ describe("of two sessions that were answered one after the other", () => {
       sessions.add(0, answered(1, 0));
       sessions.add(400, answered(2, 400));
       if (used) sessions.confirm(500, 2);
-      expect(sessions.expire(60_000).remove.map(({ localIndex }) => localIndex)).toEqual([1]);
+      expect(sessions.expire(60_000).map(({ localIndex }) => localIndex)).toEqual([1]);
     }
   });
 
@@ -42,7 +42,7 @@ describe("of two sessions that were answered one after the other", () => {
     sessions.add(400, answered(2, 400));
     sessions.confirm(500, 2);
     sessions.confirm(510, 1);
-    expect(sessions.expire(60_000).remove.map(({ localIndex }) => localIndex)).toEqual([1]);
+    expect(sessions.expire(60_000).map(({ localIndex }) => localIndex)).toEqual([1]);
     expect(sessions.current?.localIndex).toBe(2);
   });
 });

@@ -6,6 +6,7 @@
  * removed.
  */
 import { type Millis, never } from "../base/time.ts";
+import type { AgreedSession } from "./session-handshake.ts";
 import type { DataSuite } from "./suite.ts";
 
 /** Keys are never used longer than this. A router that restarts within this time loses no session. */
@@ -33,19 +34,14 @@ export interface Session {
   readonly expiresAt: Millis;
   /** The bytes sent to the peer on all sessions before this one began. */
   readonly bytesOutBefore: number;
+  /** The keys and settings of a session that we answered, until the peer uses it. */
+  unused?: AgreedSession | undefined;
   sending: boolean;
   confirmed: boolean;
   retiresAt: Millis;
 }
 
-/** Changes that the caller must apply to the datapath process. */
-export interface SessionChanges {
-  readonly promote?: Session;
-  readonly remove: readonly Session[];
-}
-
-const nothing: SessionChanges = { remove: [] };
-
+/** The methods that remove sessions return them, and the caller removes them from the datapath process. */
 export class PeerSessions {
   #sessions: Session[] = [];
 
@@ -85,15 +81,14 @@ export class PeerSessions {
   }
 
   /** Adds a new session. Earlier ones that the initiator has not used yet retire. */
-  add(now: Millis, session: Omit<Session, "confirmed" | "retiresAt">): SessionChanges {
+  add(now: Millis, session: Omit<Session, "confirmed" | "retiresAt">): readonly Session[] {
     for (const older of this.#sessions) {
       if (!older.sending && !older.confirmed) older.retiresAt = Math.min(older.retiresAt, now + retireAfterMs);
     }
     this.#sessions.push({ ...session, confirmed: false, retiresAt: never });
-    const spare = this.#sessions.length - sessionsMax;
-    if (spare <= 0) return nothing;
-    const current = this.current;
-    return this.#drop(this.#sessions.filter((older) => older !== current).slice(0, spare));
+    const { current } = this;
+    const spare = Math.max(0, this.#sessions.length - sessionsMax);
+    return this.drop(this.#sessions.filter((older) => older !== current).slice(0, spare));
   }
 
   /** Adds a session of an earlier router. It is older than all others, and retires if one of them is confirmed. */
@@ -113,48 +108,36 @@ export class PeerSessions {
     });
   }
 
-  /** The peer used this session: use it for sending unless a newer one is in use, and let older ones retire. */
-  confirm(now: Millis, localIndex: number): SessionChanges {
+  /** The peer used this session, so older ones retire. Returns it if it begins to send, which it does unless a newer one is in use. */
+  confirm(now: Millis, localIndex: number): Session | undefined {
     const at = this.#sessions.findIndex((session) => session.localIndex === localIndex);
     const session = this.#sessions[at];
-    if (!session) return nothing;
+    if (!session) return undefined;
     session.confirmed = true;
     for (const older of this.#sessions.slice(0, at)) {
       older.retiresAt = Math.min(older.retiresAt, now + retireAfterMs);
     }
     const newer = this.#sessions.slice(at + 1).some((other) => other.sending);
-    if (newer) return nothing;
+    if (newer) return undefined;
     // `add` let this session retire for a newer one, but the peer uses this one.
     session.retiresAt = never;
-    if (session.sending) return nothing;
+    if (session.sending) return undefined;
     session.sending = true;
-    return { promote: session, remove: [] };
+    return session;
   }
 
   /** Removes the sessions whose time has ended. */
-  expire(now: Millis): SessionChanges {
-    if (this.deadline() > now) return nothing; // as nearly always
-    return this.#drop(this.#sessions.filter((session) => deadlineOf(session) <= now));
+  expire(now: Millis): readonly Session[] {
+    return this.drop(this.#sessions.filter((session) => deadlineOf(session) <= now));
   }
 
-  drop(session: Session): SessionChanges {
-    return this.#drop([session]);
-  }
-
-  clear(): SessionChanges {
-    return this.#drop(this.#sessions);
+  drop(gone: readonly Session[]): readonly Session[] {
+    if (gone.length > 0) this.#sessions = this.#sessions.filter((session) => !gone.includes(session));
+    return gone;
   }
 
   deadline(): Millis {
-    let earliest = never;
-    for (const session of this.#sessions) earliest = Math.min(earliest, deadlineOf(session));
-    return earliest;
-  }
-
-  #drop(gone: readonly Session[]): SessionChanges {
-    if (gone.length === 0) return nothing;
-    this.#sessions = this.#sessions.filter((session) => !gone.includes(session));
-    return { remove: gone };
+    return Math.min(never, ...this.#sessions.map(deadlineOf));
   }
 }
 

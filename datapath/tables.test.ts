@@ -2,14 +2,13 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { HostId, PeerKey } from "../base/host-id.ts";
-import type { OverlayPeer } from "./datapath-types.ts";
+import type { Overlay, OverlayPeer } from "./datapath-types.ts";
 import type { FloodEntry, PeerEntry } from "./process-messages.ts";
 import {
   differences,
   emptyTables,
   entriesPerMessageMax,
   joinInherited,
-  type Overlay,
   peerHopsMax,
   type Tables,
   tablesOf,

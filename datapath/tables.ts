@@ -7,7 +7,7 @@
  * drop repeated floods. A host does not stop relaying before then either, because its peers learn that from new sessions.
  */
 import type { PeerKey } from "../base/host-id.ts";
-import type { OverlayPeer } from "./datapath-types.ts";
+import type { Overlay } from "./datapath-types.ts";
 import type { FloodEntry, PeerEntry, ToProcess } from "./process-messages.ts";
 
 /** How long an inherited table is kept beside ours: the default restart window of the mesh. */
@@ -28,12 +28,6 @@ export interface Tables {
 }
 
 export const emptyTables: Tables = { shortId: 0, requireSealed: true, peers: new Map(), floods: new Map() };
-
-export interface Overlay {
-  readonly self: OverlayPeer;
-  readonly peers: readonly OverlayPeer[];
-  readonly floods: ReadonlyMap<PeerKey, readonly PeerKey[]>;
-}
 
 /**
  * The tables that the process should have. Peers whose short id is missing or collides are left out until it is
@@ -117,11 +111,8 @@ export function differences(known: Tables, desired: Tables): ToProcess[] {
   if (shortId !== known.shortId || requireSealed !== known.requireSealed || relayKbits !== known.relayKbits) {
     messages.push({ kind: "configure", shortId, requireSealed, ...(relayKbits !== undefined && { relayKbits }) });
   }
-  for (const { set, remove } of parts(changes(known.peers, desired.peers)))
-    messages.push({ kind: "peers", set, remove });
-  for (const { set, remove } of parts(changes(known.floods, desired.floods))) {
-    messages.push({ kind: "floods", set, remove });
-  }
+  for (const part of parts(changes(known.peers, desired.peers))) messages.push({ kind: "peers", ...part });
+  for (const part of parts(changes(known.floods, desired.floods))) messages.push({ kind: "floods", ...part });
   return messages;
 }
 

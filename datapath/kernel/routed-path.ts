@@ -21,7 +21,7 @@ import { overlayTap } from "../../host/tap.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { notRoutedYet } from "../fast-path-reason.ts";
-import type { Carrier, FastPathKernel, RouteState } from "../fast-path-types.ts";
+import type { Carrier, FastPathKernel, KernelPathInput, RouteState } from "../fast-path-types.ts";
 import { HostRoutes } from "./host-routes.ts";
 import { HostTunnels } from "./host-tunnels.ts";
 import { RangeSocket } from "./probe-socket.ts";
@@ -39,7 +39,6 @@ import {
 import { routedTable } from "./routed-rules.ts";
 import { type TunnelSettings, tunnels } from "./routed-tunnels.ts";
 import { type Segment, segmentsOf, troubleOf } from "./segment.ts";
-import type { KernelPathInput } from "./vxlan-path.ts";
 
 const reconcileEveryMs = 200;
 const retryMs = 5_000;

@@ -9,8 +9,7 @@ import { type EventOutput, event } from "../../base/machine.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork, vxlanPortOf } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
-import type { DatapathInput } from "../datapath-types.ts";
-import type { FastPathKernel, FastPathOptions, FastPathPolicy } from "../fast-path-types.ts";
+import type { FastPathKernel, FastPathOptions, FastPathPolicy, KernelPathInput } from "../fast-path-types.ts";
 import {
   damagedNetworks,
   ensureFastPath,
@@ -40,12 +39,6 @@ const renewalsMax = 3;
 const retryMs = 1_000;
 /** Less than half a second, because a rate needs two different readings. */
 const countersFreshMs = 400;
-
-/** Inputs from the kernel's path to the datapath's control machine. */
-export type KernelPathInput = Extract<
-  DatapathInput,
-  { readonly kind: "fast-path-kernel" | "fast-path-routes" | "fast-path-used" }
->;
 
 /** Launch options that decide which peers may be reached through the kernel. */
 export interface FastPathConfig {

@@ -15,7 +15,7 @@ import { parseHostPort } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import { setLatest } from "../../base/maps.ts";
+import { RecentMap } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { type RefusalCode, refusalMeanings } from "../../crypto/refusal.ts";
 import type { ConnectionStatus, MeshStatus, OtherMesh } from "../mesh-types.ts";
@@ -40,9 +40,9 @@ const transient: ReadonlySet<string> = new Set<RefusalCode>(["admission-pending"
 
 export class FailedConnections {
   /** By the host's address; only its latest refusal is current. */
-  readonly #refusals = new RecentRows<ConnectionStatus>();
+  readonly #refusals = new RecentMap<string, ConnectionStatus>(rowsMax, shownForMs);
   /** By mesh id in hex. */
-  readonly #foreignMeshes = new RecentRows<OtherMesh>();
+  readonly #foreignMeshes = new RecentMap<string, OtherMesh>(rowsMax, shownForMs);
 
   /** Why a mesh refused us in the latest handshake that was about our membership. */
   refusedAs: MeshStatus["refusedAs"];
@@ -60,11 +60,7 @@ export class FailedConnections {
       if (end.code === "admission-pending") this.refusedAs = undefined;
     }
     if (!outbound && !unremarkable.has(end.code) && Object.hasOwn(refusalMeanings, end.code))
-      this.#refusals.set(
-        now,
-        connection.forwardedFor ?? remoteEndpoint.host,
-        refusalRow(now, connection, address, end),
-      );
+      this.#refusals.set(now, connection.forwardedFor ?? remoteEndpoint.host, refusalRow(now, connection, end));
     if (end.code === "other-mesh" && remote && hello && hello.meshId.length > 0) {
       const { name, meshId } = hello;
       this.#foreignMeshes.set(now, toHex(meshId), { meshId, id: remote.id, name, address });
@@ -83,36 +79,21 @@ export class FailedConnections {
   }
 
   refusals(now: Millis): readonly ConnectionStatus[] {
-    return this.#refusals.recent(now);
+    return this.#refusals.values(now);
   }
 
   /** Leaves out our own mesh, which may have been foreign before. */
   foreignMeshes(now: Millis, ownMeshId: Uint8Array): readonly OtherMesh[] {
     this.#foreignMeshes.deleteWhere((meshId) => meshId === toHex(ownMeshId));
-    return this.#foreignMeshes.recent(now);
+    return this.#foreignMeshes.values(now);
   }
 }
 
-/** Rows by key, the latest last. */
-class RecentRows<Row> {
-  readonly #rows = new Map<string, { readonly at: Millis; readonly row: Row }>();
-
-  set(now: Millis, key: string, row: Row): void {
-    setLatest(this.#rows, key, { at: now, row }, rowsMax);
-  }
-
-  deleteWhere(matches: (key: string, row: Row) => boolean): void {
-    for (const [key, { row }] of this.#rows) if (matches(key, row)) this.#rows.delete(key);
-  }
-
-  recent(now: Millis): readonly Row[] {
-    for (const [key, { at }] of this.#rows) if (now - at > shownForMs) this.#rows.delete(key);
-    return Array.from(this.#rows.values(), ({ row }) => row);
-  }
-}
-
-function refusalRow(now: Millis, connection: Connection, address: string, end: ConnectionEnd): ConnectionStatus {
-  const { remote, hello, bytesOut } = connection;
+function refusalRow(
+  now: Millis,
+  { address, remote, hello, bytesOut }: Connection,
+  end: ConnectionEnd,
+): ConnectionStatus {
   return {
     connection: undefined,
     outbound: false,

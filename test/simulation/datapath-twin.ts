@@ -8,9 +8,9 @@ import { assert } from "../../base/assert.ts";
 import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import { type Millis, never } from "../../base/time.ts";
+import type { OwnershipMessage } from "../../datapath/ownership-table.ts";
 import type {
   FromProcess,
-  OwnershipMessage,
   PeerCounters,
   PeerEntry,
   ProbeMessage,
