@@ -8,7 +8,6 @@ import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunPaths } from "../api/paths.ts";
 import { WeaveError } from "../base/error.ts";
-import type { FastPathMode } from "../datapath/kernel/fast-path.ts";
 import {
   ensureProcess,
   killProcess,
@@ -76,7 +75,7 @@ export function superviseProcess(
     readonly environment: Readonly<Record<string, string | undefined>>;
   },
   underlayMtu: number,
-  fastPathMode: FastPathMode,
+  fastPath: boolean,
   feed: Drive<unknown>["feed"],
 ): DatapathSupervision {
   const options = {
@@ -84,7 +83,7 @@ export function superviseProcess(
     tap: overlayTap,
     port: config.port,
     underlayMtu,
-    fastPath: fastPathMode === "plain" || fastPathMode === "trusted",
+    fastPath,
     logFile: `${config.logFile === undefined ? paths.directory : dirname(config.logFile)}/datapath.log`,
   };
   const unit = environment["WEAVE_DATAPATH_UNIT"];

@@ -18,8 +18,7 @@ import type { EventOutput } from "../base/machine.ts";
 import { SqliteStore } from "../base/store.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
-import { routedSettingsOf } from "../datapath/kernel/kernel-path.ts";
-import { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
+import { kernelSettingsOf } from "../datapath/kernel/settings.ts";
 import { EndpointTable, rowFilesIn } from "../features/containers/endpoint-table.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import { HostAddresses } from "../features/host-addresses/feature.ts";
@@ -100,7 +99,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const targets = [...hostsIn(config.targets), ...(config.proxy ? [config.proxy.server.host] : [])];
   const devices = await underlayDevices(targets);
   const mtu = overlayMtuFor(config.mtu, devices);
-  const fastPath = fastPathOf(config, mtu);
+  const settings = kernelSettingsOf(config, mtu, id);
   const core = createRouterCore(
     {
       crypto: realCrypto,
@@ -109,7 +108,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       validateValue,
       isWithinNetworks,
     },
-    { ...coreOptions(config, state.identitySeed, mtu, membershipOf(config, store)), fastPath: fastPath.options },
+    { ...coreOptions(config, state.identitySeed, mtu, membershipOf(config, store)), fastPath: settings },
   );
   const { members, mesh, ipam, survey, datapath } = core.machines;
   assertRoutingChosen(config, ipam.status());
@@ -118,16 +117,9 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const report = (event: EventOutput) => log.event(clock.now(), event);
   const kernel = kernelOf();
   kernel.start(report);
-  const routed = routedSettingsOf(config, fastPath, id);
   const endpoints = new EndpointTable(rowFilesIn(paths.endpoints));
-  const network = await bringUpNetwork({
-    endpoints,
-    mac: id,
-    mtu,
-    fastPath: fastPath.settings,
-    routed: ipam.ownership() && routed,
-    isNode: config.expectPolicy,
-  });
+  const isRouted = ipam.ownership() !== undefined;
+  const network = await bringUpNetwork(settings, endpoints, { isRouted, isNode: config.expectPolicy });
   for (const warning of config.warnings) log.logger.warn(warning);
 
   const list = new FeatureList(report);
@@ -154,21 +146,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
 
   const addressesKnown = Promise.withResolvers<void>();
   const transport = transportOf(driver, config, state.identitySeed, addressesKnown.promise);
-  const path = packetPathOf({
-    ...parts,
-    core,
-    driver,
-    request,
-    list,
-    report,
-    id,
-    mtu,
-    fastPath,
-    routed,
-    network,
-    endpoints,
-    devices,
-  });
+  const path = packetPathOf({ ...parts, core, driver, request, list, report, settings, network, endpoints, devices });
   const meshContext = meshContextOf(core, { request, feed: (input) => driver.feed(input) }, config);
   const proxy = config.proxy && proxyAddressesFeature(config.proxy.server.host);
   const context: FeatureContext = {

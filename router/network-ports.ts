@@ -6,6 +6,7 @@
 import { EventEmitter, once } from "node:events";
 import { WeaveError } from "../base/error.ts";
 import { type EventOutput, event } from "../base/machine.ts";
+import type { KernelPath } from "../datapath/kernel/kernel-path.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import type { EndpointsView } from "../features/feature.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
@@ -18,11 +19,7 @@ import { type BridgeSettings, ensureSeparateDevices, removeSeparateDevices } fro
 interface NetworkPortsParts {
   readonly bridge: BridgeSettings;
   readonly endpoints: EndpointsView;
-  readonly kernelPath: {
-    readonly isRouted: boolean;
-    addNetwork(network: number): Promise<void>;
-    removeNetwork(network: number): Promise<void>;
-  };
+  readonly kernelPath: KernelPath;
   send(message: ToProcess): void;
   /** Opens the TAP device and sends its queues to the process. */
   handOver(tap: string, network: number): void;
@@ -135,11 +132,11 @@ export class NetworkPorts {
   /** VXLAN before the first frame leaves: a peer that learns a MAC of this host may answer by VXLAN at once. */
   async #ensureDevices(network: number): Promise<void> {
     await ensureSeparateDevices(network, this.#parts.bridge, this.#parts.endpoints.all());
-    await this.#parts.kernelPath.addNetwork(network);
+    await this.#parts.kernelPath.vxlan.addNetwork(network);
   }
 
   async #removeDevices(network: number): Promise<void> {
-    await this.#parts.kernelPath.removeNetwork(network);
+    await this.#parts.kernelPath.vxlan.removeNetwork(network);
     await removeSeparateDevices(network);
     // Or the next `ensure` would take the process's old queues for those of the new device.
     if (this.#process !== "down") this.#process.delete(network);

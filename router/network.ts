@@ -8,19 +8,17 @@
 import { rmSync } from "node:fs";
 import type { RunPaths } from "../api/paths.ts";
 import type { Endpoint } from "../base/address.ts";
-import type { HostId } from "../base/host-id.ts";
 import { parseIp } from "../base/ip.ts";
 import {
   closeHostPorts,
   ensureFastPathDevices,
-  type FastPathDevices,
-  type FastPathSettings,
-  type FastPathUnusable,
+  type FastPathFound,
   guardFastPath,
   removeFastPath,
 } from "../datapath/kernel/fast-path.ts";
 import { otherControlPortsMax } from "../datapath/kernel/fast-path-rules.ts";
-import { ensureRouted, guardRouted, isRoutedTap, type RoutedSettings } from "../datapath/kernel/routed.ts";
+import { ensureRouted, guardRouted, isRoutedTap } from "../datapath/kernel/routed.ts";
+import type { KernelSettings } from "../datapath/kernel/settings.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
 import { forwardFrom } from "../features/containers/forwarding-interfaces.ts";
 import { releaseLanPorts, tapMtu } from "../features/lan/lan-interface.ts";
@@ -52,7 +50,7 @@ import { removeAllLinks } from "../host/kernel/links.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { removeAllRouting } from "../host/kernel/routing.ts";
 import { removeAllTables } from "../host/kernel/tables.ts";
-import { deleteLink, getLink, listLinks, setLink } from "../host/netlink/link.ts";
+import { deleteLinkOfKind, getLink, listLinks, setLink } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, tapOf, wayOutBridge } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { ensureTap, overlayTap } from "../host/tap.ts";
@@ -64,42 +62,37 @@ export type BridgeSettings = Omit<BridgeOptions, "name">;
 
 export interface HostDevices {
   readonly bridge: BridgeSettings;
-  /** The fast path's devices, or the reason why this kernel cannot have them; undefined: it is off. */
-  readonly fastPath: FastPathDevices | FastPathUnusable | undefined;
+  readonly fastPath: FastPathFound;
   /** The mesh is known to route. */
   readonly isRouted: boolean;
 }
 
-/** @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED */
-export async function bringUpNetwork(options: {
-  /** It loses the rows of containers that have ended. */
-  readonly endpoints: EndpointTable;
-  readonly mac: HostId;
-  readonly mtu: number;
-  readonly fastPath: FastPathSettings;
-  /** Set if the mesh is known to be routed. */
-  readonly routed: RoutedSettings | undefined;
-  /** Weave is the pod network of this Kubernetes node. */
-  readonly isNode: boolean;
-}): Promise<HostDevices> {
-  const { routed } = options;
-  if (routed) await guardRouted(routed);
-  if (routed) await removeFastPath();
-  const unguarded = routed ? undefined : await guardFastPath(options.fastPath);
-  const gsoMaxSize = options.fastPath.mode === "plain" && !routed ? gsoMaxSizes.kernel : gsoMaxSizes.sleeve;
-  const bridge = { mac: options.mac, mtu: options.mtu, gsoMaxSize };
+/**
+ * `endpoints` loses the rows of containers that have ended. `isNode`: weave is the pod network of this Kubernetes node.
+ * @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
+ */
+export async function bringUpNetwork(
+  settings: KernelSettings,
+  endpoints: EndpointTable,
+  { isRouted, isNode }: { readonly isRouted: boolean; readonly isNode: boolean },
+): Promise<HostDevices> {
+  if (isRouted) await guardRouted(settings);
+  if (isRouted) await removeFastPath();
+  const unguarded = isRouted ? undefined : await guardFastPath(settings);
+  const gsoMaxSize = settings.mode === "plain" && !isRouted ? gsoMaxSizes.kernel : gsoMaxSizes.sleeve;
+  const bridge = { mac: settings.mac, mtu: settings.mtu, gsoMaxSize };
   await ensureBridge({ name: overlayBridge, ...bridge });
-  if (!routed) await closeWithoutAddress(overlayBridge);
-  const gone = await reconcileAttachments(options.endpoints.all());
-  options.endpoints.remove(gone.map(({ hostInterface }) => hostInterface));
-  await ensureTap(overlayTap, await tapMtu(overlayTap, options.mtu));
-  if (routed) {
-    await ensureRouted(routed);
+  if (!isRouted) await closeWithoutAddress(overlayBridge);
+  const gone = await reconcileAttachments(endpoints.all());
+  endpoints.remove(gone.map(({ hostInterface }) => hostInterface));
+  await ensureTap(overlayTap, await tapMtu(overlayTap, settings.mtu));
+  if (isRouted) {
+    await ensureRouted(settings);
     await allowForwarding(overlayBridge, undefined, true);
     return { bridge, fastPath: undefined, isRouted: true };
   }
-  await joinBridge(defaultNetwork, options.isNode);
-  const fastPath = unguarded ?? (await ensureFastPathDevices(options.fastPath));
+  await joinBridge(defaultNetwork, isNode);
+  const fastPath = unguarded ?? (await ensureFastPathDevices(settings));
   await allowForwarding(overlayBridge);
   return { bridge, fastPath, isRouted: false };
 }
@@ -130,15 +123,12 @@ export async function ensureSeparateDevices(
 
 /** An interface of another type that has one of the names is not ours, and stays. */
 export async function removeSeparateDevices(network: number): Promise<void> {
-  const kindOf = async (name: string) => (await getLink(name))?.kind;
-  if ((await kindOf(tapOf(network))) === "tun") await deleteLink(tapOf(network));
-  if ((await kindOf(bridgeOf(network))) === "bridge") await removeBridge(bridgeOf(network));
+  await deleteLinkOfKind(tapOf(network), "tun");
+  if ((await getLink(bridgeOf(network)))?.kind === "bridge") await removeBridge(bridgeOf(network));
 }
 
 interface HostNetworkParts {
-  /** The bridge's; peers address their fast path to it. */
-  readonly mac: HostId;
-  readonly fastPath: FastPathSettings;
+  readonly settings: KernelSettings;
   readonly log: RouterLog;
   readonly isNode: boolean;
   isRouted(): boolean;
@@ -202,14 +192,14 @@ export class HostNetwork {
    * be cut off from other hosts until the next launch.
    */
   async #restoreBridge(): Promise<void> {
-    const { mac, log } = this.#parts;
+    const { mac } = this.#parts.settings;
     const [bridge, tap] = await Promise.all([getLink(overlayBridge), getLink(overlayTap)]);
     if (bridge === undefined || tap === undefined) return;
     const isTapRight = isRoutedTap(tap.alias) || (tap.isUp && tap.master === overlayBridge);
     if (isTapRight && bridge.isUp && bridge.mac === mac) return;
     await setLink(overlayBridge, { mac, isUp: true });
     if (!isTapRight) await joinBridge(defaultNetwork, this.#parts.isNode);
-    log.logger.warn("bridge-restored");
+    this.#parts.log.logger.warn("bridge-restored");
   }
 
   /** Other firewalls lose or reorder rules when they restart. */
@@ -227,7 +217,7 @@ export class HostNetwork {
     for (const one of ports.filter(isNew)) this.#closedPorts.set(`${one.host} ${one.port}`, one);
     for (const oldest of this.#closedPorts.keys())
       if (this.#closedPorts.size > otherControlPortsMax) this.#closedPorts.delete(oldest);
-    await closeHostPorts(this.#parts.fastPath, [...this.#closedPorts.values()]);
+    await closeHostPorts(this.#parts.settings, [...this.#closedPorts.values()]);
   }
 }
 

@@ -1,12 +1,10 @@
 /** Connects the parts that move packets: the datapath process, the kernel's own path, the networks' devices and the flood filter. */
 import type { RunPaths } from "../api/paths.ts";
 import type { Cidr } from "../base/address.ts";
-import type { HostId } from "../base/host-id.ts";
 import type { EventOutput } from "../base/machine.ts";
 import { FloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { KernelPath } from "../datapath/kernel/kernel-path.ts";
-import type { RoutedSettings } from "../datapath/kernel/routed.ts";
-import type { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
+import { allowsKernelPath, type KernelSettings } from "../datapath/kernel/settings.ts";
 import { handOverTap } from "../datapath/process-client.ts";
 import { addressOwner } from "../features/containers/owners.ts";
 import type { DatapathContext, EndpointsView, RequestIpam } from "../features/feature.ts";
@@ -32,10 +30,7 @@ interface PacketPathParts {
   readonly request: RequestIpam;
   readonly list: FeatureList;
   readonly report: (event: EventOutput) => void;
-  readonly id: HostId;
-  readonly mtu: number;
-  readonly fastPath: ReturnType<typeof fastPathOf>;
-  readonly routed: RoutedSettings;
+  readonly settings: KernelSettings;
   readonly network: HostDevices;
   readonly endpoints: EndpointsView;
   /** The underlay's interfaces at launch. */
@@ -44,20 +39,22 @@ interface PacketPathParts {
 
 /** Starts nothing: `launch.ts` has the order. */
 export function packetPathOf(parts: PacketPathParts) {
-  const { config, paths, log, core, driver, list, report, id, mtu, fastPath, network } = parts;
-  const floodFilter = new FloodFilter(config.floodFilter, fastPath.settings, report);
-  const process = superviseProcess(parts, probeCeilingFor(parts.devices, mtu), fastPath.settings.mode, (input) => {
-    // First, because the step may remove a session that this message lists.
-    if (input.kind === "process") floodFilter.message(input.message);
-    driver.feed(input);
-    if (input.kind === "process") list.notify((feature) => feature.processMessage?.(input.message));
-    if (input.kind === "process-down") list.notify((feature) => feature.processDown?.());
-  });
+  const { config, paths, log, core, driver, list, report, settings, network } = parts;
+  const floodFilter = new FloodFilter(config.floodFilter, settings, report);
+  const process = superviseProcess(
+    parts,
+    probeCeilingFor(parts.devices, settings.mtu),
+    allowsKernelPath(settings),
+    (input) => {
+      // First, because the step may remove a session that this message lists.
+      if (input.kind === "process") floodFilter.message(input.message);
+      driver.feed(input);
+      if (input.kind === "process") list.notify((feature) => feature.processMessage?.(input.message));
+      if (input.kind === "process-down") list.notify((feature) => feature.processDown?.());
+    },
+  );
   const kernelPath = new KernelPath({
-    settings: fastPath.settings,
-    routed: parts.routed,
-    mac: id,
-    encrypted: !config.open,
+    settings,
     event: report,
     feed: (input) => driver.feed(input),
     async allocateHostAddress(device) {
@@ -76,8 +73,7 @@ export function packetPathOf(parts: PacketPathParts) {
     event: report,
   });
   const hostNetwork = new HostNetwork({
-    mac: id,
-    fastPath: fastPath.settings,
+    settings,
     log,
     isNode: config.expectPolicy,
     isRouted: () => kernelPath.isRouted,
@@ -105,7 +101,7 @@ export function packetPathOf(parts: PacketPathParts) {
   const useUnderlay = (found: readonly UnderlayDevice[]) => {
     addresses = addressesOf(found);
     floodFilter.underlay(found);
-    process.setUnderlay(probeCeilingFor(found, mtu), addresses);
+    process.setUnderlay(probeCeilingFor(found, settings.mtu), addresses);
     driver.feed({ kind: "own-addresses", addresses: underlayAddresses() });
   };
   const underlayAddresses = () => (addresses.length > 0 ? addresses : possibleUnderlayAddresses());

@@ -8,6 +8,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { isIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
+import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
@@ -68,7 +69,7 @@ export class FloodFilter {
   /** The addresses of control connections, by peer. */
   readonly #neighbours = new Map<PeerKey, string>();
   /** Addresses of ended connections, oldest first. A peer behind a NAT must dial again itself, also during a flood of SYNs. */
-  readonly #formerNeighbours = new Set<string>();
+  readonly #formerNeighbours = new Map<string, true>();
   #fastPath: FastPathKernel | undefined;
   /** Senders that the fast path's guard accepted at the last complete write. After a restart they are the earlier router's. */
   #guarded: readonly string[] = [];
@@ -126,11 +127,7 @@ export class FloodFilter {
     const address = this.#neighbours.get(peer);
     if (address === undefined) return;
     this.#neighbours.delete(peer);
-    const former = this.#formerNeighbours;
-    former.delete(address);
-    former.add(address);
-    const [oldest = ""] = former;
-    if (former.size > formerNeighboursMax) former.delete(oldest);
+    setLatest(this.#formerNeighbours, address, true, formerNeighboursMax);
     void this.#write();
   }
 
@@ -211,7 +208,7 @@ export class FloodFilter {
     const now = performance.now();
     for (const [index, endsAt] of this.#sessions) if (endsAt < now) this.#sessions.delete(index);
     const fast = this.#fastPath?.peers.map(({ address }) => address) ?? [];
-    const peers = [...this.#neighbours.values(), ...this.#formerNeighbours, ...fast, ...this.#guarded];
+    const peers = [...this.#neighbours.values(), ...this.#formerNeighbours.keys(), ...fast, ...this.#guarded];
     return { sessions: new Set([...this.#sessions.keys(), ...this.#probeIndexes]), peers: new Set(peers.filter(isIp)) };
   }
 

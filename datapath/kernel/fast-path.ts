@@ -23,20 +23,31 @@ import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { optionText } from "../../host/kernel/options.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
-import { addLink, deleteLink, getLink, getLinkOfKind, listLinks, setLink } from "../../host/netlink/link.ts";
+import {
+  addLink,
+  deleteLink,
+  deleteLinkOfKind,
+  getLink,
+  getLinkOfKind,
+  listLinks,
+  setLink,
+} from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { bridgeOf, defaultNetwork, networkOfVxlanDevice, tapOf, vxlanDevicesOf } from "../../host/network-devices.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";
 import { hasIpv6, switchOffIpv6 } from "../../host/sysctl.ts";
+import type { FastPathDevicesEntry } from "../process-messages.ts";
 import {
   guardRules,
   guardTable,
   hostPortsRules,
   hostPortsTable,
+  type SteeredNetwork,
   steeringRules,
   steeringTable,
 } from "./fast-path-rules.ts";
+import { allowsKernelPath, type KernelSettings } from "./settings.ts";
 
 /** The VXLAN network identifier of all meshes; hosts of different meshes are kept apart by the guard. */
 export const overlayVni = 6783;
@@ -44,29 +55,10 @@ export const overlayVni = 6783;
 /** A host that lacks a network has no device with its identifier, and its kernel drops the datagram. */
 const vniOf = (network: number) => (network === defaultNetwork ? overlayVni : 0x10000 + network);
 
-/**
- * `off`: no devices and no rules. `guarded`: the guard alone, which then drops all VXLAN. `plain`: in a mesh without
- * encryption. `trusted`: in an encrypted mesh, with peers on underlays that both ends trust.
- */
-export type FastPathMode = "off" | "guarded" | "plain" | "trusted";
+export type FastPathSettings = Pick<KernelSettings, "mode" | "port" | "controlPort" | "mtu">;
 
-export interface FastPathSettings {
-  readonly mode: FastPathMode;
-  /** UDP. */
-  readonly port: number;
-  /** TCP, of hosts' control connections; UDP of the sleeve. */
-  readonly controlPort: number;
-  /** The MTU of containers' interfaces. */
-  readonly mtu: number;
-}
-
-/** Interface indexes, for the datapath process. */
-export interface FastPathDevices {
-  readonly vxlan: number;
-  /** 0 if the host has no IPv6. */
-  readonly vxlan6: number;
-  readonly tap: number;
-}
+/** Interface indexes, for the datapath process. `vxlan6` is 0 if the host has no IPv6. */
+export type FastPathDevices = Pick<FastPathDevicesEntry, "vxlan" | "vxlan6" | "tap">;
 
 const vxlanDevices = vxlanDevicesOf(defaultNetwork);
 
@@ -74,6 +66,9 @@ const vxlanDevices = vxlanDevicesOf(defaultNetwork);
 export interface FastPathUnusable {
   readonly unusable: string;
 }
+
+/** Undefined: the mode has no devices. */
+export type FastPathFound = FastPathDevices | FastPathUnusable | undefined;
 
 /**
  * The first step of a launch: installs the guard, and blocks traffic that another mode or port allowed. Traffic of a launch in the
@@ -94,23 +89,14 @@ async function ensureGuard(settings: FastPathSettings, netns?: string): Promise<
   return unusable;
 }
 
-/**
- * The second step, once bridge and TAP device exist: creates the devices and their steering. Undefined if the mode has
- * none. `unusable`: there is no device.
- */
-export function ensureFastPathDevices(
-  settings: FastPathSettings,
-  netns?: string,
-): Promise<FastPathDevices | FastPathUnusable | undefined> {
-  if (settings.mode === "off" || settings.mode === "guarded") return Promise.resolve(undefined);
+/** The second step, once bridge and TAP device exist: creates the devices and their steering. */
+export function ensureFastPathDevices(settings: FastPathSettings, netns?: string): Promise<FastPathFound> {
+  if (!allowsKernelPath(settings)) return Promise.resolve(undefined);
   return usable(() => ensureNetworkDevices(defaultNetwork, settings, netns), netns);
 }
 
 /** Both steps. Also repairs an existing fast path. */
-export async function ensureFastPath(
-  settings: FastPathSettings,
-  netns?: string,
-): Promise<FastPathDevices | FastPathUnusable | undefined> {
+export async function ensureFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathFound> {
   return (await ensureGuard(settings, netns)) ?? (await ensureFastPathDevices(settings, netns));
 }
 
@@ -197,7 +183,7 @@ export async function damagedNetworks(
 /** Removes the steering and the VXLAN devices of a separate network. */
 export async function removeNetworkDevices(network: number, netns?: string): Promise<void> {
   await steer(network, netns);
-  for (const name of Object.values(vxlanDevicesOf(network))) await removeDevice(name, netns);
+  for (const name of Object.values(vxlanDevicesOf(network))) await deleteLinkOfKind(name, "vxlan", netns);
 }
 
 /**
@@ -210,21 +196,23 @@ export async function ensureNetworkDevices(
   netns?: string,
 ): Promise<FastPathDevices> {
   await ensureDevice(network, "IPv4", settings, netns);
-  const second = await ensureIpv6Device(network, settings, netns);
-  const index = async (name: string) => {
-    const link = await getLink(name, netns);
-    if (link !== undefined) return link.index;
-    throw hostError("HOST_REQUIREMENT_MISSING", `interface ${name} is missing; restart the router`, { missing: name });
-  };
-  const { IPv4: ipv4, IPv6: ipv6 } = vxlanDevicesOf(network);
-  const names = [ipv4, tapOf(network), ...(second ? [ipv6] : [])];
-  const [vxlan = 0, tap = 0, vxlan6 = 0] = await Promise.all(names.map(index));
-  await steer(undefined, netns);
-  return { vxlan, vxlan6, tap };
+  // Without IPv6 the path still works over IPv4.
+  if (hasIpv6)
+    await ensureDevice(network, "IPv6", settings, netns).catch(() =>
+      deleteLinkOfKind(vxlanDevicesOf(network).IPv6, "vxlan", netns),
+    );
+  const {
+    IPv4: vxlan = 0,
+    IPv6: vxlan6 = 0,
+    tap = 0,
+  } = (await steer(undefined, netns)).find((one) => one.network === network) ?? {};
+  if (vxlan !== 0 && tap !== 0) return { vxlan, vxlan6, tap };
+  const missing = vxlan === 0 ? vxlanDevicesOf(network).IPv4 : tapOf(network);
+  throw hostError("HOST_REQUIREMENT_MISSING", `interface ${missing} is missing; restart the router`, { missing });
 }
 
-/** Declares the steering for each network that has its devices, also from an earlier router, but for `except`. */
-async function steer(except: number | undefined, netns?: string): Promise<void> {
+/** Declares the steering for each network that has its devices, also from an earlier router, but for `except`. Returns all. */
+async function steer(except: number | undefined, netns?: string): Promise<readonly SteeredNetwork[]> {
   const links = [...(await listLinks("vxlan", netns)), ...(await listLinks("tun", netns))];
   const indexOf = (name: string) => links.find((link) => link.name === name)?.index ?? 0;
   const networks = [...new Set(links.flatMap(({ name }) => networkOfVxlanDevice(name) ?? []))].map((network) => {
@@ -232,18 +220,7 @@ async function steer(except: number | undefined, netns?: string): Promise<void> 
     return { network, tap: indexOf(tapOf(network)), IPv4: indexOf(ipv4), IPv6: indexOf(ipv6) };
   });
   await declare(steeringRules(networks.filter(({ network, tap }) => network !== except && tap !== 0)), netns);
-}
-
-/** False if the host has no IPv6. The path still works over IPv4. */
-async function ensureIpv6Device(network: number, settings: FastPathSettings, netns?: string): Promise<boolean> {
-  if (!hasIpv6) return false;
-  try {
-    await ensureDevice(network, "IPv6", settings, netns);
-    return true;
-  } catch {
-    await removeDevice(vxlanDevicesOf(network).IPv6, netns);
-    return false;
-  }
+  return networks;
 }
 
 async function ensureDevice(
@@ -292,17 +269,12 @@ async function removeDevices(netns?: string): Promise<void> {
     if (networkOfVxlanDevice(name) !== undefined) await deleteLink(name, netns);
 }
 
-async function removeDevice(name: string, netns?: string): Promise<void> {
-  const found = await getLink(name, netns);
-  if (found?.kind === "vxlan") await deleteLink(name, netns);
-}
-
 async function isUdpPortTaken(port: number, netns?: string): Promise<boolean> {
   const tables = ["/proc/self/net/udp", "/proc/self/net/udp6"];
   const { stdout } = await run("cat", tables, { netns, acceptStatus: [0, 1] });
   return new RegExp(`^ *\\d+: [0-9A-F]+:${port.toString(16).toUpperCase().padStart(4, "0")} `, "m").test(stdout);
 }
 
-function aliasOf(mode: FastPathMode): string {
+function aliasOf(mode: KernelSettings["mode"]): string {
   return `weave-fast-path-${mode}`;
 }

@@ -4,11 +4,11 @@
  * for again and again; what fails is tried again a second later.
  */
 
-import { formatIpv4 } from "../../base/address.ts";
+import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import type { HostId } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { MacEntry } from "../../host/netlink/neighbour.ts";
@@ -16,9 +16,11 @@ import { listRoutes, type Route } from "../../host/netlink/route.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { overlayTap } from "../../host/tap.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
+import type { Carrier } from "../fast-path-types.ts";
 import { type NextHop, planOf, type Way } from "./route-plan.ts";
 import { refuseFormerBlocks, refuseFormerTunnels, routeTable, setRoutedConsent } from "./routed.ts";
-import { type Tunnel, tunnelProtocols } from "./routed-tunnels.ts";
+import { tunnelProtocols } from "./routed-tunnels.ts";
+import type { KernelPathParts } from "./settings.ts";
 
 const retryMs = 1_000;
 /** After a launch the other hosts return one by one. Until this time none of them counts as gone. */
@@ -27,25 +29,29 @@ const returnMs = 120_000;
 const renewalsInTime = 3;
 const tunnelNames: readonly string[] = Object.values(tunnelDevices);
 
+/** A way to a peer that the settings of both hosts allow. */
+export interface PeerWay {
+  /** For `RouteProbes`. */
+  readonly id: string;
+  readonly host: HostId;
+  readonly carrier: Carrier;
+  readonly hop: NextHop;
+  /** The peer's address in the range for probes of this way; undefined: it offers none that it owns. */
+  readonly target: Ipv4 | undefined;
+}
+
 /** The inputs of the routes. */
 export interface Ingredients {
   readonly ownership: Ownership;
-  /** The next hops of peers that agree and are on one of our segments. */
-  readonly hops: ReadonlyMap<HostId, NextHop>;
-  /** For peers that agree: one hop for each tunnel that both hosts have. */
-  readonly tunnelHops: readonly { readonly id: HostId; readonly tunnel: Tunnel; readonly hop: NextHop }[];
-  /** The best direct way that works. */
-  readonly direct: ReadonlyMap<HostId, NextHop>;
-  /** By a peer's own addresses in the range. */
-  readonly probes: ReadonlyMap<number, NextHop>;
+  readonly ways: readonly PeerWay[];
+  /** Each peer's best way that works. */
+  readonly best: readonly PeerWay[];
   /** Names of hosts that are not members any more. */
   readonly ejected: ReadonlySet<string>;
 }
 
 export class HostRoutes {
-  readonly #event: (event: EventOutput) => void;
-  readonly #consentMs: number | undefined;
-  readonly #mtu: number;
+  readonly #parts: KernelPathParts;
   readonly #returnedAt = performance.now() + returnMs;
   /** By block. */
   #declared: ReadonlyMap<string, HostRoute> = new Map();
@@ -56,11 +62,8 @@ export class HostRoutes {
   #work: Promise<void> | undefined;
   #notBefore = 0;
 
-  /** `mtu`: of containers. */
-  constructor(report: (event: EventOutput) => void, consentMs: number | undefined, mtu: number) {
-    this.#mtu = mtu;
-    this.#event = report;
-    this.#consentMs = consentMs;
+  constructor(parts: KernelPathParts) {
+    this.#parts = parts;
   }
 
   /** The guard was written again, and has lost the agreements. */
@@ -71,9 +74,9 @@ export class HostRoutes {
 
   /** Call it often: it costs O(peers) while nothing changed. */
   reconcile(now: number, ingredients: Ingredients): void {
-    const { ownership, hops, tunnelHops, direct, probes, ejected } = ingredients;
+    const { ownership, best, ejected } = ingredients;
     const mayBeGone = now >= this.#returnedAt;
-    const ways = JSON.stringify([[...hops], tunnelHops, [...direct], [...probes], [...ejected], mayBeGone]);
+    const ways = JSON.stringify([ingredients.ways, best, [...ejected], mayBeGone]);
     const isMade = this.#made?.ownership === ownership && this.#made.ways === ways;
     if (isMade && now < this.#renewAt) return;
     if (this.#work || now < this.#notBefore) return;
@@ -85,7 +88,7 @@ export class HostRoutes {
         (error: Error) => {
           this.#made = undefined;
           this.#notBefore = now + retryMs;
-          this.#event(event("warn", "routes-not-changed", { reason: error.message }));
+          this.#parts.event(event("warn", "routes-not-changed", { reason: error.message }));
         },
       )
       .finally(() => {
@@ -93,7 +96,7 @@ export class HostRoutes {
       });
   }
 
-  /** Stops sending and accepting direct traffic. Do not call `follow` afterwards. */
+  /** Stops sending and accepting direct traffic. Do not call `reconcile` afterwards. */
   async withdraw(): Promise<void> {
     await this.#work;
     const stays = [overlayBridge, overlayTap, undefined];
@@ -104,12 +107,13 @@ export class HostRoutes {
   }
 
   async #change(now: number, ingredients: Ingredients): Promise<void> {
-    const { ownership, direct, probes, ejected } = ingredients;
+    const { ownership, ways, best, ejected } = ingredients;
+    const probes = new Map(ways.flatMap(({ target, hop }) => (target === undefined ? [] : [[target, hop]])));
     if (ejected.size > 0) await refuseFormerTunnels();
     const all = new Set([...ownership.owned.keys()].filter((key) => !ejected.has(ownership.idOf(key))));
     await refuseFormerBlocks([...ownership.owned].flatMap(([key, ranges]) => (all.has(key) ? [] : ranges)));
-    const plan = planOf(now < this.#returnedAt ? { ...ownership, present: all } : ownership, direct, probes);
-    const wanted = new Map([...plan].map(([block, way]) => [block, routeOf(block, way, this.#mtu)]));
+    const plan = planOf(now < this.#returnedAt ? { ...ownership, present: all } : ownership, hopsOf(best), probes);
+    const wanted = new Map([...plan].map(([block, way]) => [block, routeOf(block, way, this.#parts.settings.mtu)]));
     // A block keeps its route until its new direct one is allowed.
     const meanwhile = [...wanted].flatMap(([block, route]) =>
       plan.get(block)?.kind === "direct" ? (this.#declared.get(block) ?? []) : route,
@@ -122,26 +126,30 @@ export class HostRoutes {
   }
 
   /** Allows every way that is agreed, whether it works or not. */
-  async #allow(now: number, { ownership, hops, tunnelHops, probes }: Ingredients): Promise<void> {
-    const blocksBehind = (owners: ReadonlyMap<HostId, NextHop>) =>
-      new Set(
-        [...planOf(ownership, owners, new Map())].flatMap(([block, { kind }]) => (kind === "direct" ? [block] : [])),
-      );
-    const allHops = [...hops.values(), ...tunnelHops.map(({ hop }) => hop)];
+  async #allow(now: number, { ownership, ways }: Ingredients): Promise<void> {
+    const { consentMs } = this.#parts.settings;
+    const blocksBehind = (isMeant: (way: PeerWay) => boolean) => {
+      const plan = planOf(ownership, hopsOf(ways.filter(isMeant)), new Map());
+      return new Set([...plan].flatMap(([block, { kind }]) => (kind === "direct" ? [block] : [])));
+    };
     const consent = {
-      nextHops: allHops.map(({ address, device }) => [device, address] as const),
-      blocks: blocksBehind(hops),
-      hosts: new Set([...probes.keys()].map(formatIpv4)),
-      tunnelBlocks: blocksBehind(new Map(tunnelHops.map(({ id, hop }) => [id, hop]))),
-      tunnelPeers: tunnelHops.map(({ tunnel, hop }) => [hop.address, tunnelProtocols[tunnel]] as const),
+      nextHops: ways.map(({ hop }) => [hop.device, hop.address] as const),
+      blocks: blocksBehind(({ carrier }) => carrier === "route"),
+      hosts: new Set(ways.flatMap(({ target }) => (target === undefined ? [] : formatIpv4(target)))),
+      tunnelBlocks: blocksBehind(({ carrier }) => carrier !== "route"),
+      tunnelPeers: ways.flatMap(({ carrier, hop }) =>
+        carrier === "route" ? [] : [[hop.address, tunnelProtocols[carrier]] as const],
+      ),
     };
     const text = JSON.stringify(Object.values(consent).map((elements) => [...elements]));
     if (text === this.#consent && now < this.#renewAt) return;
-    await setRoutedConsent(consent, this.#consentMs);
-    this.#renewAt = now + (this.#consentMs ?? Number.POSITIVE_INFINITY) / renewalsInTime;
+    await setRoutedConsent(consent, consentMs);
+    this.#renewAt = now + (consentMs ?? Number.POSITIVE_INFINITY) / renewalsInTime;
     this.#consent = text;
   }
 }
+
+const hopsOf = (ways: readonly PeerWay[]) => new Map(ways.map(({ host, hop }) => [host, hop]));
 
 interface HostRoute extends Route {
   /** The MAC of a gateway that answers no ARP. */

@@ -3,30 +3,22 @@
  * lacks a device, or its port is taken, it is not tried again until the next launch. The devices of an earlier router stay.
  */
 
+import { deleteLinkOfKind } from "../../host/netlink/link.ts";
 import { errnoOf } from "../../host/netlink/rtnetlink.ts";
+import { tunnelDevices } from "../../host/network-devices.ts";
 import { guardTunnels } from "./routed.ts";
-import {
-  ensureTunnel,
-  findIpipDevices,
-  removeTunnel,
-  type Tunnel,
-  type TunnelSettings,
-  tunnelChains,
-  tunnels,
-} from "./routed-tunnels.ts";
+import { ensureTunnel, findIpipDevices, type Tunnel, tunnelChains, tunnels } from "./routed-tunnels.ts";
+import { allowsKernelPath, type KernelSettings } from "./settings.ts";
 
 export class HostTunnels {
-  readonly #settings: TunnelSettings;
-  readonly #probePort: number;
+  readonly #settings: KernelSettings;
   readonly #refused = new Map<Tunnel, string>();
   /** Why this host lacks a tunnel. */
   #lacking: ReadonlyMap<Tunnel, string> = new Map(tunnels.map((tunnel) => [tunnel, "it is being prepared"]));
 
-  /** `isAllowed`: false if this host agrees on a kernel path with no peer. */
-  constructor(settings: TunnelSettings, probePort: number, isAllowed: boolean) {
+  constructor(settings: KernelSettings) {
     this.#settings = settings;
-    this.#probePort = probePort;
-    if (!isAllowed) for (const tunnel of tunnels) this.#refused.set(tunnel, "the fast path is off");
+    if (!allowsKernelPath(settings)) for (const tunnel of tunnels) this.#refused.set(tunnel, "the fast path is off");
   }
 
   get present(): readonly Tunnel[] {
@@ -70,13 +62,14 @@ export class HostTunnels {
   /** A device is removed before its guard, and created after it. */
   async #keepAllBut(lacking: ReadonlyMap<Tunnel, string>): Promise<void> {
     const kept = tunnels.filter((tunnel) => !lacking.has(tunnel));
-    for (const tunnel of lacking.keys()) await removeTunnel(tunnel);
-    await guardTunnels(this.#probePort, tunnelChains(kept, this.#settings));
+    for (const tunnel of lacking.keys()) await deleteLinkOfKind(tunnelDevices[tunnel], tunnel);
+    const { port, range, tunnelPort } = this.#settings;
+    await guardTunnels(port, tunnelChains(kept, range, tunnelPort));
   }
 
   #lastingReason(errno: string | undefined): string | undefined {
     if (errno === "ENOTSUP") return "this host's kernel does not have it";
-    if (errno === "EADDRINUSE") return `another program of this host uses UDP port ${this.#settings.port}`;
+    if (errno === "EADDRINUSE") return `another program of this host uses UDP port ${this.#settings.tunnelPort}`;
     return undefined;
   }
 }

@@ -3,68 +3,32 @@
  * (routed.ts). A host that joins learns which with the ring; it has no containers then, and changes over once.
  */
 
-import { createHash } from "node:crypto";
-import type { Cidr } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
-import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { allowForwarding } from "../../host/firewall.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import { vxlanPortOf } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { userOfUdpPort } from "../../host/port-holder.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
-import { overlayVni } from "./fast-path.ts";
+import type { FastPathFound } from "./fast-path.ts";
 import type { FastPathCounters } from "./fast-path-entries.ts";
 import { unroutedText } from "./route-plan.ts";
-import { ensureRouted, guardRouted, type RoutedSettings } from "./routed.ts";
-import { type RoutedParts, RoutedShell } from "./routed-path.ts";
-import {
-  type FastPathConfig,
-  type FastPathFound,
-  type FastPathParts,
-  FastPathShell,
-  type fastPathOf,
-} from "./vxlan-path.ts";
+import { ensureRouted, guardRouted } from "./routed.ts";
+import { RoutedShell } from "./routed-path.ts";
+import { allowsKernelPath, type KernelPathParts } from "./settings.ts";
+import { FastPathShell } from "./vxlan-path.ts";
 
 const retryMs = 1_000;
 /** How often the router asks the kernel which paths it uses. */
 const pollEveryMs = 10_000;
 
-/** The same port and the same consent as for VXLAN. */
-export function routedSettingsOf(
-  {
-    range,
-    open,
-    restartWindowMs,
-  }: Pick<FastPathConfig, "open"> & {
-    readonly range: Cidr;
-    readonly restartWindowMs: Millis;
-  },
-  { settings, options }: ReturnType<typeof fastPathOf>,
-  mac: string,
-): RoutedSettings {
-  const networks = createHash("sha256").update(JSON.stringify(options.policy)).digest("hex").slice(0, 16);
-  return {
-    mac,
-    range,
-    port: settings.port,
-    consent: `${settings.mode}-${networks}`,
-    // While a router is down it cannot learn that a peer no longer trusts the underlay.
-    consentMs: open ? undefined : restartWindowMs,
-  };
-}
-
-interface KernelPathParts extends FastPathParts, Omit<RoutedParts, "settings" | "tunnels" | "allowsTunnels"> {
-  /** Should the mesh route. */
-  readonly routed: RoutedSettings;
-}
-
 export class KernelPath {
   readonly name = "kernel path";
-  readonly tasks: readonly Task[] = [{ everyMs: pollEveryMs, run: () => this.#poll() }];
+  readonly tasks: readonly Task[] = [
+    { everyMs: pollEveryMs, run: async () => (this.#routed ? undefined : this.vxlan.poll()) },
+  ];
+  readonly vxlan: FastPathShell;
   readonly #parts: KernelPathParts;
-  readonly #vxlan: FastPathShell;
   #routed: RoutedShell | undefined;
   #wanted: FastPathKernel | undefined;
   #isOpen = false;
@@ -73,7 +37,7 @@ export class KernelPath {
 
   constructor(parts: KernelPathParts) {
     this.#parts = parts;
-    this.#vxlan = new FastPathShell(parts);
+    this.vxlan = new FastPathShell(parts);
   }
 
   get isRouted(): boolean {
@@ -82,8 +46,8 @@ export class KernelPath {
 
   start({ isRouted, fastPath }: { readonly isRouted: boolean; readonly fastPath: FastPathFound }): void {
     if (isRouted) this.#route();
-    else this.#vxlan.begin(fastPath);
-    kernelOf().watch((changed) => (this.#routed ? undefined : this.#vxlan.restore(changed)));
+    else this.vxlan.report(fastPath);
+    kernelOf().watch((changed) => (this.#routed ? undefined : this.vxlan.restore(changed)));
   }
 
   /** After the addresses of attached containers are claimed, so that this host gets another one. */
@@ -107,23 +71,16 @@ export class KernelPath {
   }
 
   async #changeOver(): Promise<void> {
-    const settings = this.#parts.routed;
+    const { settings } = this.#parts;
     await guardRouted(settings);
-    await this.#vxlan.retire();
+    await this.vxlan.retire();
     await ensureRouted(settings);
     await allowForwarding(overlayBridge, undefined, true);
     this.#route();
   }
 
   #route(): void {
-    const { settings, routed } = this.#parts;
-    const { mode, mtu, controlPort } = settings;
-    this.#routed = new RoutedShell({
-      ...this.#parts,
-      settings: routed,
-      tunnels: { mac: routed.mac, range: routed.range, mtu, port: tunnelPortOf(controlPort), vni: overlayVni },
-      allowsTunnels: mode === "plain" || mode === "trusted",
-    });
+    this.#routed = new RoutedShell(this.#parts);
     this.#routed.begin();
     if (this.#isOpen) this.#routed.open();
     if (this.#wanted) this.#routed.want(this.#wanted);
@@ -132,19 +89,7 @@ export class KernelPath {
   want(kernel: FastPathKernel): void {
     this.#wanted = kernel;
     if (this.#routed) this.#routed.want(kernel);
-    else this.#vxlan.want(kernel);
-  }
-
-  addNetwork(network: number): Promise<void> {
-    return this.#vxlan.addNetwork(network);
-  }
-
-  removeNetwork(network: number): Promise<void> {
-    return this.#vxlan.removeNetwork(network);
-  }
-
-  #poll(): Promise<void> {
-    return this.#routed ? Promise.resolve() : this.#vxlan.poll();
+    else this.vxlan.want(kernel);
   }
 
   warnings(): readonly string[] {
@@ -154,9 +99,9 @@ export class KernelPath {
   }
 
   #portWarnings(): readonly string[] {
-    const { mode, controlPort } = this.#parts.settings;
-    if (mode !== "plain" && mode !== "trusted") return [];
-    return [vxlanPortOf(controlPort), ...(this.#routed ? [tunnelPortOf(controlPort)] : [])].flatMap((port) => {
+    const { settings } = this.#parts;
+    if (!allowsKernelPath(settings)) return [];
+    return [settings.port, ...(this.#routed ? [settings.tunnelPort] : [])].flatMap((port) => {
       const user = userOfUdpPort(port);
       return user === undefined
         ? []
@@ -167,17 +112,12 @@ export class KernelPath {
   async end(): Promise<void> {
     this.#isEnded = true;
     await this.#changing;
-    await (this.#routed ? this.#routed.end() : this.#vxlan.end());
+    await (this.#routed ? this.#routed.end() : this.vxlan.end());
   }
 
   async counters(): Promise<FastPathCounters | undefined> {
-    if (!this.#routed) return this.#vxlan.counters();
+    if (!this.#routed) return this.vxlan.counters();
     this.#routed.noteStatus();
     return undefined;
   }
-}
-
-/** The port of a bridged mesh's VXLAN is taken: in a mesh that routes, probes use it. */
-function tunnelPortOf(controlPort: number): number {
-  return controlPort < 65_534 ? controlPort + 2 : controlPort - 2;
 }

@@ -5,10 +5,11 @@
  *   "WR", version 1, kind (1 probe, 2 answer), nonce (8 bytes), padding
  */
 
-import { createSocket, type Socket } from "node:dgram";
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Probe } from "./route-probes.ts";
+import type { KernelSettings } from "./settings.ts";
 
 const magic = Buffer.from("WR\x01", "latin1");
 const kinds = { probe: 1, answer: 2 } as const;
@@ -16,71 +17,46 @@ const headerBytes = 12;
 /** IPv4 and UDP. */
 const packetHeaderBytes = 28;
 
-export interface RangeSocketEvents {
+export interface ProbeSocket {
+  probe(probe: Probe): void;
+  close(): void;
+}
+
+interface ProbeSocketEvents {
   /** Whether a probe of this address is answered. */
   answers(address: string): boolean;
   answered(probe: Probe): void;
 }
 
-export class RangeSocket {
-  readonly #socket: Socket;
-  readonly #port: number;
-  readonly #mtu: number;
-
-  private constructor(port: number, mtu: number, socket: Socket) {
-    this.#port = port;
-    this.#mtu = mtu;
-    this.#socket = socket;
-  }
-
-  /** `address`: this host's, which the TAP device has. `mtu`: of containers. Rejects when the port is taken. */
-  static async open(address: string, port: number, mtu: number, events: RangeSocketEvents): Promise<RangeSocket> {
-    const socket = await bound(address, port);
-    const probes = new RangeSocket(port, mtu, socket);
-    socket.on("message", (message, { address: from }) => {
-      const kind = kindOf(message);
-      if (kind === kinds.probe && events.answers(from)) probes.#send(answerTo(message), from);
-      if (kind === kinds.answer) events.answered({ address: from, nonce: message.toString("hex", 4, headerBytes) });
-    });
-    return probes;
-  }
-
-  probe({ address, nonce }: Probe): void {
-    const message = Buffer.alloc(this.#mtu - packetHeaderBytes);
-    magic.copy(message);
-    message[3] = kinds.probe;
-    message.write(nonce, 4, "hex");
-    this.#send(message, address);
-  }
-
-  close(): void {
-    this.#socket.close();
-  }
-
-  /** A failed send counts as a lost probe. */
-  #send(message: Buffer, to: string): void {
-    this.#socket.send(message, this.#port, to, () => {});
-  }
-}
-
-async function bound(address: string, port: number): Promise<Socket> {
+/** `address`: this host's, which the carrier's device has. Rejects when the port is taken. */
+export async function openProbeSocket(
+  address: string,
+  { port, mtu }: KernelSettings,
+  events: ProbeSocketEvents,
+): Promise<ProbeSocket> {
   const socket = createSocket("udp4");
-  try {
-    await once(socket.bind(port, address), "listening");
-  } catch (error) {
+  await once(socket.bind(port, address), "listening").catch((error: unknown) => {
     socket.close();
     throw error;
-  }
+  });
   // Errors come from a failed path, which the next probe detects.
-  return socket.on("error", () => ignoreError("probe-counts-as-lost")).unref();
-}
-
-function kindOf(message: Buffer): number | undefined {
-  return message.length >= headerBytes && message.subarray(0, 3).equals(magic) ? message[3] : undefined;
-}
-
-function answerTo(probe: Buffer): Buffer {
-  const answer = Buffer.from(probe);
-  answer[3] = kinds.answer;
-  return answer;
+  socket.on("error", () => ignoreError("probe-counts-as-lost")).unref();
+  const send = (kind: number, message: Buffer, to: string) => {
+    magic.copy(message);
+    message[3] = kind;
+    socket.send(message, port, to, () => {});
+  };
+  socket.on("message", (message, { address: from }) => {
+    const kind = message.length >= headerBytes && message.subarray(0, 3).equals(magic) ? message[3] : undefined;
+    if (kind === kinds.probe && events.answers(from)) send(kinds.answer, message, from);
+    if (kind === kinds.answer) events.answered({ address: from, nonce: message.toString("hex", 4, headerBytes) });
+  });
+  return {
+    probe({ address: to, nonce }) {
+      const message = Buffer.alloc(mtu - packetHeaderBytes);
+      message.write(nonce, 4, "hex");
+      send(kinds.probe, message, to);
+    },
+    close: () => socket.close(),
+  };
 }

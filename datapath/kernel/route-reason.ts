@@ -1,5 +1,6 @@
 /** The state of the kernel's path to a peer of a routed mesh, with the reason in one sentence. Pure. */
 import type { Carrier, RouteState } from "../fast-path-types.ts";
+import type { KernelSettings } from "./settings.ts";
 
 /** The state of one carrier to a peer. */
 export type Attempt = { readonly carrier: Carrier } & (
@@ -8,14 +9,8 @@ export type Attempt = { readonly carrier: Carrier } & (
   | { readonly state: "alive" | "recovering" | "silent" | "unaddressed"; readonly device: string }
 );
 
-export interface ReasonFacts {
-  /** The peer's underlay address. */
-  readonly address: string;
-  readonly encrypted: boolean;
-  /** UDP. */
-  readonly probePort: number;
-  readonly vxlanPort: number;
-}
+/** `address`: the peer's on the underlay. */
+type ReasonFacts = KernelSettings & { readonly address: string };
 
 const names = { route: "plain route", ipip: "IPIP", vxlan: "VXLAN" } as const;
 
@@ -36,7 +31,7 @@ export function routeStateOf(attempts: readonly Attempt[], facts: ReasonFacts): 
   return { state: "in-use", carrier, why };
 }
 
-function whyNot(attempt: Attempt, { address, probePort, vxlanPort }: ReasonFacts): string {
+function whyNot(attempt: Attempt, { address, port: probePort, tunnelPort: vxlanPort }: ReasonFacts): string {
   if (attempt.state === "unavailable") return attempt.why;
   if (attempt.state === "unaddressed") return "the peer has not offered an address to probe";
   if (attempt.state === "recovering") return "probes pass, and more in a row are needed";

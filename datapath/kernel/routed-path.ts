@@ -13,7 +13,7 @@
 import { randomBytes } from "node:crypto";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import type { HostId } from "../../base/host-id.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
@@ -21,57 +21,27 @@ import { overlayTap } from "../../host/tap.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { notRoutedYet } from "../fast-path-reason.ts";
-import type { Carrier, FastPathKernel, KernelPathInput, RouteState } from "../fast-path-types.ts";
-import { HostRoutes } from "./host-routes.ts";
+import type { Carrier, FastPathKernel, RouteState } from "../fast-path-types.ts";
+import { HostRoutes, type PeerWay } from "./host-routes.ts";
 import { HostTunnels } from "./host-tunnels.ts";
-import { RangeSocket } from "./probe-socket.ts";
+import { openProbeSocket, type ProbeSocket } from "./probe-socket.ts";
 import { type NextHop, owns } from "./route-plan.ts";
 import { RouteProbes } from "./route-probes.ts";
 import { type Attempt, routeStateOf } from "./route-reason.ts";
-import {
-  countRoutedPackets,
-  ensureRouted,
-  guardRouted,
-  type RoutedSettings,
-  routedHolds,
-  setHostAddress,
-} from "./routed.ts";
+import { countRoutedPackets, ensureRouted, guardRouted, routedHolds, setHostAddress } from "./routed.ts";
 import { routedTable } from "./routed-rules.ts";
-import { type TunnelSettings, tunnels } from "./routed-tunnels.ts";
+import { tunnels } from "./routed-tunnels.ts";
 import { type Segment, segmentsOf, troubleOf } from "./segment.ts";
+import type { KernelPathParts } from "./settings.ts";
 
 const reconcileEveryMs = 200;
 const retryMs = 5_000;
 const devices = { route: overlayTap, ...tunnelDevices } as const;
 
-export interface RoutedParts {
-  readonly settings: RoutedSettings;
-  readonly tunnels: TunnelSettings;
-  /** False if this host agrees on a kernel path with no peer. */
-  readonly allowsTunnels: boolean;
-  readonly encrypted: boolean;
-  event(event: EventOutput): void;
-  /** Allocates the address that this host has in the range on a device; repeats give the same. */
-  allocateHostAddress(device: string): Promise<Ipv4>;
-  feed(input: KernelPathInput): void;
-  ownership(): Ownership | undefined;
-}
-
 type Agreed = FastPathKernel["peers"][number] & { readonly id: HostId };
 
-/** A way to a peer that the settings of both hosts allow. */
-interface PeerWay {
-  /** For `RouteProbes`. */
-  readonly id: string;
-  readonly host: HostId;
-  readonly carrier: Carrier;
-  readonly hop: NextHop;
-  /** The peer's address in the range for probes of this way; undefined: it offers none that it owns. */
-  readonly target: Ipv4 | undefined;
-}
-
 export class RoutedShell {
-  readonly #parts: RoutedParts;
+  readonly #parts: KernelPathParts;
   readonly #probes = new RouteProbes(() => randomBytes(8).toString("hex"));
   #agreed: readonly Agreed[] = [];
   #segments: ReadonlyMap<string, Segment> = new Map();
@@ -84,29 +54,26 @@ export class RoutedShell {
   readonly #inTurn = oneAtATime();
   /** Carriers for which `#openSocket` was called. */
   readonly #opened = new Set<Carrier>();
-  /** This host's address in the range for each carrier, once the carrier's device has it. */
-  readonly #addresses = new Map<Carrier, Ipv4>();
-  readonly #sockets = new Map<Carrier, RangeSocket>();
+  /** `own`: this host's address in the range for the carrier. */
+  readonly #sockets = new Map<Carrier, ProbeSocket & { readonly own: Ipv4 }>();
   /** Peers' addresses in the range whose probes are answered, and the carrier of each. */
   #targets: ReadonlyMap<string, Carrier> = new Map();
   #offered = "";
-  /** Set by `begin`. */
-  #routes: HostRoutes | undefined;
+  readonly #routes: HostRoutes;
   #told = "";
   #inUse: ReadonlyMap<HostId, Carrier | undefined> = new Map();
   #timer: NodeJS.Timeout | undefined;
   #packetsSent: number | undefined;
   #isEnded = false;
 
-  constructor(parts: RoutedParts) {
+  constructor(parts: KernelPathParts) {
     this.#parts = parts;
-    this.#tunnels = new HostTunnels(parts.tunnels, parts.settings.port, parts.allowsTunnels);
+    this.#tunnels = new HostTunnels(parts.settings);
+    this.#routes = new HostRoutes(parts);
   }
 
   /** Call it after `ensureRouted` has set up the guard and the TAP device. */
   begin(): void {
-    const { settings, tunnels } = this.#parts;
-    this.#routes = new HostRoutes((event) => this.#parts.event(event), settings.consentMs, tunnels.mtu);
     this.#offer();
     this.#timer = setInterval(() => this.#reconcile(), reconcileEveryMs).unref();
     kernelOf().watch((changed) => this.#mend(changed));
@@ -114,12 +81,12 @@ export class RoutedShell {
 
   /** Reports the addresses at which this host answers probes, for its handshakes, when they changed. */
   #offer(): void {
-    const addressOf = (carrier: Carrier) => (this.#sockets.has(carrier) ? this.#addresses.get(carrier) : undefined);
+    const addressOf = (carrier: Carrier) => this.#sockets.get(carrier)?.own;
     const tunnelAddresses = Object.fromEntries(this.#tunnels.present.map((tunnel) => [tunnel, addressOf(tunnel)]));
     const addresses = { hostAddress: addressOf("route"), tunnelAddresses };
     if (JSON.stringify(addresses) === this.#offered) return;
     this.#offered = JSON.stringify(addresses);
-    const { mtu, mac } = this.#parts.tunnels;
+    const { mtu, mac } = this.#parts.settings;
     const devices = { vxlan: 0, vxlan6: 0, tap: 0, mtu, mac };
     this.#parts.feed({ kind: "fast-path-kernel", devices, unusable: undefined, isRouted: true, ...addresses });
   }
@@ -150,7 +117,7 @@ export class RoutedShell {
 
   async #mendRouted(changed: KernelChanges): Promise<void> {
     const { devices, routes } = changed;
-    if (changed.table(routedTable.name)) this.#routes?.doubt();
+    if (changed.table(routedTable.name)) this.#routes.doubt();
     if (devices || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
     if (devices) await this.#restoreRouted();
   }
@@ -160,7 +127,7 @@ export class RoutedShell {
     this.#parts.event(event("warn", "routed-network-restored"));
     await guardRouted(this.#parts.settings);
     await ensureRouted(this.#parts.settings);
-    this.#routes?.doubt();
+    this.#routes.doubt();
   }
 
   /** After a failure `#mend` tries again. */
@@ -190,7 +157,7 @@ export class RoutedShell {
     this.#isEnded = true;
     clearInterval(this.#timer);
     for (const socket of this.#sockets.values()) socket.close();
-    await this.#inTurn(async () => this.#routes?.withdraw());
+    await this.#inTurn(() => this.#routes.withdraw());
   }
 
   /** The status shows the ways, so idle ones are probed again. */
@@ -199,20 +166,18 @@ export class RoutedShell {
   }
 
   async #openSocket(carrier: Carrier): Promise<void> {
-    const { settings, tunnels } = this.#parts;
     this.#opened.add(carrier);
     try {
       const own = await this.#parts.allocateHostAddress(devices[carrier]);
       const address = formatIpv4(own);
       if (this.#isEnded) return;
       await setHostAddress(devices[carrier], address);
-      this.#addresses.set(carrier, own);
       if (this.#isEnded) return;
-      const socket = await RangeSocket.open(address, settings.port, tunnels.mtu, {
+      const socket = await openProbeSocket(address, this.#parts.settings, {
         answers: (from) => this.#targets.get(from) === carrier,
         answered: (probe) => this.#probes.answered(performance.now(), probe),
       });
-      this.#sockets.set(carrier, socket);
+      this.#sockets.set(carrier, { ...socket, own });
       this.#offer();
     } catch (error) {
       if (this.#isEnded) return;
@@ -249,18 +214,8 @@ export class RoutedShell {
     const byPeer = new Map(this.#agreed.map((peer) => [peer, this.#waysTo(peer, ownership)]));
     this.#probe(now, [...byPeer.values()]);
     this.#tell(new Map([...byPeer].map(([peer, ways]) => [peer.id, this.#stateOf(now, peer, ways)])));
-    const all = [...byPeer.values()].flat();
     const best = [...byPeer.values()].flatMap((ways) => ways.find(({ id }) => this.#probes.isAlive(id)) ?? []);
-    this.#routes?.reconcile(now, {
-      ownership,
-      hops: new Map(all.flatMap(({ host, carrier, hop }) => (carrier === "route" ? [[host, hop]] : []))),
-      tunnelHops: all.flatMap(({ host, carrier, hop }) =>
-        carrier === "route" ? [] : { id: host, tunnel: carrier, hop },
-      ),
-      direct: new Map(best.map(({ host, hop }) => [host, hop])),
-      probes: new Map(all.flatMap(({ target, hop }) => (target === undefined ? [] : [[target, hop]]))),
-      ejected: this.#ejected,
-    });
+    this.#routes.reconcile(now, { ownership, ways: [...byPeer.values()].flat(), best, ejected: this.#ejected });
   }
 
   /** The best way first. */
@@ -325,8 +280,7 @@ export class RoutedShell {
       const why = carrier === "route" ? segment.why : this.#tunnels.whyLacking(carrier);
       return { carrier, state: "unavailable", why: why ?? "the peer does not offer it" };
     });
-    const { encrypted, settings, tunnels: vxlan } = this.#parts;
-    return routeStateOf(attempts, { address, encrypted, probePort: settings.port, vxlanPort: vxlan.port });
+    return routeStateOf(attempts, { ...this.#parts.settings, address });
   }
 
   #probedState(now: number, { id, target }: PeerWay): Exclude<Attempt["state"], "unavailable"> {

@@ -10,8 +10,8 @@
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { type ChainSpec, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, counterNamed, drop, match, type NamedSet, set } from "../../host/nftables/rules.ts";
-import type { Hook } from "../../host/nftables/transaction.ts";
 import { overlayTap } from "../../host/tap.ts";
+import { filter } from "./fast-path-rules.ts";
 
 export const routedTable = { family: "inet", name: "weave_routed" } as const;
 
@@ -53,12 +53,11 @@ function guardChains(port: number): readonly ChainSpec[] {
   const toTunnel = match("oifname", "==", "weave-rt-*");
   const toAgreedHop = match(["oifname", "rt ip nexthop"], "==", set(nextHops.name));
   const isFrom = ({ name }: NamedSet) => match("ip saddr", "==", set(name));
-  const filter = (hook: Hook["hook"]): Hook => ({ type: "filter", hook, priority: -300 });
   const refused = [drop("stranger")];
   return [
     {
       name: "forwarded",
-      hook: filter("forward"),
+      hook: filter("forward", -300),
       rules: [
         [fromContainers, match("oifname", "!=", overlayBridge), counterNamed("sent")],
         [fromContainers, match("oifname", "==", ours), accept],
@@ -78,7 +77,7 @@ function guardChains(port: number): readonly ChainSpec[] {
     },
     {
       name: "arriving",
-      hook: filter("input"),
+      hook: filter("input", -300),
       rules: [
         // spoof-rules.ts has dropped all but DNS.
         [fromContainers, match("ip daddr", "==", linkLocalAddress), accept],
@@ -91,7 +90,7 @@ function guardChains(port: number): readonly ChainSpec[] {
     },
     {
       name: "leaving",
-      hook: filter("output"),
+      hook: filter("output", -300),
       rules: [
         [toContainers, match("icmp type", "==", "redirect"), drop("local_only")],
         // A local user can bind the port of probes while the router restarts.

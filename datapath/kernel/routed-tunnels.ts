@@ -14,9 +14,10 @@ import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import { switchOffIpv6, writeSysctls } from "../../host/sysctl.ts";
-import { vxlanOptions } from "./fast-path.ts";
+import { overlayVni, vxlanOptions } from "./fast-path.ts";
 import { filter, isMasqueraded } from "./fast-path-rules.ts";
 import { agreed } from "./routed-rules.ts";
+import type { KernelSettings } from "./settings.ts";
 
 /** The better one first: IPIP adds 20 bytes to a packet, and VXLAN 50. */
 export const tunnels = ["ipip", "vxlan"] as const;
@@ -25,22 +26,8 @@ export type Tunnel = (typeof tunnels)[number];
 /** IP protocol numbers of the outer packets. */
 export const tunnelProtocols = { ipip: 4, vxlan: 17 } as const;
 
-export interface TunnelSettings {
-  /** The VXLAN device's MAC: the host's id. */
-  readonly mac: string;
-  readonly range: Cidr;
-  /** The MTU of containers' interfaces. */
-  readonly mtu: number;
-  /** UDP, of VXLAN. */
-  readonly port: number;
-  readonly vni: number;
-}
-
-/** Outer packets of the tunnels in `present` pass only between this host and peers that agreed on that tunnel. */
-export function tunnelChains(
-  present: readonly Tunnel[],
-  { range, port }: Pick<TunnelSettings, "range" | "port">,
-): readonly ChainSpec[] {
+/** Outer packets of the tunnels in `present` pass only between this host and peers that agreed on that tunnel. `port`: of VXLAN. */
+export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: number): readonly ChainSpec[] {
   if (present.length === 0) return [];
   const selected = { ipip: match("meta l4proto", "==", tunnelProtocols.ipip), vxlan: match("udp dport", "==", port) };
   const ofTunnels = (...rest: Rule) =>
@@ -89,7 +76,7 @@ export function tunnelChains(
 export async function presentTunnelChains(range: Cidr, netns?: string): Promise<readonly ChainSpec[]> {
   const links = await Promise.all(tunnels.map((tunnel) => getLink(tunnelDevices[tunnel], netns)));
   const present = tunnels.filter((tunnel, at) => links[at]?.kind === tunnel);
-  return tunnelChains(present, { range, port: Number(links[tunnels.indexOf("vxlan")]?.options.IFLA_VXLAN_PORT ?? 0) });
+  return tunnelChains(present, range, Number(links[tunnels.indexOf("vxlan")]?.options.IFLA_VXLAN_PORT ?? 0));
 }
 
 export interface IpipDevices {
@@ -113,13 +100,13 @@ export async function findIpipDevices(): Promise<IpipDevices> {
  * because the kernel reserves the tunnel without addresses for its own device `tunl0`.
  * @throws HOST_INTERFACE_TAKEN; HOST_NETLINK_REFUSED if the kernel lacks the device or the UDP port is taken
  */
-export async function ensureTunnel(tunnel: Tunnel, settings: TunnelSettings, local: string | undefined): Promise<void> {
-  const { mac, mtu, port, vni } = settings;
+export async function ensureTunnel(tunnel: Tunnel, settings: KernelSettings, local: string | undefined): Promise<void> {
+  const { mac, mtu, tunnelPort } = settings;
   const name = tunnelDevices[tunnel];
   const options: LinkOptions =
     tunnel === "ipip"
       ? { IFLA_IPTUN_LOCAL: local ?? "", IFLA_IPTUN_PMTUDISC: 1, IFLA_IPTUN_TTL: 64 }
-      : vxlanOptions(vni, port);
+      : vxlanOptions(overlayVni, tunnelPort);
   const hasOptions = (link: Link) => isDeepStrictEqual(link.options, { ...link.options, ...options });
   const found = await getLinkOfKind(name, tunnel, "a tunnel");
   const isRight =
@@ -129,13 +116,11 @@ export async function ensureTunnel(tunnel: Tunnel, settings: TunnelSettings, loc
     await addLink(name, { kind: tunnel, mtu, options, ...(tunnel === "vxlan" && { mac }) });
   }
   await switchOffIpv6([name]);
-  // The filter is loose (RFC 3704), because a peer may use another path for a moment.
-  await writeSysctls({ [`net/ipv4/conf/${name}/forwarding`]: "1", [`net/ipv4/conf/${name}/rp_filter`]: "2" });
+  await writeSysctls(forwardingOn(name));
   if (!isRight || !found.isUp) await setLink(name, { isUp: true });
 }
 
-/** Its routes go with it. */
-export async function removeTunnel(tunnel: Tunnel, netns?: string): Promise<void> {
-  const name = tunnelDevices[tunnel];
-  if ((await getLink(name, netns))?.kind === tunnel) await deleteLink(name, netns);
+/** Independent of `net.ipv4.ip_forward`. The reverse-path filter is loose (RFC 3704): a peer may use another path briefly. */
+export function forwardingOn(device: string): Readonly<Record<string, string>> {
+  return { [`net/ipv4/conf/${device}/forwarding`]: "1", [`net/ipv4/conf/${device}/rp_filter`]: "2" };
 }

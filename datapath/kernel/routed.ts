@@ -9,7 +9,7 @@
  * The host's own settings are not changed: forwarding and reverse-path filter are set on our two interfaces, and obstacles on the
  * underlay's interfaces are reported (segment.ts). All functions may be repeated.
  */
-import { type Cidr, formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import { formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { gateDevice } from "../../host/gate.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
@@ -23,7 +23,8 @@ import type { Element, Interval } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { overlayTap } from "../../host/tap.ts";
 import { agreed, outside, routedGuard, routedTable, segments } from "./routed-rules.ts";
-import { presentTunnelChains } from "./routed-tunnels.ts";
+import { forwardingOn, presentTunnelChains } from "./routed-tunnels.ts";
+import type { KernelSettings } from "./settings.ts";
 
 /** The control port's number, so that users recognize the table. */
 export const routeTable = 6783;
@@ -34,18 +35,7 @@ const aliasPrefix = "weave-routed-";
 /** As long as datapath processes keep the tables of an earlier router. */
 const formerMs = 120_000;
 
-export interface RoutedSettings {
-  /** The TAP device's MAC: the host's id. */
-  readonly mac: string;
-  /** The mesh's, which this host's launch named as well. */
-  readonly range: Cidr;
-  /** UDP, of probes. */
-  readonly port: number;
-  /** Identifies the peers with which direct paths may be agreed. A change of it removes earlier agreements. */
-  readonly consent: string;
-  /** Agreements expire after this time without a router; undefined: never. */
-  readonly consentMs: number | undefined;
-}
+export type RoutedSettings = Pick<KernelSettings, "mac" | "range" | "port" | "consent" | "consentMs">;
 
 /** Whether the TAP device is as `ensureRouted` leaves it. */
 export function isRoutedTap(alias: string | undefined): boolean {
@@ -131,11 +121,6 @@ export async function ensureRouted({ mac, consent, range }: RoutedSettings, netn
     routingRules: [mainTableRule(priorities.main, to), { priority: priorities.mesh, to, table: routeTable }],
   });
   await setLink(overlayTap, { isUp: true }, netns);
-}
-
-/** Independent of `net.ipv4.ip_forward`. The reverse-path filter is loose (RFC 3704): a peer may use another path briefly. */
-function forwardingOn(device: string): Readonly<Record<string, string>> {
-  return { [`net/ipv4/conf/${device}/forwarding`]: "1", [`net/ipv4/conf/${device}/rp_filter`]: "2" };
 }
 
 /** Whether the TAP device is still as `ensureRouted` left it. */

@@ -1,34 +1,9 @@
-/** The effect of the choice at launch, and how new kernel entries join those of an earlier router. */
+/** How new kernel entries join those of an earlier router. */
 
 import { expect, test } from "vitest";
-import { formatCidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { FastPathEntries } from "./fast-path-entries.ts";
-import { entriesOf, fastPathOf } from "./vxlan-path.ts";
-
-const base = { port: 6783, open: true, fastPath: { kind: "auto" } } as const;
-const sealed = { ...base, open: false } as const;
-const networks = [parseCidr("10.0.0.0/8") as NonNullable<ReturnType<typeof parseCidr>>];
-const modeOf = (config: Parameters<typeof fastPathOf>[0]) => {
-  const { settings, options } = fastPathOf(config, 1_376);
-  return [settings.mode, options.policy.kind];
-};
-
-test("plaintext leaves an encrypted mesh's host only for networks that its user named", () => {
-  expect(modeOf(base)).toEqual(["plain", "all"]);
-  expect(modeOf(sealed)).toEqual(["guarded", "never"]);
-  expect(modeOf({ ...base, fastPath: { kind: "trusted", networks: networks.map(formatCidr) } })).toEqual([
-    "plain",
-    "trusted",
-  ]);
-  expect(modeOf({ ...sealed, fastPath: { kind: "trusted", networks: networks.map(formatCidr) } })).toEqual([
-    "trusted",
-    "trusted",
-  ]);
-  expect(modeOf({ ...sealed, fastPath: { kind: "off" } })).toEqual(["off", "never"]);
-  expect(fastPathOf(base, 1_376).settings.port).toBe(6_784);
-  expect(fastPathOf({ ...base, port: 65_535 }, 1_376).settings.port).toBe(65_534);
-});
+import { entriesOf } from "./vxlan-path.ts";
 
 const present: FastPathEntries = {
   addresses: new Set(["10.0.0.2", "10.0.0.3"]),

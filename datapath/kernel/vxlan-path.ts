@@ -5,19 +5,17 @@
  */
 
 import { cached } from "../../base/cached.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { defaultNetwork, vxlanPortOf } from "../../host/network-devices.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
-import type { FastPathKernel, FastPathOptions, FastPathPolicy, KernelPathInput } from "../fast-path-types.ts";
+import type { FastPathKernel } from "../fast-path-types.ts";
 import {
   damagedNetworks,
   ensureFastPath,
   ensureNetworkDevices,
   type FastPathDevices,
-  type FastPathMode,
-  type FastPathSettings,
-  type FastPathUnusable,
+  type FastPathFound,
   hasDevices,
   removeFastPath,
   removeNetworkDevices,
@@ -33,6 +31,7 @@ import {
 } from "./fast-path-entries.ts";
 import { guardTable } from "./fast-path-rules.ts";
 import { splitMac } from "./network-mac.ts";
+import type { KernelPathParts } from "./settings.ts";
 
 /** Frames that renew an element are counted by it as well, one in five seconds. */
 const renewalsMax = 3;
@@ -40,51 +39,8 @@ const retryMs = 1_000;
 /** Less than half a second, because a rate needs two different readings. */
 const countersFreshMs = 400;
 
-/** Launch options that decide which peers may be reached through the kernel. */
-export interface FastPathConfig {
-  /** `--fast-path`. */
-  readonly fastPath: { readonly kind: "auto" | "off" } | Extract<FastPathPolicy, { readonly kind: "trusted" }>;
-  /** `--open`: the mesh is not encrypted. */
-  readonly open: boolean;
-  readonly port: number;
-}
-
-export interface FastPathParts {
-  readonly settings: FastPathSettings;
-  /** This host's bridge's. */
-  readonly mac: string;
-  event(event: EventOutput): void;
-  feed(input: KernelPathInput): void;
-}
-
-/** Derives the kernel's settings and the machine's options from the configuration. */
-export function fastPathOf(
-  config: FastPathConfig,
-  mtu: number,
-): { readonly settings: FastPathSettings; readonly options: FastPathOptions } {
-  const { fastPath: choice } = config;
-  const encrypted = !config.open;
-  const port = vxlanPortOf(config.port);
-  const common = { encrypted, port };
-  const of = (mode: FastPathMode, policy: FastPathPolicy) => ({
-    settings: { mode, port, controlPort: config.port, mtu },
-    options: { ...common, policy },
-  });
-  if (choice.kind === "off")
-    return of("off", { kind: "never", why: "it is switched off on this host (--fast-path off)" });
-  if (choice.kind === "trusted") {
-    return of(encrypted ? "trusted" : "plain", { ...choice });
-  }
-  if (!encrypted) return of("plain", { kind: "all" });
-  const why = "the mesh is encrypted, and this host trusts no underlay with plaintext (--fast-path trusted=)";
-  return of("guarded", { kind: "never", why });
-}
-
-/** The fast path's devices, or the reason why this kernel cannot have them; undefined: it is switched off. */
-export type FastPathFound = FastPathDevices | FastPathUnusable | undefined;
-
 export class FastPathShell {
-  readonly #parts: FastPathParts;
+  readonly #parts: KernelPathParts;
   #wanted: FastPathKernel | undefined;
   /** The entries in the kernel; undefined: they must be listed first. */
   #present: FastPathEntries | undefined;
@@ -100,13 +56,8 @@ export class FastPathShell {
   #isUnusable = false;
   #isRetired = false;
 
-  constructor(parts: FastPathParts) {
+  constructor(parts: KernelPathParts) {
     this.#parts = parts;
-  }
-
-  /** Reports the devices that the launch created. The machine may answer with the desired state at once. */
-  begin(found: FastPathFound): void {
-    this.#tell(found);
   }
 
   want(kernel: FastPathKernel): void {
@@ -125,7 +76,7 @@ export class FastPathShell {
       const devices = this.#devices;
       if (this.#isRetired || devices === undefined || !(isTableChanged || changed.devices)) return;
       const isIntact = await hasDevices(devices);
-      if (isTableChanged || !isIntact) this.#tell(await ensureFastPath(settings));
+      if (isTableChanged || !isIntact) this.report(await ensureFastPath(settings));
       const damaged = this.#devices ? await damagedNetworks([...this.#networks], this.#devices) : [];
       if (!isIntact || damaged.length > 0) this.#parts.event(event("warn", "kernel-restored", { owner: "fast path" }));
       // No event announces forwarding entries, so the reconciler's timer must lead to a comparison.
@@ -194,14 +145,15 @@ export class FastPathShell {
     return this.#parts.settings.mode === "off" ? Promise.resolve(undefined) : this.#counters();
   }
 
-  #tell(found: FastPathFound): void {
-    const { settings, mac } = this.#parts;
+  /** Reports the devices, first those that the launch created. The machine may answer with the desired state at once. */
+  report(found: FastPathFound): void {
+    const { mtu, mac } = this.#parts.settings;
     const unusable = found !== undefined && "unusable" in found ? found.unusable : undefined;
     this.#isUnusable = unusable !== undefined;
     this.#devices = found === undefined || "unusable" in found ? undefined : found;
     if (found === undefined) return;
     const indexes = this.#devices ?? { vxlan: 0, vxlan6: 0, tap: 0 };
-    this.#parts.feed({ kind: "fast-path-kernel", devices: { ...indexes, mtu: settings.mtu, mac }, unusable });
+    this.#parts.feed({ kind: "fast-path-kernel", devices: { ...indexes, mtu, mac }, unusable });
   }
 
   #hasNetwork(network: number): boolean {

@@ -156,6 +156,11 @@ export async function deleteLink(name: string, netns?: string): Promise<boolean>
   }
 }
 
+/** An interface of another kind is not ours, and stays. @throws HOST_NETLINK_REFUSED */
+export async function deleteLinkOfKind(name: string, kind: string, netns?: string): Promise<void> {
+  if ((await getLink(name, netns))?.kind === kind) await deleteLink(name, netns);
+}
+
 function change(name: string, settings: LinkSettings, masterIndex: number): Request {
   const { isUp, hasArp, mac, mtu, gsoMaxSize, txQueueLength, alias, master, kind, options = {}, port } = settings;
   const flags = (isUp === true ? IFF.UP : 0) | (hasArp === false ? IFF.NOARP : 0);

@@ -13,8 +13,9 @@ import { defaultPort } from "../../api/defaults.ts";
 import { configFile, launchOptions } from "../../api/launch-options.ts";
 import { type Cidr, cidrContains, type Endpoint, formatCidr, parseCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
-import { type Prefix, parseNetwork } from "../../base/ip.ts";
+import { parseNetwork } from "../../base/ip.ts";
 import type { HttpProxy } from "../../base/proxy.ts";
+import type { FastPathChoice } from "../../datapath/kernel/settings.ts";
 import { type Cipher, ciphers } from "../../datapath/suite.ts";
 import { nameOf } from "../../features/containers/dns-name.ts";
 import { isOrigin } from "../../features/containers/entrance-rules.ts";
@@ -96,11 +97,6 @@ export interface RouterConfig {
   /** Problems that do not prevent the launch. */
   readonly warnings: readonly string[];
 }
-
-/** `auto`, the default: wherever nothing is given away by it, so not in an encrypted mesh. */
-export type FastPathChoice =
-  | { readonly kind: "off" | "auto" }
-  | { readonly kind: "trusted"; readonly networks: readonly Prefix[] };
 
 /** More targets than a full mesh has. */
 const targetsMax = 1_000;
