@@ -61,19 +61,17 @@ function assertPortUnused(port: number): void {
   throw new WeaveError("DATAPATH_NOT_STARTED", text, { port, user });
 }
 
+/** The options and the environment of the router's process. */
+export interface Surroundings {
+  readonly config: RouterConfig;
+  readonly paths: RunPaths;
+  readonly log: RouterLog;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+}
+
 /** Starts and watches the datapath process for this configuration. */
 export function superviseProcess(
-  {
-    config,
-    paths,
-    log,
-    environment,
-  }: {
-    readonly config: RouterConfig;
-    readonly paths: RunPaths;
-    readonly log: RouterLog;
-    readonly environment: Readonly<Record<string, string | undefined>>;
-  },
+  { config, paths, log, environment }: Surroundings,
   underlayMtu: number,
   fastPath: boolean,
   feed: Drive<unknown>["feed"],

@@ -23,9 +23,6 @@ type Listener<Kind> = (output: Extract<Output, { readonly kind: Kind }>) => void
 
 export const transportKinds = ["dial", "resolve", "write", "close"] as const;
 
-/** The machine that is driven. `Status` is `RouterStatus` in the product. */
-export type DrivenCore<Status> = Machine<RouterInput, RouterOutput, Status>;
-
 export interface DriveDeps {
   /** Monotonic milliseconds. */
   now(): Millis;
@@ -46,15 +43,11 @@ const requestTimeoutMs: Millis = 55_000;
 /** Node's timers hold 31 bits; waking for nothing once an hour costs nothing. */
 const sleepMsMax = 3_600_000;
 
-interface Waiting {
-  readonly resolve: (reply: Granted) => void;
-  readonly reject: (error: Error) => void;
-}
-
+/** `Status` is `RouterStatus` in the product. */
 export class Drive<Status> {
-  readonly #core: DrivenCore<Status>;
+  readonly #core: Machine<RouterInput, RouterOutput, Status>;
   readonly #deps: DriveDeps;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, PromiseWithResolvers<Granted>>();
   readonly #listeners = new Map<Output["kind"], readonly ((output: Output) => void)[]>();
   /** The current job, and those that arrived meanwhile. */
   #works: ((now: Millis) => void)[] = [];
@@ -65,7 +58,7 @@ export class Drive<Status> {
   #timerAt: Millis = never;
   #nextRequest = 1;
 
-  constructor(core: DrivenCore<Status>, deps: DriveDeps) {
+  constructor(core: Machine<RouterInput, RouterOutput, Status>, deps: DriveDeps) {
     this.#core = core;
     this.#deps = deps;
   }
@@ -90,50 +83,37 @@ export class Drive<Status> {
    * Asks the machines, and waits for their reply at most `timeoutMs`.
    * @throws the reply's code, IPAM_TIMEOUT, API_TOO_MANY_REQUESTS, API_ROUTER_ENDING
    */
-  request<R extends RouterRequest>(
+  async request<R extends RouterRequest>(
     body: R,
     timeoutMs: Millis = requestTimeoutMs,
     signal?: AbortSignal,
   ): Promise<ReplyOf<R>> {
-    if (this.#ended) return Promise.reject(endingError());
-    if (signal?.aborted === true) return Promise.reject(goneError());
-    if (this.#waiting.size >= requestsMax) {
-      return Promise.reject(
-        apiError("API_TOO_MANY_REQUESTS", `${requestsMax} requests wait already; try again later`, {
-          limit: requestsMax,
-        }),
-      );
-    }
-    const request = this.#nextRequest++;
-    return new Promise<Granted>((resolve, reject) => {
-      const giveUp = (error: Error) => {
-        const isAnswered = this.#held.some((output) => output.kind === "reply" && output.request === request);
-        // Reply even while the data waits for the disk, so that the caller can release its addresses.
-        if (isAnswered || !this.#waiting.has(request)) return;
-        settled();
-        this.feed({ kind: "cancel", request });
-        reject(error);
-      };
-      const timer = setTimeout(() => giveUp(timeoutError(body, timeoutMs)), timeoutMs);
-      const abandoned = () => giveUp(goneError());
-      const settled = () => {
-        clearTimeout(timer);
-        signal?.removeEventListener("abort", abandoned);
-        this.#waiting.delete(request);
-      };
-      this.#waiting.set(request, {
-        resolve: (reply) => {
-          settled();
-          resolve(reply);
-        },
-        reject: (error) => {
-          settled();
-          reject(error);
-        },
+    if (this.#ended) throw endingError();
+    if (signal?.aborted === true) throw goneError();
+    if (this.#waiting.size >= requestsMax)
+      throw apiError("API_TOO_MANY_REQUESTS", `${requestsMax} requests wait already; try again later`, {
+        limit: requestsMax,
       });
-      signal?.addEventListener("abort", abandoned, { once: true });
-      this.feed({ kind: "request", request, body });
-    }) as Promise<ReplyOf<R>>;
+    const request = this.#nextRequest++;
+    const waiting = Promise.withResolvers<Granted>();
+    const timer = setTimeout(() => this.#giveUp(request, timeoutError(body, timeoutMs)), timeoutMs);
+    const abandoned = () => this.#giveUp(request, goneError());
+    signal?.addEventListener("abort", abandoned);
+    this.#waiting.set(request, waiting);
+    this.feed({ kind: "request", request, body });
+    try {
+      return (await waiting.promise) as ReplyOf<R>;
+    } finally {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", abandoned);
+    }
+  }
+
+  #giveUp(request: number, error: Error): void {
+    // Reply even while the data waits for the disk, so that the caller can release its addresses.
+    if (this.#held.some((output) => output.kind === "reply" && output.request === request)) return;
+    this.#waiting.get(request)?.reject(error);
+    if (this.#waiting.delete(request)) this.feed({ kind: "cancel", request });
   }
 
   status(): Status {
@@ -145,7 +125,8 @@ export class Drive<Status> {
     this.#ended = true;
     this.#held = [];
     clearTimeout(this.#timer);
-    for (const waiting of Array.from(this.#waiting.values())) waiting.reject(endingError());
+    for (const waiting of this.#waiting.values()) waiting.reject(endingError());
+    this.#waiting.clear();
   }
 
   /** Runs a job at once, or after the current one. */
@@ -198,6 +179,7 @@ export class Drive<Status> {
   #reply(request: number, reply: IpamReply): void {
     const waiting = this.#waiting.get(request);
     if (waiting === undefined) return; // the caller gave up, and the machine knows
+    this.#waiting.delete(request);
     if (reply.ok) waiting.resolve(reply);
     else waiting.reject(new WeaveError(reply.code, reply.message));
   }

@@ -11,7 +11,6 @@
 
 import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
-import type { RunPaths } from "../api/paths.ts";
 import { assertUnanswered } from "../api/server/http.ts";
 import { parseTarget } from "../base/dial-target.ts";
 import type { EventOutput } from "../base/machine.ts";
@@ -41,6 +40,7 @@ import {
   rangeOverlapFeature,
 } from "./config/first-boot-options.ts";
 import { createRouterCore } from "./core.ts";
+import type { Surroundings } from "./datapath-process.ts";
 import { Drive, transportKinds } from "./drive.ts";
 import { meshContextOf } from "./feature-context.ts";
 import { FeatureList } from "./feature-list.ts";
@@ -49,7 +49,6 @@ import { FullDisk } from "./full-disk.ts";
 import { gateFeature } from "./gate.ts";
 import { apiHandlers } from "./handlers.ts";
 import { keepHeapSmall } from "./heap.ts";
-import type { RouterLog } from "./log.ts";
 import { membershipOf } from "./membership.ts";
 import { bringUpNetwork } from "./network.ts";
 import { dialRefusal, proxyAddressesFeature } from "./own-traffic.ts";
@@ -61,15 +60,11 @@ import { isWithinNetworks, validateValue } from "./shared-values.ts";
 import { type Ends, endsOf } from "./shutdown.ts";
 import { watchStalls } from "./stalls.ts";
 import { openStateDirectory, readHardwareFacts } from "./state-dir.ts";
-import { TokenFile } from "./token-file.ts";
+import { tokenFileFeature } from "./token-file.ts";
 import { overlayMtuFor, underlayOf } from "./underlay.ts";
 import { copyValues, exchangeValues, valueFilesIn } from "./value-copies.ts";
 
-export interface LaunchParts {
-  readonly config: RouterConfig;
-  readonly paths: RunPaths;
-  readonly log: RouterLog;
-  readonly environment: Readonly<Record<string, string | undefined>>;
+interface LaunchParts extends Surroundings {
   /** Ends the process, after everything is closed. */
   exit(): void;
   /** A broken invariant: logs it and ends the process. */
@@ -225,7 +220,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     gateFeature(context, () => features.policy.rewrite()),
     addresses,
     disk,
-    new TokenFile({ config, paths, isMember: () => members.isMember(key), request, report }),
+    tokenFileFeature({ config, paths, isMember: () => members.isMember(key), request, report }),
     ...(kube ? [kube.kubernetesFeature(config, driver, servers, context)] : []),
     servers,
   );

@@ -1,5 +1,3 @@
-/** Connects the parts that move packets: the datapath process, the kernel's own path, the networks' devices and the flood filter. */
-import type { RunPaths } from "../api/paths.ts";
 import type { Cidr } from "../base/address.ts";
 import type { EventOutput } from "../base/machine.ts";
 import { FloodFilter } from "../datapath/flood-filter/flood-filter.ts";
@@ -9,22 +7,16 @@ import { handOverTap } from "../datapath/process-client.ts";
 import { addressOwner } from "../features/containers/owners.ts";
 import type { DatapathContext, EndpointsView, RequestIpam } from "../features/feature.ts";
 import { addressesOf, possibleUnderlayAddresses, type UnderlayDevice } from "../host/underlay-devices.ts";
-import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
 import { controlEndpoints } from "./core-overlay.ts";
-import { superviseProcess } from "./datapath-process.ts";
+import { type Surroundings, superviseProcess } from "./datapath-process.ts";
 import type { Drive } from "./drive.ts";
 import type { FeatureList } from "./feature-list.ts";
-import type { RouterLog } from "./log.ts";
 import { type HostDevices, HostNetwork } from "./network.ts";
 import { NetworkPorts } from "./network-ports.ts";
 import { probeCeilingFor } from "./underlay.ts";
 
-interface PacketPathParts {
-  readonly config: RouterConfig;
-  readonly paths: RunPaths;
-  readonly log: RouterLog;
-  readonly environment: Readonly<Record<string, string | undefined>>;
+interface PacketPathParts extends Surroundings {
   readonly core: RouterCore;
   readonly driver: Drive<unknown>;
   readonly request: RequestIpam;

@@ -7,9 +7,11 @@
 
 import { randomBytes } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
+import * as v from "valibot";
 import { apiError } from "../api/error.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
-import { fromHex, toHex } from "../base/bytes.ts";
+import { fromHex } from "../base/bytes.ts";
 import { fieldsIn } from "../base/fields.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { newIdentityRemedy } from "../base/remedies.ts";
@@ -45,8 +47,7 @@ export function openStateDirectory(options: OpenStateOptions): StateDirectory {
   });
   const lock = takeLock(path);
   try {
-    const { seed, fresh } = openIdentity(options);
-    return { identitySeed: seed, store: storeIn(path), fresh, [Symbol.dispose]: () => lock[Symbol.dispose]() };
+    return { ...openIdentity(options), store: storeIn(path), [Symbol.dispose]: () => lock[Symbol.dispose]() };
   } catch (error) {
     lock[Symbol.dispose]();
     throw error;
@@ -73,12 +74,11 @@ const kubeFiles = "kube-";
 const lockPidFile = "lock.pid";
 const identityVersion = 1;
 
-interface IdentityRecord {
-  readonly version: number;
-  /** Hex. */
-  readonly seed: string;
-  readonly machine: HardwareFacts;
-}
+const storedIdentity = v.object({
+  version: v.literal(identityVersion),
+  seed: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
+  machine: v.record(v.string(), v.string()),
+});
 
 /** The durable store's file in a state directory. */
 export function storeIn(path: string): string {
@@ -88,97 +88,59 @@ export function storeIn(path: string): string {
 /** Changes nothing. @throws STATE_UNUSABLE, STATE_CORRUPT, IDENTITY_MACHINE_CHANGED, as a launch without `identity` would */
 export function checkIdentity(path: string, machine: HardwareFacts): void {
   const found = identityIn(path);
-  const changed = found ? changedFacts(found.record.machine, machine) : [];
-  if (found && changed.length > 0) throw machineChanged(path, changed, found.record.machine, machine);
+  if (found) assertSameMachine(path, found.machine, machine);
 }
 
-function openIdentity({ path, machine, identity }: OpenStateOptions): {
-  readonly seed: Uint8Array;
-  readonly fresh: boolean;
-} {
-  const file = `${path}/${identityFile}`;
+function openIdentity({ path, machine, identity }: OpenStateOptions): Pick<StateDirectory, "identitySeed" | "fresh"> {
   const found = identityIn(path);
-  if (found === undefined) return { seed: makeIdentity(file, machine), fresh: true };
-  const changed = changedFacts(found.record.machine, machine);
-  if (changed.length === 0) {
-    // A fact that was unavailable before is remembered from now on.
-    if (Object.keys(machine).some((name) => found.record.machine[name] === undefined))
-      writeIdentity(file, { ...found.record, machine: { ...found.record.machine, ...machine } });
-    return { seed: found.seed, fresh: false };
-  }
-  if (identity === "keep") {
-    writeIdentity(file, { ...found.record, machine });
-    return { seed: found.seed, fresh: false };
-  }
-  if (identity === "new") {
-    // The store first: an identity without store is a new peer, a store without identity would be refused.
+  const hasMoved = found !== undefined && changedFacts(found.machine, machine).length > 0;
+  if (found && identity === undefined) assertSameMachine(path, found.machine, machine);
+  const fresh = found === undefined || (hasMoved && identity === "new");
+  // The store first: an identity without store is a new peer, a store without identity would be refused.
+  if (found && fresh)
     for (const name of readdirSync(path).filter((one) => one.startsWith(storeFile)))
       rmSync(`${path}/${name}`, { force: true });
-    return { seed: makeIdentity(file, machine), fresh: true };
-  }
-  throw machineChanged(path, changed, found.record.machine, machine);
+  const seed = fresh ? randomBytes(32).toString("hex") : found.seed;
+  // A fact that was unavailable before is remembered from now on.
+  const record = { version: identityVersion, seed, machine: hasMoved ? machine : { ...found?.machine, ...machine } };
+  const file = `${path}/${identityFile}`;
+  if (!isDeepStrictEqual(record, found))
+    usable(file, () => placeFile(file, 0o600, `${JSON.stringify(record, null, 2)}\n`));
+  return { identitySeed: fromHex(seed) as Uint8Array, fresh };
 }
 
-function machineChanged(
-  path: string,
-  changed: readonly string[],
-  remembered: HardwareFacts,
-  found: HardwareFacts,
-): Error {
+function assertSameMachine(path: string, remembered: HardwareFacts, found: HardwareFacts): void {
+  const changed = changedFacts(remembered, found);
+  if (changed.length === 0) return;
   const facts = {
     directory: path,
     changed: changed.join(", "),
     remembered: describe(remembered),
     found: describe(found),
   };
-  return apiError(
+  throw apiError(
     "IDENTITY_MACHINE_CHANGED",
     `${path} was made on another machine (${changed.join(" and ")} changed). If the original machine is gone or this is it with new hardware: weave launch --identity keep. If this is a copy of a machine that still runs: ${newIdentityRemedy}`,
     facts,
   );
 }
 
-function makeIdentity(file: string, machine: HardwareFacts): Uint8Array {
-  const seed = new Uint8Array(randomBytes(32));
-  writeIdentity(file, { version: identityVersion, seed: toHex(seed), machine });
-  return seed;
-}
-
 /** Undefined in a directory that no router used yet. */
-function identityIn(path: string): ReturnType<typeof readIdentity> {
+function identityIn(path: string): v.InferOutput<typeof storedIdentity> | undefined {
   const file = `${path}/${identityFile}`;
-  const found = readIdentity(file);
-  if (found !== undefined || !existsSync(storeIn(path))) return found;
-  throw apiError(
-    "STATE_CORRUPT",
-    `${file} is missing beside ${storeIn(path)}: restore it from a backup, or remove ${path} to join as a new peer`,
-    { file },
-  );
-}
-
-/** Undefined when there is none. */
-function readIdentity(file: string): { readonly seed: Uint8Array; readonly record: IdentityRecord } | undefined {
-  if (!existsSync(file)) return undefined;
-  const text = usable(file, () => readFileSync(file, "utf8"));
-  const record = parseIdentity(text);
-  const seed = record && fromHex(record.seed);
-  if (record !== undefined && seed?.length === 32) return { seed, record };
-  throw apiError(
-    "STATE_CORRUPT",
-    `${file} does not contain a valid identity: restore it from a backup, or remove the state directory to join as a new peer`,
-    { file },
-  );
-}
-
-function parseIdentity(text: string): IdentityRecord | undefined {
-  const record: Partial<IdentityRecord> = fieldsIn(text);
-  if (record.version !== identityVersion || typeof record.seed !== "string") return undefined;
-  if (typeof record.machine !== "object" || record.machine === null) return undefined;
-  return record as IdentityRecord;
-}
-
-function writeIdentity(file: string, record: IdentityRecord): void {
-  usable(file, () => placeFile(file, 0o600, `${JSON.stringify(record, null, 2)}\n`));
+  const corrupt = (problem: string, directory: string) =>
+    apiError(
+      "STATE_CORRUPT",
+      `${file} ${problem}: restore it from a backup, or remove ${directory} to join as a new peer`,
+      { file },
+    );
+  if (!existsSync(file)) {
+    if (existsSync(storeIn(path))) throw corrupt(`is missing beside ${storeIn(path)}`, path);
+    return undefined;
+  }
+  const { success, output } = v.safeParse(storedIdentity, fieldsIn(usable(file, () => readFileSync(file, "utf8"))));
+  if (success) return output;
+  throw corrupt("does not contain a valid identity", "the state directory");
 }
 
 function takeLock(path: string): Disposable {
@@ -236,7 +198,7 @@ export function readHardwareFacts(environment: Readonly<Record<string, string | 
 }
 
 /** The names of facts that both have and that differ. A fact that only one of them has is ignored. */
-export function changedFacts(remembered: HardwareFacts, found: HardwareFacts): readonly string[] {
+function changedFacts(remembered: HardwareFacts, found: HardwareFacts): readonly string[] {
   return Object.keys(remembered).filter((name) => found[name] !== undefined && found[name] !== remembered[name]);
 }
 

@@ -20,44 +20,29 @@ interface TokenFileParts {
   report(event: EventOutput): void;
 }
 
-export class TokenFile implements Feature {
-  readonly name = "token file";
-  readonly #parts: TokenFileParts;
-
-  constructor(parts: TokenFileParts) {
-    this.#parts = parts;
-  }
-
-  async begin(): Promise<void> {
-    if (!this.#hasSecret) return;
-    await this.#delete().catch(({ message: reason }: Error) =>
-      this.#parts.report(event("warn", "token-not-deleted", { reason })),
-    );
-  }
-
-  warnings(): readonly string[] {
-    const { joinSetting } = this.#parts.config;
-    if (!this.#hasSecret || !this.#parts.isMember() || joinSetting === undefined) return [];
-    const { value, source } = joinSetting;
-    if (isAbsolute(value) && !existsSync(value)) return [];
-    const place = isAbsolute(value) ? value : source;
-    return [`this host has joined, and its token is still in ${place}. Remove it: it may admit more hosts`];
-  }
-
-  /** A token without a secret, as in Kubernetes, admits no host. */
-  get #hasSecret(): boolean {
-    return (this.#parts.config.join?.secret.length ?? 0) > 0;
-  }
-
-  async #delete(): Promise<void> {
-    const { config, paths } = this.#parts;
+export function tokenFileFeature({ config, paths, isMember, request, report }: TokenFileParts): Feature {
+  const name = "token file";
+  // A token without a secret, as in Kubernetes, admits no host.
+  if (!config.join?.secret.length || config.joinSetting === undefined) return { name };
+  const { value, source } = config.joinSetting;
+  const storeAndDelete = async () => {
     // Later launches have no token, and may know no other address of the mesh. The router stores all targets at each `connect`.
     // They replace the addresses of an earlier token that was refused. A member names none: they may be those of an ejected host.
-    const isNew = !this.#parts.isMember();
-    await this.#parts.request({ kind: "connect", targets: isNew ? config.targets : [], replace: isNew });
-    const file = normalize(config.joinSetting?.value ?? "");
+    const isNew = !isMember();
+    await request({ kind: "connect", targets: isNew ? config.targets : [], replace: isNew });
+    const file = normalize(value);
     if (![normalize(paths.token), installedTokenFile].includes(file)) return;
     rmSync(file, { force: true });
-    this.#parts.report(event("info", "token-deleted", { file }));
-  }
+    report(event("info", "token-deleted", { file }));
+  };
+  return {
+    name,
+    begin: () =>
+      storeAndDelete().catch(({ message: reason }: Error) => report(event("warn", "token-not-deleted", { reason }))),
+    warnings() {
+      if (!isMember() || (isAbsolute(value) && !existsSync(value))) return [];
+      const place = isAbsolute(value) ? value : source;
+      return [`this host has joined, and its token is still in ${place}. Remove it: it may admit more hosts`];
+    },
+  };
 }

@@ -11,10 +11,9 @@ import { clusterDomainPattern } from "../../api/announced-routes.ts";
 import { type ConfigFile, invalidSetting, optionNamed, parseConfigFile, type Setting } from "../../api/config-file.ts";
 import { defaultPort } from "../../api/defaults.ts";
 import { configFile, launchOptions } from "../../api/launch-options.ts";
-import { type Cidr, cidrContains, type Endpoint, formatCidr, parseCidr } from "../../base/address.ts";
+import { type Cidr, cidrContains, formatCidr, parseCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import { parseNetwork } from "../../base/ip.ts";
-import type { HttpProxy } from "../../base/proxy.ts";
 import type { FastPathChoice } from "../../datapath/kernel/settings.ts";
 import { type Cipher, ciphers } from "../../datapath/suite.ts";
 import { nameOf } from "../../features/containers/dns-name.ts";
@@ -22,7 +21,7 @@ import { isOrigin } from "../../features/containers/entrance-rules.ts";
 import type { NamesOptions } from "../../features/dns/mesh-names.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
-import { type MeshMode, meshModes } from "../../ipam-crdt/genesis.ts";
+import { meshModes } from "../../ipam-crdt/genesis.ts";
 import { asHostName, isHostName } from "../../mesh/members/host-name.ts";
 import { parseToken, type Token } from "../../mesh/members/invitation.ts";
 import { readProxy } from "./proxy.ts";
@@ -30,73 +29,15 @@ import { checkMetrics, choice, flag, integer, readIfAny, readPassword, readToken
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
-/** How long other hosts keep sending to this host while its router restarts. Routing daemons use the same time (RFC 4724). */
+/**
+ * How long other hosts keep sending to this host while its router restarts. Routing daemons use the same time (RFC 4724).
+ * Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
+ */
 const restartWindowMs = 120_000;
 /** Short, because a container may move at any time and a query is cheap. */
 const dnsTtlSeconds = 1;
 
-export interface RouterConfig {
-  /** As the user gave them: `h1`, `10.0.0.1:6783`. */
-  readonly targets: readonly string[];
-  readonly password: string | undefined;
-  /** Every host can join, and packets are not encrypted. */
-  readonly open: boolean;
-  /** The invitation with which this host joins, unless it is in a mesh already. */
-  readonly join: Token | undefined;
-  /** A token, or the path of a file. Without `join` the file is missing or empty; only a host without a mesh needs it. */
-  readonly joinSetting: Setting | undefined;
-  readonly cipher: Cipher;
-  readonly range: Cidr;
-  readonly rangeExplicit: boolean;
-  /** Undefined: the mesh's, `bridged` in a new one. */
-  readonly mode: MeshMode | undefined;
-  /** Where containers that ask for no subnet get their addresses; undefined: the whole range. */
-  readonly defaultSubnet: Cidr | undefined;
-  /** The name that this host asks for at its first admission. */
-  readonly name: string;
-  /** False: it is the machine's host name. */
-  readonly isNameGiven: boolean;
-  readonly restartWindowMs: number;
-  readonly port: number;
-  /** A second TCP port for control connections. */
-  readonly tlsPort: number | undefined;
-  /** The MTU of containers' interfaces; `auto`: derived from the underlay. */
-  readonly mtu: number | "auto";
-  readonly fastPath: FastPathChoice;
-  /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
-  readonly relayKbits: number | undefined;
-  readonly discovery: boolean;
-  readonly proxy: HttpProxy | undefined;
-  readonly connectionLimit: number;
-  /** Where metrics are served; undefined: nowhere. */
-  readonly metricsAt: Endpoint | undefined;
-  readonly stateDirectory: string;
-  readonly logLevel: LogLevel;
-  /** Undefined: standard error. */
-  readonly logFile: string | undefined;
-  /** The identity to use if the machine changed; undefined refuses to launch. */
-  readonly identity: "keep" | "new" | undefined;
-  /** Undefined: the Kubernetes agent does not run. */
-  readonly kubernetes: "primary" | "secondary" | undefined;
-  /** The cluster's domain, if the agent offers its Services. */
-  readonly offeredDomain: string | undefined;
-  /** Pods wait until the Kubernetes agent has sent their policies. */
-  readonly expectPolicy: boolean;
-  /** A Kubernetes node takes only its gateway address, and the CNI configuration alone chooses the families of its pods. */
-  readonly isNode: boolean;
-  /** This host's containers on the default network get IPv6 addresses. */
-  readonly ipv6: boolean;
-  /** Whether to ask the home router for a port mapping. */
-  readonly mapsPort: boolean;
-  /** Interfaces and networks whose machines may connect to the default network's containers through this host. */
-  readonly exposeFrom: readonly string[];
-  readonly dns: NamesOptions;
-  /** Whether the host counts which addresses exchange traffic. */
-  readonly countFlows: boolean;
-  readonly floodFilter: "nftables" | "xdp" | "off";
-  /** Problems that do not prevent the launch. */
-  readonly warnings: readonly string[];
-}
+export type RouterConfig = Readonly<ReturnType<typeof checked>>;
 
 /** More targets than a full mesh has. */
 const targetsMax = 1_000;
@@ -141,7 +82,7 @@ function parseArguments(args: readonly string[]): ConfigFile {
   return { settings, targets: positionals };
 }
 
-function checked(settings: Settings, targets: readonly string[], sources: ConfigSources): RouterConfig {
+function checked(settings: Settings, targets: readonly string[], sources: ConfigSources) {
   const role = settings.given("kubernetes");
   const tlsPort = settings.given("tls-port");
   const [mode, identity, logFile] = [settings.given("mode"), settings.given("identity"), settings.get("log-file")];
@@ -165,44 +106,66 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   const nodeName = role && sources.environment["NODE_NAME"];
   const learnsRange = !rangeExplicit && (settings.given("join") !== undefined || targets.length > 0);
   return {
+    /** As the user gave them: `h1`, `10.0.0.1:6783`. */
     targets: checkTargets([...targets, ...(join?.addresses ?? [])]),
     password,
+    /** Every host can join, and packets are not encrypted. */
     open,
+    /** The invitation with which this host joins, unless it is in a mesh already. */
     join,
+    /** A token, or the path of a file. Without `join` the file is missing or empty; only a host without a mesh needs it. */
     joinSetting: settings.given("join"),
     cipher: checkCipher(settings.get("cipher"), open),
     range,
     rangeExplicit,
+    /** Undefined: the mesh's, `bridged` in a new one. */
     mode: mode && choice(mode, meshModes),
+    /** Where containers that ask for no subnet get their addresses; undefined: the whole range. */
     defaultSubnet: checkDefaultSubnet(settings.given("ipalloc-default-subnet"), learnsRange ? undefined : range),
+    /** The name that this host asks for at its first admission. */
     name: checkName(settings.given("name"), nodeName ?? sources.hostName ?? hostname()),
+    /** False: it is the machine's host name. */
     isNameGiven: settings.given("name") !== undefined,
-    // Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
     restartWindowMs,
     port: integer(settings.get("port"), 1, 65_535),
+    /** A second TCP port for control connections. */
     tlsPort: tlsPort && integer(tlsPort, 1, 65_535),
+    /** The MTU of containers' interfaces; `auto`: derived from the underlay. */
     mtu,
     fastPath: checkFastPath(settings.get("fast-path")),
+    /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
     relayKbits: checkRelay(settings.get("relay")),
     discovery: !flag(settings.get("no-discovery")),
     connectionLimit: connectionLimitOf(settings.get("conn-limit")),
+    /** Where metrics are served; undefined: nowhere. */
     metricsAt: checkMetrics(settings.get("metrics-addr")),
     stateDirectory: checkPath(settings.get("state-dir")),
     logLevel: choice(settings.get("log-level"), ["debug", "info", "warn", "error"]),
+    /** Undefined: standard error. */
     logFile: logFile.value === "-" ? undefined : checkPath(logFile),
+    /** The identity to use if the machine changed; undefined refuses to launch. */
     identity: identity && checkIdentity(identity),
+    /** Undefined: the Kubernetes agent does not run. */
     kubernetes: role && choice(role, ["primary", "secondary"]),
+    /** The cluster's domain, if the agent offers its Services. */
     offeredDomain: checkOffer(settings.given("offer-services"), role?.value),
+    /** Pods wait until the Kubernetes agent has sent their policies. */
     expectPolicy: flag(settings.get("expect-policy")) || role?.value === "primary",
+    /** Whether to ask the home router for a port mapping. */
     mapsPort: flag(settings.get("port-mapping")),
+    /** A Kubernetes node takes only its gateway address, and the CNI configuration alone chooses the families of its pods. */
     isNode,
+    /** This host's containers on the default network get IPv6 addresses. */
     ipv6,
+    /** Interfaces and networks whose machines may connect to the default network's containers through this host. */
     exposeFrom: checkOrigins(settings.given("expose-from")),
     dns: checkDns(settings),
     floodFilter: choice(settings.get("flood-filter"), ["nftables", "xdp", "off"]),
+    /** Whether the host counts which addresses exchange traffic. */
     countFlows: choice(settings.get("flows"), ["on", "off"]) === "on",
     proxy,
-    warnings: [...warnings, ...proxyWarnings],
+    /** Problems that do not prevent the launch. */
+    warnings: [...warnings, ...proxyWarnings] as readonly string[],
   };
 }
 
