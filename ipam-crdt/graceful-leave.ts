@@ -70,9 +70,9 @@ export class GracefulLeave {
     if (!this.leaves) this.#until = never;
   }
 
+  /** Call it while requests are pending. */
   advance(now: Millis, mayWrite: boolean, present: ReadonlySet<PeerKey>): void {
     this.#wakeAt = never;
-    if (this.#requests.length === 0) return;
     if (!this.left && (mayWrite || !this.#replica.ring)) this.#leave(now, present);
     if (!this.left) return;
     this.#wakeAt = this.#until;

@@ -16,7 +16,6 @@ import type { ChannelState } from "../gossip/gossip-types.ts";
 import type { AddressUsers } from "./address-users.ts";
 import { Allocator, type Moment } from "./allocator.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
-import { ForeignMeshes } from "./foreign-meshes.ts";
 import { type Genesis, newGenesis } from "./genesis.ts";
 import { GracefulLeave } from "./graceful-leave.ts";
 import type { IpamInput, IpamOptions, IpamOutput, IpamState, IpamStatus, Ownership } from "./ipam-types.ts";
@@ -60,7 +59,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #reconciler: Reconciler;
   readonly #gracefulLeave: GracefulLeave;
   readonly #messages: Messages;
-  readonly #foreignMeshes = new ForeignMeshes();
   #started = false;
   /** The time of the last step. */
   #now: Millis = 0;
@@ -97,7 +95,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       storeCheck: this.#storeCheck,
       spaceRequests: this.#spaceRequests,
       gracefulLeave: this.#gracefulLeave,
-      foreignMeshes: this.#foreignMeshes,
       channel: this.channelState,
       random: deps.random,
       adopt: (genesis) => this.#adopt(genesis),
@@ -177,7 +174,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       present: this.#present,
       idOf: this.#deps.idOf,
       defaultSubnet: this.#options.defaultSubnet,
-      foreignMeshes: this.#foreignMeshes,
+      foreignPeers: this.#messages.foreignPeers,
       pending: [
         ...[...this.#allocator.pending].map(([request, { kind }]) => ({ request, kind })),
         ...this.#gracefulLeave.pending().map((request) => ({ request, kind: "leave" as const })),
@@ -236,7 +233,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #setPresent(present: ReadonlySet<PeerKey>): void {
     this.#present = present.has(this.#self) ? present : new Set([...present, this.#self]);
     this.#ringAdmin.setPresent(this.#present);
-    this.#foreignMeshes.keepPresent(this.#present);
     this.#messages.setPresent(this.#present);
   }
 
@@ -262,7 +258,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
 
   #advance(now: Millis): void {
     if (this.#replica.ring) this.#advanceWithRing(now);
-    this.#gracefulLeave.advance(now, this.#storeCheck.mayGive, this.#foreignMeshes.without(this.#present));
+    const mayInherit = (peer: PeerKey) => !this.#messages.foreignPeers.has(peer);
+    if (this.#gracefulLeave.pending().length > 0)
+      this.#gracefulLeave.advance(now, this.#storeCheck.mayGive, new Set([...this.#present].filter(mayInherit)));
     this.#allocator.serve(this.#moment(now));
     this.#spaceRequests.forgetIdle(now);
     // Also after we left: the record then shows that our containers have no addresses.

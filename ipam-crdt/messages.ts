@@ -13,7 +13,6 @@ import type { ChannelState } from "../gossip/gossip-types.ts";
 import { holderText, mayOwn } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import { cautiousBlock, donatedBlock, ephemeralGiftMax } from "./donation.ts";
-import type { ForeignMeshes } from "./foreign-meshes.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 import type { Outbox } from "./outbox.ts";
@@ -25,6 +24,7 @@ import { decodeMessage, decodeRingDelta, type KnownMessage, type Message } from 
 
 /** A peer gets two answers in this time: one to find where the rings differ, and one with the records. */
 const answerSpacingMs: Millis = 200;
+const foreignPeersMax = 256;
 const none = new Uint8Array(0);
 const emptyAnswer = { kind: "record-answer", records: none, digest: none, part: 0, more: false } as const;
 
@@ -35,7 +35,6 @@ export interface MessagesParts {
   readonly storeCheck: StoreCheck;
   readonly spaceRequests: SpaceRequests;
   readonly gracefulLeave: GracefulLeave;
-  readonly foreignMeshes: ForeignMeshes;
   readonly random: Random;
   /** How rings are compared. */
   readonly channel: ChannelState;
@@ -46,6 +45,12 @@ export interface MessagesParts {
 type Of<K extends Message["kind"]> = Extract<Message, { readonly kind: K }>;
 
 export class Messages {
+  /**
+   * The mesh ids of present peers of other meshes. Two meshes refuse each other at the handshake, but a router without a ring may be
+   * connected to both when it takes over the ring of one. The status lists these peers, so that a person can decide, and no space is
+   * handed to them.
+   */
+  readonly foreignPeers = new Map<PeerKey, Uint8Array>();
   readonly #parts: MessagesParts;
   #present: ReadonlySet<PeerKey> = new Set();
   /** The times of the last two answers to each peer. Peers that are not present share one entry. */
@@ -58,6 +63,8 @@ export class Messages {
   setPresent(present: ReadonlySet<PeerKey>): void {
     this.#present = present;
     for (const key of this.#answeredAt.keys()) if (key && !present.has(key)) this.#answeredAt.delete(key);
+    // A peer that is gone may come back as a member of our mesh.
+    for (const key of this.foreignPeers.keys()) if (!present.has(key)) this.foreignPeers.delete(key);
   }
 
   /** A payload of the channel `ring`. */
@@ -96,7 +103,7 @@ export class Messages {
 
   /** False when it is of another mesh or malformed. */
   #mergeFrom(now: Millis, source: PeerKey, genesisBytes: Uint8Array, records: Uint8Array): boolean {
-    const { replica, outbox, storeCheck, foreignMeshes } = this.#parts;
+    const { replica, outbox, storeCheck } = this.#parts;
     if (replica.ring && bytesEqual(genesisBytes, replica.ring.genesis.bytes)) {
       this.#mergeOurs(source, records);
       return true;
@@ -109,9 +116,10 @@ export class Messages {
     if (!replica.ring && !replica.isAuthentic(genesis.value, records)) return false;
     if (!replica.ring && this.#parts.adopt(genesis.value)) storeCheck.begin(now);
     else if (!replica.isSameMesh(genesis.value.meshId)) {
-      if (foreignMeshes.meet(source, genesis.value)) {
-        outbox.event("warn", "other-mesh", { source, mode: genesis.value.mode });
-      }
+      const isNews = !this.foreignPeers.has(source);
+      if (isNews && this.foreignPeers.size >= foreignPeersMax) return false;
+      this.foreignPeers.set(source, genesis.value.meshId);
+      if (isNews) outbox.event("warn", "other-mesh", { source, mode: genesis.value.mode });
       return false;
     }
     this.#mergeOurs(source, records);
@@ -119,7 +127,7 @@ export class Messages {
   }
 
   #mergeOurs(source: PeerKey, records: Uint8Array): void {
-    this.#parts.foreignMeshes.forget(source);
+    this.foreignPeers.delete(source);
     this.#parts.replica.merge(source, records);
   }
 

@@ -7,7 +7,6 @@ import type { HostId, PeerKey } from "../base/host-id.ts";
 import { usedByOwner } from "./allocator.ts";
 import { duplicatesIn } from "./duplicates.ts";
 import { type ExplanationParts, explainAddress, explainPeer } from "./explain.ts";
-import type { ForeignMeshes } from "./foreign-meshes.ts";
 import type { IpamState, IpamStatus, RingPart } from "./ipam-types.ts";
 import { isWithinAny, sizeOf } from "./range.ts";
 import { usedIn } from "./record.ts";
@@ -21,11 +20,11 @@ export interface StatusParts extends ExplanationParts {
   readonly pending: IpamStatus["pending"];
   /** As configured. */
   readonly defaultSubnet: Cidr | undefined;
-  readonly foreignMeshes: ForeignMeshes;
+  readonly foreignPeers: ReadonlyMap<PeerKey, Uint8Array>;
 }
 
 export function statusOf(parts: StatusParts): IpamStatus {
-  const { state, replica, assigned, present, pending, defaultSubnet, foreignMeshes } = parts;
+  const { state, replica, assigned, present, pending, defaultSubnet } = parts;
   const genesis = replica.ring?.genesis;
   const set = replica.ring?.records.status();
   return {
@@ -52,7 +51,7 @@ export function statusOf(parts: StatusParts): IpamStatus {
     leases: assigned.leases,
     withheld: assigned.withheld,
     pending,
-    foreignPeers: foreignMeshes.seen(),
+    foreignPeers: Array.from(parts.foreignPeers, ([key, meshId]) => ({ key, meshId })),
     quarantined: { count: set?.refused ?? 0, latest: replica.refused() },
     refused: set?.overLimit ?? 0,
     disputed: (replica.ownership?.disputes ?? []).map(({ start, end, owners }) => ({

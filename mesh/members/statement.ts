@@ -15,53 +15,14 @@ import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { printable } from "../../base/printable.ts";
 import { caseOf, encodeAs, keyField, listOf, printableUpTo, readCase } from "../../base/wire-fields.ts";
 import type { RecordKind } from "../../gossip/record-set.ts";
-import { noTerms, type Terms, termsField, termsOut } from "./terms.ts";
+import { noTerms, termsField, termsOut } from "./terms.ts";
 
-/** Times are in seconds since 1970. */
-export interface AdminStatement {
-  readonly kind: "admin";
-  readonly peer: PeerKey;
-  readonly dismissed: boolean;
-  readonly name: string;
-  readonly at: number;
-}
-
-export interface HostStatement {
-  readonly kind: "host";
-  readonly peer: PeerKey;
-  readonly ejected: boolean;
-  readonly name: string;
-  /** How often the host was renamed. It orders the names that several admins signed, whatever their clocks show. */
-  readonly renames: number;
-  readonly at: number;
-  /** For an ejected host: how long its addresses rest (grace-periods.ts). */
-  readonly releaseSeconds: number;
-  /** The public key of the invitation with which the host joined. */
-  readonly invitation: PeerKey | undefined;
-  readonly terms: Terms;
-  /** How often an admin changed the terms. It orders them as `renames` orders names. */
-  readonly revision: number;
-  /** For an ejected host: another host may reuse its invitation. */
-  readonly keepsToken: boolean;
-}
-
-export interface Invitation {
-  /** The public key that follows from the token's secret. */
-  readonly key: PeerKey;
-  /** How many hosts may be members by it. */
-  readonly uses: number;
-  readonly expires: number;
-  readonly terms: Terms;
-}
-
-export interface InvitationsStatement {
-  readonly kind: "invitations";
-  readonly open: readonly Invitation[];
-  readonly cancelled: readonly Invitation[];
-}
-
-export type InvitationsChange = (open: readonly Invitation[]) => readonly Invitation[];
+export type AdminStatement = Readonly<v.InferOutput<typeof statements.admin>>;
+export type HostStatement = Readonly<v.InferOutput<typeof statements.host>>;
+export type InvitationsStatement = Readonly<v.InferOutput<typeof statements.invitations>>;
+export type Invitation = Readonly<InvitationsStatement["open"][number]>;
 export type Statement = AdminStatement | HostStatement | InvitationsStatement;
+export type InvitationsChange = (open: readonly Invitation[]) => readonly Invitation[];
 
 export const membersKindName = "member";
 export const hostNameBytesMax = 63;
@@ -177,7 +138,9 @@ function fieldsOf(statement: Statement): object {
   return { ...named, invitation: invitation && keyBytes(invitation), terms: termsOut(terms) };
 }
 
+// Times are in seconds since 1970.
 const aboutHost = { key: keyField, name: printableUpTo(hostNameBytesMax), at: v.number() };
+/** `key` follows from the token's secret. `uses`: how many hosts may be members by it. */
 const invitations = listOf(
   v.object({ key: keyField, uses: v.number(), expires: v.number(), terms: termsField }),
   invitationsMax,
@@ -191,11 +154,16 @@ const statements = {
     caseOf("host", {
       ...aboutHost,
       ejected: v.boolean(),
+      /** How often the host was renamed. It orders the names that several admins signed, whatever their clocks show. */
       renames: v.number(),
+      /** For an ejected host: how long its addresses rest (grace-periods.ts). */
       releaseSeconds: v.number(),
+      /** The public key of the invitation with which the host joined. */
       invitation: v.fallback(v.undefinedable(keyField), undefined),
       terms: termsField,
+      /** How often an admin changed the terms. It orders them as `renames` orders names. */
       revision: v.number(),
+      /** For an ejected host: another host may reuse its invitation. */
       keepsToken: v.boolean(),
     }),
     v.transform(({ key, ...others }) => ({ peer: key, ...others })),

@@ -1,6 +1,6 @@
 /**
  * Other meshes that this host can reach, and how to make one mesh of two. A mesh has one row, whether it was met at handshakes
- * (mesh/connections/failed-connections.ts) or through connected hosts (ipam-crdt/foreign-meshes.ts). Pure, O(rows).
+ * (mesh/connections/failed-connections.ts) or through connected hosts (ipam-crdt/messages.ts). Pure, O(rows).
  */
 import { hostLabel } from "../../api/host-label.ts";
 import type { OtherMeshView } from "../../api/status.ts";
