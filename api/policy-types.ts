@@ -21,7 +21,7 @@ export interface PodObject {
   /** Only the named ports. */
   readonly ports: readonly NamedPort[];
   /** The annotation `weave.route`, unchecked, and cut after `routeLengthMax` + 1 characters. */
-  readonly route?: string;
+  readonly route?: string | undefined;
   /** This and the next two only without Kubernetes. Addresses that it may use and its host does not own, such as floating ones. */
   readonly unprovenAddresses?: readonly string[];
   readonly ownNetworks?: readonly OwnNetwork[];

@@ -1,12 +1,11 @@
 /** NetworkPolicy, and the API's handlers for `weave policy`. */
 
-import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { withReading } from "../../base/metric.ts";
 import type { Feature } from "../feature.ts";
 import { HostPolicy, type PolicyDeps, type PolicyKernel } from "./host-policy.ts";
 import { policyMetrics } from "./metrics.ts";
-import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
+import { readObjects } from "./objects/read-objects.ts";
 
 /** `rest` is called after a burst of changes, when memory may be collected. */
 export function policyFeature(
@@ -32,18 +31,10 @@ function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
     "POST /v1/policy/objects": ({ manifests }) => policy.apply(manifests),
     "DELETE /v1/policy/objects/{namespace}/{name}": async (id) => ({ changed: await policy.withdraw(id) }),
     "DELETE /v1/policy/cluster-policies/{name}": async ({ name }) => ({ changed: await policy.withdraw({ name }) }),
-    "PUT /v1/policy/kubernetes": (objects) => policy.replace(objectsOf(objects)),
+    "PUT /v1/policy/kubernetes": (objects) => policy.replace(readObjects(objects)),
     "PATCH /v1/policy/kubernetes": ({ set, removed }) => {
-      const { objects, refused } = objectsOf(set);
+      const { objects, refused } = readObjects(set);
       return policy.change({ set: objects, removed }, refused);
     },
   };
-}
-
-function objectsOf(value: unknown): ObjectsRead {
-  try {
-    return readObjects(value);
-  } catch (error) {
-    throw apiError("API_REQUEST_INVALID", (error as Error).message);
-  }
 }

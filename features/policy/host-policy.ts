@@ -29,7 +29,6 @@ import type { DirectoryView } from "../containers/directory.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { EndpointTable } from "../containers/endpoint-table.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
-import { Arrivals } from "./arrivals.ts";
 import { closedPortWarnings } from "./closed-published-ports.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
 import { contestedBy, subjectsOf } from "./compiler/subjects.ts";
@@ -83,6 +82,7 @@ export type PolicyKernel = ReturnType<typeof realKernel>;
 
 /** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
 const podPatienceMs: Millis = 10_000;
+const podPollMs: Millis = 20;
 const retryEveryMs: Millis = 1_000;
 const alignAfterMs: Millis = 100;
 /** Collecting the garbage of changes takes as long as applying one, so it waits for a pause. */
@@ -106,7 +106,6 @@ export class HostPolicy {
   readonly #outsideMesh: OtherSides;
   readonly #kernel: PolicyKernel;
   readonly #compiler = new Compiler();
-  readonly #arrivals: Arrivals;
   readonly #reconcile = sharedTurns(() => this.#enforce());
   #isHandedIn = false;
   #hasBegun = false;
@@ -126,7 +125,6 @@ export class HostPolicy {
     this.#mesh = new MeshObjects(this.#shared, deps);
     this.#outsideCluster = new OtherSides(this.#handedIn, deps.directory, this.#shared);
     this.#outsideMesh = new OtherSides(this.#shared, deps.directory, this.#shared);
-    this.#arrivals = new Arrivals(deps.clock);
   }
 
   /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
@@ -354,7 +352,6 @@ export class HostPolicy {
   async #took(answer: PolicyRefusalsView): Promise<PolicyRefusalsView> {
     if (!this.isOfKubernetes) this.#outsideCluster.readAll();
     this.#isHandedIn = true;
-    this.#arrivals.came();
     await this.#reconcile();
     return answer;
   }
@@ -465,7 +462,10 @@ export class HostPolicy {
   }
 
   async #objectOf(pod: PodTag, signal: AbortSignal | undefined): Promise<void> {
-    if (await this.#arrivals.until(() => this.#handedIn.has(pod), podPatienceMs, signal)) return;
+    const { clock } = this.#deps;
+    const deadline = clock.now() + podPatienceMs;
+    while (!this.#handedIn.has(pod) && clock.now() < deadline && !signal?.aborted) await clock.sleep(podPollMs);
+    if (this.#handedIn.has(pod)) return;
     throw apiError(
       "POLICY_POD_UNKNOWN",
       `the labels of this pod did not arrive within ${podPatienceMs / 1_000} s, so its policies are unknown. Check that the router reaches the API server: kubectl -n weave logs ds/weave`,

@@ -14,7 +14,7 @@ import { jsonIn } from "../../base/fields.ts";
 import { type DurableWrite, type EventOutput, event } from "../../base/machine.ts";
 import type { SqliteStore } from "../../base/store.ts";
 import type { Objects } from "./objects/objects.ts";
-import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
+import { nameIn, type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 
 export type PolicyStore = Pick<SqliteStore, "get" | "keys" | "write">;
 
@@ -89,24 +89,10 @@ export function refusalOf({ kind, name, reason }: RefusedObject): EventOutput {
   return event("warn", "policy-object-refused", { kind, name, reason });
 }
 
-function rowsOf({
-  namespaces,
-  pods,
-  policies,
-  clusterPolicies = [],
-  nodes = [],
-}: PolicyObjects): readonly DurableWrite[] {
-  const row = (kind: keyof PolicyObjects, name: string, object: object) => ({
-    key: keyOf(kind, name),
-    value: Buffer.from(JSON.stringify(object)),
-  });
-  return [
-    ...namespaces.map((one) => row("namespaces", one.name, one)),
-    ...pods.map((one) => row("pods", `${one.namespace}/${one.name}`, one)),
-    ...policies.map((one) => row("policies", `${one.metadata.namespace}/${one.metadata.name}`, one)),
-    ...clusterPolicies.map((one) => row("clusterPolicies", one.metadata.name, one)),
-    ...nodes.map((one) => row("nodes", one.name, one)),
-  ];
+function rowsOf(objects: PolicyObjects): readonly DurableWrite[] {
+  return kinds.flatMap((kind) =>
+    (objects[kind] ?? []).map((one) => ({ key: keyOf(kind, nameIn(one)), value: Buffer.from(JSON.stringify(one)) })),
+  );
 }
 
 function deletionOf(key: string): DurableWrite {

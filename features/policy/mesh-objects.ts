@@ -63,13 +63,7 @@ export class MeshObjects {
   read(names: Iterable<string>): boolean {
     const values = [...names].filter((name) => policyValues.some((kind) => kind.keyOf(name)));
     if (values.length === 0) return false;
-    const read = values.map((name) => objectsIn(name, this.#deps.values.get(name)));
-    const set = {
-      namespaces: read.flatMap(({ objects }) => objects.namespaces),
-      pods: [],
-      policies: read.flatMap(({ objects }) => objects.policies),
-      clusterPolicies: read.flatMap(({ objects }) => objects.clusterPolicies ?? []),
-    };
+    const { objects: set, refused: unread } = objectsIn(values.map((name) => [name, this.#deps.values.get(name)]));
     const gone = values.filter((name) => this.#deps.values.get(name) === undefined);
     const idsOf = (all: readonly string[], kind: (typeof policyValues)[number]) =>
       all.flatMap((name) => kind.keyOf(name)?.id ?? []);
@@ -79,7 +73,7 @@ export class MeshObjects {
     const namespaces = idsOf(values, namespaceLabels);
     for (const name of namespaces) this.#applied.delete(name);
     for (const { name } of set.namespaces) this.#applied.add(name);
-    const refused = [...read.flatMap((one) => one.refused), ...this.#objects.change({ set, removed })];
+    const refused = [...unread, ...this.#objects.change({ set, removed })];
     for (const one of refused.slice(0, refusalsLoggedMax)) this.#deps.event(refusalOf(one));
     this.#implyNamespaces(namespaces, []);
     this.isUsed = true;

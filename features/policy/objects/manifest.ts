@@ -1,9 +1,12 @@
 /** Reads a manifest that a user applies: a whole policy or Namespace of Kubernetes, in which every unknown field is an error. */
+import * as v from "valibot";
 import type { ClusterPolicyObject, NamespaceObject, PolicyObject } from "../../../api/policy-types.ts";
-import { dnsLabelOf, FieldError, fieldsOf, textOf } from "./fields.ts";
+import { anyObject, fieldError, onlyFieldsOf, read } from "../../../base/json-schema.ts";
+import { printable } from "../../../base/printable.ts";
+import { LabelMap, NamespaceName } from "./fields.ts";
 import { readPolicy } from "./read.ts";
 import { readClusterPolicy } from "./read-cluster-policy.ts";
-import { namespaceOf, readClusterPolicyObject, readPolicyObject } from "./read-objects.ts";
+import { namespaceOf } from "./read-objects.ts";
 
 export type Manifest =
   | { readonly kind: "Namespace"; readonly namespace: NamespaceObject }
@@ -18,40 +21,45 @@ const types = [
   "Namespace of v1",
 ];
 
-/** Kubernetes' ObjectMeta; policies depend on three of them. */
-const metadataFields = [
-  "annotations",
-  "creationTimestamp",
-  "deletionGracePeriodSeconds",
-  "deletionTimestamp",
-  "finalizers",
-  "generateName",
-  "generation",
-  "labels",
-  "managedFields",
-  "name",
-  "namespace",
-  "ownerReferences",
-  "resourceVersion",
-  "selfLink",
-  "uid",
-] as const;
+/** The fields of Kubernetes' ObjectMeta on which no policy depends. */
+const otherMetadata = [
+  ["annotations", "finalizers", "generateName", "managedFields", "ownerReferences"],
+  ["creationTimestamp", "deletionGracePeriodSeconds", "deletionTimestamp"],
+  ["generation", "resourceVersion", "selfLink", "uid"],
+].flat();
 
-/** @throws FieldError */
+/** The reader of each kind checks the values. */
+const Envelope = onlyFieldsOf({
+  apiVersion: v.any(),
+  kind: v.any(),
+  metadata: onlyFieldsOf({
+    ...Object.fromEntries(otherMetadata.map((name) => [name, v.any()])),
+    name: v.any(),
+    namespace: v.optional(v.any(), "default"),
+    labels: v.optional(v.any(), {}),
+  }),
+  spec: v.optional(v.any(), {}),
+  status: v.any(),
+});
+
+/** @throws FIELD_INVALID */
 export function readManifest(value: unknown): Manifest {
   // Check the kind before the fields, because other kinds have other fields.
-  const { apiVersion, kind } = fieldsOf(value, "the manifest", ["apiVersion", "kind"], () => {});
-  const type = `${textOf(kind, "kind")} of ${textOf(apiVersion, "apiVersion")}`;
-  if (!types.includes(type)) throw new FieldError("kind", `cannot apply ${type}, only ${types.join(", ")}`);
-  const { metadata, spec = {} } = fieldsOf(value, "the manifest", ["apiVersion", "kind", "metadata", "spec", "status"]);
-  const { name, namespace = "default", labels } = fieldsOf(metadata, "metadata", metadataFields);
-  if (kind === "Namespace") return { kind, namespace: namespaceOf(dnsLabelOf(name, "metadata.name"), labels) };
+  const { apiVersion, kind } = read(anyObject, value);
+  const type = [kind, apiVersion].map((part) => (typeof part === "string" ? printable(part, 253) : "?")).join(" of ");
+  if (!types.includes(type)) throw fieldError("kind", `cannot apply ${type}, only ${types.join(", ")}`);
+  const { metadata, spec } = read(Envelope, value);
+  const { name, namespace, labels } = metadata;
+  if (kind === "Namespace") {
+    const given = read(LabelMap, labels, "metadata.labels");
+    return { kind, namespace: namespaceOf(read(NamespaceName, name, "metadata.name"), given) };
+  }
   if (kind === "ClusterNetworkPolicy") {
-    const policy = readClusterPolicyObject({ metadata: { name }, spec });
+    const policy = { metadata: { name }, spec };
     readClusterPolicy(policy, undefined);
     return { kind, policy };
   }
-  const policy = readPolicyObject({ metadata: { namespace, name }, spec });
+  const policy = { metadata: { namespace, name }, spec };
   readPolicy(policy);
   return { kind: "NetworkPolicy", policy };
 }

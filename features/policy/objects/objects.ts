@@ -13,6 +13,7 @@ import type {
   PolicyObjects,
   RefusedObject,
 } from "../../../api/policy-types.ts";
+import type { Report } from "../../../base/json-schema.ts";
 import { recordTag } from "../../../host/attachment.ts";
 import type { Cluster } from "./cluster.ts";
 import { contains, linkLocalBlock, type NumberedIp, parseBlock, readIp } from "./ip.ts";
@@ -20,7 +21,7 @@ import { withOwner } from "./owner-labels.ts";
 import type { Pod } from "./pod.ts";
 import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
-import { readPolicy, type Tolerate } from "./read.ts";
+import { readPolicy } from "./read.ts";
 import { readClusterPolicy } from "./read-cluster-policy.ts";
 
 /**
@@ -172,7 +173,7 @@ export class Objects implements Cluster {
     for (const id of removed.policies) if (this.#policyObjects.delete(id)) policies.delete(id);
     for (const id of removed.clusterPolicies ?? []) if (this.#clusterPolicyObjects.delete(id)) policies.delete(id);
     const refused: RefusedObject[] = [];
-    const isTaken = (kind: RefusedObject["kind"], name: string, read: (tolerate: Tolerate) => Policy) => {
+    const isTaken = (kind: RefusedObject["kind"], name: string, read: (tolerate: Report) => Policy) => {
       const refuse = ({ message }: Error) => refused.push({ kind, name, reason: message });
       try {
         policies.set(name, read(refuse));

@@ -1,7 +1,8 @@
 /** Reads the objects that the Kubernetes agent sends. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { FieldError } from "./fields.ts";
+import { PolicyObjectsRequest } from "../../../api/policy.ts";
+import { readRequest } from "../../../api/server/request.ts";
 import { Objects } from "./objects.ts";
 import { readObjects } from "./read-objects.ts";
 import { nearSaid, nearSpec } from "./testing/near-policy.ts";
@@ -23,24 +24,20 @@ test("an object that cannot be read costs itself alone, and is named with the re
     'shop/db-1: ports[0]: unknown field "more"',
     "shop/db-2: addresses: has 101 items, of which 100 are allowed",
     expect.stringMatching(/^shop\/db-3: labels\["app"\]: must be a label's value.*, not "x y"$/),
-    ": the pod: must be an object, not 7",
+    ": the object: must be an object, not 7",
   ]);
 });
 
 test("a request without a list is refused as a whole: it would take all objects away", () => {
-  expect(() => readObjects({ namespaces: [], pods: [] })).toThrow("policies: must be a list, not absent");
+  expect(() => readRequest(PolicyObjectsRequest, { namespaces: [], pods: [] })).toThrow("policies is missing");
 });
 
 test("whatever is handed in, it is read", () => {
   const metadata = fc.record({ namespace: fc.constantFrom("shop", "a b"), name: fc.constantFrom("p", "") });
   const policies = fc.array(fc.oneof(fc.record({ metadata, spec: nearSpec }), fc.jsonValue()));
   fc.assert(
-    fc.property(fc.record({ namespaces: nearSaid, pods: nearSaid, policies }), (value) => {
-      try {
-        new Objects().replace(readObjects(value).objects);
-      } catch (error) {
-        expect(error).toBeInstanceOf(FieldError);
-      }
+    fc.property(fc.record({ namespaces: fc.array(nearSaid), pods: fc.array(nearSaid), policies }), (value) => {
+      new Objects().replace(readObjects(value).objects);
     }),
   );
 });

@@ -1,71 +1,61 @@
 /**
  * Reads the objects that policies depend on, from the Kubernetes agent or from other hosts. An object that cannot be
- * read costs that object alone. `read.ts` reads the specs of policies.
+ * read costs that object alone. The specs of policies stay as they were written: `read.ts` and `read-cluster-policy.ts` read them.
  */
-import type {
-  ClusterPolicyObject,
-  ClusterPolicySpec,
-  NamedPort,
-  NamespaceObject,
-  NodeObject,
-  PodObject,
-  PolicyObject,
-  PolicyObjects,
-  PolicySpec,
-  RefusedObject,
-} from "../../../api/policy-types.ts";
-import { objectKinds } from "../../../api/policy-types.ts";
-import { dnsLabelOf, fieldsOf, labelsOf, listOf, oneOf, textOf, wrong } from "./fields.ts";
-import { readIp } from "./ip.ts";
+import * as v from "valibot";
+import type { Labels, NamespaceObject, PolicyObjects, RefusedObject } from "../../../api/policy-types.ts";
+import { parseIp } from "../../../base/ip.ts";
+import { listOf, oneOf, onlyFieldsOf, parsed, readOr, textThat } from "../../../base/json-schema.ts";
+import { isPrintable } from "../../../base/printable.ts";
+import { LabelMap, NamespaceName, PortNumber } from "./fields.ts";
 import { withOwner } from "./owner-labels.ts";
-import { portMax, protocols } from "./policy.ts";
-import { isPort } from "./read.ts";
+import { protocols } from "./policy.ts";
 
 export interface ObjectsRead {
   readonly objects: PolicyObjects;
   readonly refused: readonly RefusedObject[];
 }
 
-/** The limit for one pod, which may have several interfaces. */
-const addressesMax = 100;
-const portsMax = 1_000;
+const Text = textThat((text) => text !== "" && isPrintable(text, 253), "a string of 1 to 253 printable characters");
+/** The limit is for one pod, which may have several interfaces. */
+const Addresses = listOf(parsed(parseIp, "an IP address"), 100);
+const Spec = v.optional(v.any(), {});
 
-/** @throws FieldError when it does not have lists of objects */
-export function readObjects(value: unknown): ObjectsRead {
-  const lists = fieldsOf(value, "the objects", objectKinds);
+const Namespace = v.pipe(
+  onlyFieldsOf({ name: NamespaceName, labels: v.optional(LabelMap) }),
+  v.transform(({ name, labels }) => namespaceOf(name, labels)),
+);
+const Pod = onlyFieldsOf({
+  namespace: NamespaceName,
+  name: Text,
+  labels: LabelMap,
+  uid: Text,
+  addresses: Addresses,
+  ports: listOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), 1_000),
+  // Checked when the pod starts. If a bad value refused the object, its author could freeze the pod's labels.
+  route: v.fallback(v.optional(v.string()), undefined),
+});
+const Policy = onlyFieldsOf({ metadata: onlyFieldsOf({ namespace: Text, name: Text }), spec: Spec });
+const ClusterPolicy = onlyFieldsOf({ metadata: onlyFieldsOf({ name: Text }), spec: Spec });
+const Node = onlyFieldsOf({ name: Text, labels: LabelMap, addresses: Addresses, meshAddresses: Addresses });
+
+export function readObjects(lists: Partial<Record<keyof PolicyObjects, readonly unknown[] | undefined>>): ObjectsRead {
   const refused: RefusedObject[] = [];
-  const each = <T>(kind: keyof PolicyObjects, read: (one: unknown) => T) => {
-    if (lists[kind] === undefined) throw wrong(kind, undefined, "a list");
-    return readEach(lists[kind], kind, read, (one, reason) => refused.push({ kind, name: nameIn(one), reason }));
-  };
+  const each = <T>(kind: keyof PolicyObjects, schema: v.GenericSchema<unknown, T>) =>
+    (lists[kind] ?? []).flatMap(
+      (one) => readOr(({ message }) => refused.push({ kind, name: nameIn(one), reason: message }), schema, one) ?? [],
+    );
   const objects = {
-    namespaces: each("namespaces", readNamespace),
-    pods: each("pods", readPod),
-    policies: each("policies", readPolicyObject),
-    clusterPolicies: lists.clusterPolicies === undefined ? [] : each("clusterPolicies", readClusterPolicyObject),
-    nodes: lists.nodes === undefined ? [] : each("nodes", readNode),
+    namespaces: each("namespaces", Namespace),
+    pods: each("pods", Pod),
+    policies: each("policies", Policy),
+    clusterPolicies: each("clusterPolicies", ClusterPolicy),
+    nodes: each("nodes", Node),
   };
   return { objects, refused };
 }
 
-/** All items that can be read. @throws FieldError when it is not a list */
-export function readEach<T>(
-  value: unknown,
-  where: string,
-  read: (one: unknown) => T,
-  refuse: (one: unknown, reason: string) => void,
-): readonly T[] {
-  return listOf(value, where).flatMap((one) => {
-    try {
-      return [read(one)];
-    } catch (error) {
-      refuse(one, (error as Error).message);
-      return [];
-    }
-  });
-}
-
-/** `shop/db`, or as much of the name as the object has. */
+/** `shop/db`, or as much of the name as the object has. It is unique among the valid objects of a kind. */
 export function nameIn(one: unknown): string {
   const { metadata = one } = Object(one) as Readonly<Record<string, unknown>>;
   const { namespace, name } = Object(metadata) as Readonly<Record<string, unknown>>;
@@ -75,71 +65,7 @@ export function nameIn(one: unknown): string {
     .slice(0, 512);
 }
 
-function readNamespace(value: unknown): NamespaceObject {
-  const { name, labels } = fieldsOf(value, "the namespace", ["name", "labels"]);
-  return namespaceOf(dnsLabelOf(name, "name"), labels);
-}
-
 /** Every namespace has its name as a label, as in Kubernetes. */
-export function namespaceOf(name: string, labels: unknown = {}): NamespaceObject {
-  return { name, labels: { ...withOwner(labelsOf(labels, "labels")), "kubernetes.io/metadata.name": name } };
-}
-
-function readPod(value: unknown): PodObject {
-  const fields = fieldsOf(value, "the pod", ["namespace", "name", "labels", "uid", "addresses", "ports", "route"]);
-  return {
-    namespace: dnsLabelOf(fields.namespace, "namespace"),
-    name: textOf(fields.name, "name"),
-    labels: labelsOf(fields.labels, "labels"),
-    uid: textOf(fields.uid, "uid"),
-    addresses: readAddresses(fields.addresses),
-    ports: listOf(fields.ports, "ports", portsMax).map(readNamedPort),
-    // Checked when the pod starts. If a bad value refused the object, its author could freeze the pod's labels.
-    ...(typeof fields.route === "string" && { route: fields.route }),
-  };
-}
-
-function readAddresses(value: unknown): readonly string[] {
-  return listOf(value, "addresses", addressesMax).map((text, at) => {
-    const address = typeof text === "string" ? readIp(text) : undefined;
-    if (address === undefined) throw wrong(`addresses[${at}]`, text, "an IP address");
-    return address.text;
-  });
-}
-
-function readNamedPort(value: unknown, at: number): NamedPort {
-  const { name, protocol, port } = fieldsOf(value, `ports[${at}]`, ["name", "protocol", "port"]);
-  if (!isPort(port)) throw wrong(`ports[${at}].port`, port, `a number from 1 to ${portMax}`);
-  return {
-    name: textOf(name, `ports[${at}].name`),
-    protocol: oneOf(protocol, `ports[${at}].protocol`, protocols),
-    port,
-  };
-}
-
-/** The spec is as it was written: `readPolicy` reads it. */
-export function readPolicyObject(value: unknown): PolicyObject {
-  const { metadata, spec = {} } = fieldsOf(value, "the policy", ["metadata", "spec"]);
-  const { namespace, name } = fieldsOf(metadata, "metadata", ["namespace", "name"]);
-  return {
-    metadata: { namespace: textOf(namespace, "metadata.namespace"), name: textOf(name, "metadata.name") },
-    spec: spec as PolicySpec,
-  };
-}
-
-/** The spec is as it was written: `readClusterPolicy` reads it. */
-export function readClusterPolicyObject(value: unknown): ClusterPolicyObject {
-  const { metadata, spec = {} } = fieldsOf(value, "the policy", ["metadata", "spec"]);
-  const { name } = fieldsOf(metadata, "metadata", ["name"]);
-  return { metadata: { name: textOf(name, "metadata.name") }, spec: spec as ClusterPolicySpec };
-}
-
-function readNode(value: unknown): NodeObject {
-  const fields = fieldsOf(value, "the node", ["name", "labels", "addresses", "meshAddresses"]);
-  return {
-    name: textOf(fields.name, "name"),
-    labels: labelsOf(fields.labels, "labels"),
-    addresses: readAddresses(fields.addresses),
-    meshAddresses: readAddresses(fields.meshAddresses),
-  };
+export function namespaceOf(name: string, labels: Labels = {}): NamespaceObject {
+  return { name, labels: { ...withOwner(labels), "kubernetes.io/metadata.name": name } };
 }

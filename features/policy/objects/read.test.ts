@@ -10,7 +10,7 @@ import type { INetworkPolicySpec } from "kubernetes-models/networking.k8s.io/v1/
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import type { PolicySpec } from "../../../api/policy-types.ts";
-import { FieldError } from "./fields.ts";
+import { WeaveError } from "../../../base/error.ts";
 import { readManifest } from "./manifest.ts";
 import { readPolicy } from "./read.ts";
 import { nearSpec } from "./testing/near-policy.ts";
@@ -28,13 +28,16 @@ const manifest = (spec: unknown) => ({
 
 test.each([
   ["podSelecter: {}", 'spec: unknown field "podSelecter"'],
+  ["constructor: {}", 'spec: unknown field "constructor"'],
+  ["podSelector: []", "spec.podSelector: must be an object, not a list"],
+  ["podSelector: { matchLabels: [] }", "spec.podSelector.matchLabels: must be an object, not a list"],
   ["podSelector: { matchLabel: {} }", 'spec.podSelector: unknown field "matchLabel"'],
   ["podSelector: { matchLabels: { app: 7 } }", /^spec\.podSelector\.matchLabels\["app"\]: must be .*, not 7$/],
   [
     'podSelector: { matchLabels: { "a/b/c": x } }',
     /^spec\.podSelector\.matchLabels: must be a label's key.*"a\/b\/c"$/,
   ],
-  ["podSelector: { matchExpressions: [{ key: app, operator: In }] }", /\[0\]\.values: In needs at least one value$/],
+  ["podSelector: { matchExpressions: [{ key: app, operator: In }] }", /\[0\]: In needs at least one value$/],
   ["podSelector: { matchExpressions: [{ key: app, operator: Exists, values: [a] }] }", /Exists takes no values$/],
   [
     "podSelector: { matchExpressions: [{ key: app, operator: Equals }] }",
@@ -46,23 +49,26 @@ test.each([
   ["ingress: [{ form: [{ podSelector: {} }] }]", 'spec.ingress[0]: unknown field "form"'],
   ["ingress: [{ to: [{ podSelector: {} }] }]", 'spec.ingress[0]: unknown field "to"'],
   ["egress: [{ from: [{ podSelector: {} }] }]", 'spec.egress[0]: unknown field "from"'],
-  ["ingress: [{ from: [{}] }]", /^spec\.ingress\[0\]\.from\[0\]: must have podSelector/],
-  [
-    "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8 }, podSelector: {} }] }]",
-    /from\[0\]: ipBlock excludes podSelector/,
-  ],
+  ["ingress: [{ from: [{}] }]", /^spec\.ingress\[0\]\.from\[0\]: must have either ipBlock/],
+  ["ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8 }, podSelector: {} }] }]", /from\[0\]: must have either ipBlock/],
   ["ingress: [{ from: [{ ipBlock: { except: [] } }] }]", /ipBlock\.cidr: must be a block of addresses.* not absent$/],
   ["ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.1 } }] }]", /ipBlock\.cidr: must be a block of addresses/],
   [
     "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [0.0.0.0/0] } }] }]",
-    /except\[0\]: must be a smaller block/,
+    /ipBlock: except must have smaller/,
   ],
-  ["ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [10.0.0.0/8] } }] }]", /except\[0\]: must be a smaller/],
-  ["ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [fd00::/16] } }] }]", /except\[0\]: must be a smaller/],
+  [
+    "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [10.0.0.0/8] } }] }]",
+    /ipBlock: except must have smaller/,
+  ],
+  [
+    "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [fd00::/16] } }] }]",
+    /ipBlock: except must have smaller/,
+  ],
   ["ingress: [{ ports: [{ protocol: tcp }] }]", /ports\[0\]\.protocol: must be one of TCP, UDP, SCTP, not "tcp"$/],
-  ["ingress: [{ ports: [{ endPort: 90 }] }]", "spec.ingress[0].ports[0].endPort: needs a port number in port"],
-  ["ingress: [{ ports: [{ port: http, endPort: 90 }] }]", /endPort: needs a port number in port$/],
-  ["ingress: [{ ports: [{ port: 90, endPort: 80 }] }]", /endPort: must be a number from 90 to 65535, not 80$/],
+  ["ingress: [{ ports: [{ endPort: 90 }] }]", "spec.ingress[0].ports[0]: endPort needs a number in port"],
+  ["ingress: [{ ports: [{ port: http, endPort: 90 }] }]", /endPort needs a number/],
+  ["ingress: [{ ports: [{ port: 90, endPort: 89 }] }]", /endPort needs a number in port that is not greater$/],
   ['ingress: [{ ports: [{ port: "22" }] }]', /port: must be a number from 1 to 65535, or a port's name, not "22"$/],
   ["ingress: [{ ports: [{ port: 0 }] }]", /port: must be a number from 1/],
 ])("%s is refused", (spec, reason) => {
@@ -75,18 +81,24 @@ test.each([
     /^kind: cannot apply NetworkPolicy of projectcalico\.org\/v3/,
   ],
   [{ ...manifest({}), kind: "AdminNetworkPolicy" }, /^kind: cannot apply AdminNetworkPolicy/],
-  [{ ...manifest({}), kind: undefined }, /^kind: must be/],
-  [{ ...manifest({}), spce: {} }, 'the manifest: unknown field "spce"'],
+  [{ ...manifest({}), kind: undefined }, /^kind: cannot apply \? of/],
+  [{ ...manifest({}), spce: {} }, 'the object: unknown field "spce"'],
   [{ ...manifest({}), metadata: { name: "p", namspace: "shop" } }, 'metadata: unknown field "namspace"'],
   [{ ...manifest({}), metadata: {} }, /^metadata\.name: must be .*, not absent$/],
   [{ ...manifest({}), metadata: { name: "P" } }, /^metadata\.name: must be .*, not "P"$/],
   [{ apiVersion: "v1", kind: "Namespace", metadata: { name: "a.b" } }, /^metadata\.name: must be/],
   [
     { apiVersion: "v1", kind: "Namespace", metadata: { name: "a", labels: { app: null } } },
-    /^labels\["app"\]: must be/,
+    /^metadata\.labels\["app"\]: must be/,
   ],
 ])("%j is refused", (value, reason) => {
   expect(() => readManifest(value)).toThrow(reason);
+});
+
+test.each(["constructor", "prototype"])("a selector keeps the label %s", (key) => {
+  const spec = { podSelector: { matchLabels: { [key]: "x" } } };
+  const { subjects } = readPolicy({ metadata: { namespace: "shop", name: "p" }, spec });
+  expect(subjects.pods.requirements).toMatchObject([{ key }]);
 });
 
 test("every field of Kubernetes' own types is known", () => {
@@ -139,7 +151,7 @@ test("what is read is valid by Kubernetes' own schema; what is not, is refused w
       try {
         readManifest(manifest(spec));
       } catch (error) {
-        expect(error).toBeInstanceOf(FieldError);
+        expect(error).toBeInstanceOf(WeaveError);
         return;
       }
       read++;
@@ -156,9 +168,8 @@ test("what cannot be understood never allows more than nothing in its place", ()
   const metadata = { namespace: "shop", name: "p" };
   fc.assert(
     fc.property(nearSpec, (spec) => {
-      const wrong: string[] = [];
       try {
-        const policy = readPolicy({ metadata, spec: spec as PolicySpec }, ({ field }) => wrong.push(field));
+        const policy = readPolicy({ metadata, spec: spec as PolicySpec }, () => {});
         const given = spec as Record<"ingress" | "egress", readonly Record<string, unknown>[] | null | undefined>;
         for (const direction of ["ingress", "egress"] as const)
           for (const rule of policy[direction] ?? []) {
@@ -171,7 +182,7 @@ test("what cannot be understood never allows more than nothing in its place", ()
           }
         if (Object.hasOwn(given, "form")) expect([policy.ingress ?? [], policy.egress ?? []]).toEqual([[], []]);
       } catch (error) {
-        if (!(error instanceof FieldError)) throw error;
+        if (!(error instanceof WeaveError)) throw error;
       }
     }),
     { numRuns: 2_000 },

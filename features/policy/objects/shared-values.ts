@@ -3,15 +3,11 @@
  * users must learn why an object was refused.
  */
 import * as v from "valibot";
-import type { ClusterPolicySpec, PolicyObjects, PolicySpec, RefusedObject } from "../../../api/policy-types.ts";
 import { SharedValue } from "../../shared-value.ts";
-import { dnsLabelOf } from "./fields.ts";
 import { Objects } from "./objects.ts";
-import { namespaceOf, type ObjectsRead, readEach } from "./read-objects.ts";
+import { type ObjectsRead, readObjects } from "./read-objects.ts";
 
-const none: PolicyObjects = { namespaces: [], pods: [], policies: [] };
-
-const check = (name: string, value: Uint8Array) => void new Objects("mesh").replace(objectsIn(name, value).objects);
+const check = (name: string, value: Uint8Array) => void new Objects("mesh").replace(objectsIn([[name, value]]).objects);
 const schema = v.unknown();
 
 /** The spec of a policy. The id is `NAMESPACE/NAME`. */
@@ -20,23 +16,20 @@ export const clusterPolicySpecs = new SharedValue({ name: "cluster-policy/NAME",
 export const namespaceLabels = new SharedValue({ name: "namespace/NAME", schema, check });
 export const policyValues = [policySpecs, clusterPolicySpecs, namespaceLabels];
 
-/** The objects in a value of one of these kinds. Never throws. */
-export function objectsIn(name: string, value: Uint8Array | undefined): ObjectsRead {
-  const refused: RefusedObject[] = [];
-  if (value === undefined) return { objects: none, refused };
-  // Null, because an absent value would get a default.
-  const json = policySpecs.read(value) ?? null;
-  const policy = policySpecs.keyOf(name)?.id.split("/");
-  if (policy !== undefined) {
-    const metadata = { namespace: policy[0] as string, name: policy.slice(1).join("/") };
-    return { objects: { ...none, policies: [{ metadata, spec: json as PolicySpec }] }, refused };
-  }
-  const cluster = clusterPolicySpecs.keyOf(name);
-  if (cluster !== undefined) {
-    const clusterPolicies = [{ metadata: { name: cluster.id }, spec: json as ClusterPolicySpec }];
-    return { objects: { ...none, clusterPolicies }, refused };
-  }
-  const readLabels = (labels: unknown) => namespaceOf(dnsLabelOf(namespaceLabels.keyOf(name)?.id, "name"), labels);
-  const refuse = (_: unknown, reason: string) => refused.push({ kind: "namespaces", name, reason });
-  return { objects: { ...none, namespaces: readEach([json], name, readLabels, refuse) }, refused };
+/** The objects in values of these kinds. Never throws. */
+export function objectsIn(values: readonly (readonly [name: string, value: Uint8Array | undefined])[]): ObjectsRead {
+  // JSON that is null or invalid becomes false, because an absent value would get a default.
+  const of = (kind: (typeof policyValues)[number]) =>
+    values.flatMap(([name, value]) => {
+      const id = kind.keyOf(name)?.id;
+      return id === undefined || value === undefined ? [] : { id, json: kind.read(value) ?? false };
+    });
+  return readObjects({
+    namespaces: of(namespaceLabels).map(({ id, json }) => ({ name: id, labels: json })),
+    policies: of(policySpecs).map(({ id, json }) => {
+      const [namespace, ...name] = id.split("/");
+      return { metadata: { namespace, name: name.join("/") }, spec: json };
+    }),
+    clusterPolicies: of(clusterPolicySpecs).map(({ id, json }) => ({ metadata: { name: id }, spec: json })),
+  });
 }
