@@ -37,14 +37,6 @@ export function flagAt(fields: Fields, key: string, fallback: boolean): boolean 
   throw wrong(key, value, "true or false");
 }
 
-/** Undefined when absent or 0, by which other plugins mean the same. */
-export function numberAt(fields: Fields, key: string, least: number, most: number): number | undefined {
-  const value = fields[key] ?? 0;
-  if (value === 0) return undefined;
-  if (Number.isInteger(value) && (value as number) >= least && (value as number) <= most) return value as number;
-  throw wrong(key, value, `a whole number from ${least} to ${most}`);
-}
-
 export function wrong(key: string, value: unknown, wanted: string): Error {
   return new WeaveError("FIELD_INVALID", `${key} ${mustBe(wanted, value)}`, { key });
 }

@@ -4,31 +4,31 @@
  * whether the container still exists.
  */
 
+import type { HttpReply } from "../api/routes.ts";
 import { formatCidr, subnetOf } from "../base/address.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { type DualAddress, type Gateways, gatewaysAt } from "../features/containers/gateway.ts";
 import type { Overlay } from "../features/containers/overlay.ts";
 import { type AddressOwner, cniPrefix } from "../features/containers/owners.ts";
 import { sameAddress } from "../host/inside.ts";
-import { expected } from "./check.ts";
-import type { CniAnswer } from "./delegate.ts";
+import { assertAvailable, expected } from "./check.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
-import { type CniNetwork, networkOf, previousResultOf, requestsOf, validAttachmentsOf } from "./network.ts";
-import { renderResult } from "./result.ts";
+import { type CniNetwork, networkOf, requestsOf, validAttachmentsOf } from "./network.ts";
+import { done, renderResult } from "./result.ts";
 
 export async function answerAddresses(
   invocation: Invocation,
   overlay: Overlay,
   signal: AbortSignal,
-): Promise<CniAnswer> {
+): Promise<HttpReply> {
   const owner: AddressOwner = {
     container: `${prefixOf(invocation)}${invocation.containerId}`,
     interface: invocation.interface,
   };
   switch (invocation.command) {
     case "ADD":
-      return { kind: "done", result: await add(invocation, owner, overlay, signal) };
+      return add(invocation, owner, overlay, signal);
     case "DEL":
       await overlay.release(owner);
       break;
@@ -39,9 +39,9 @@ export async function answerAddresses(
       await collect(invocation, overlay);
       break;
     case "STATUS":
-      await assertAddresses(overlay);
+      await assertAvailable(overlay, ["addresses"]);
   }
-  return { kind: "done", result: undefined };
+  return done;
 }
 
 /** The common prefix of the owners of a network's addresses. */
@@ -54,7 +54,7 @@ async function add(
   owner: AddressOwner,
   overlay: Overlay,
   signal: AbortSignal,
-): Promise<object> {
+): Promise<HttpReply> {
   const network = networkOf(invocation);
   const { subnet = overlay.subnet() } = network;
   const given: DualAddress[] = [];
@@ -62,12 +62,10 @@ async function add(
     for (const requested of requestsOf(network, subnet, { kind: "subnet", subnet }))
       given.push(await overlay.allocate(owner, requested, signal));
     const gateway = await gatewayOf(invocation, network, given, overlay, signal);
-    const via = gateway.ipv4 === undefined ? {} : { gateway: gateway.ipv4 };
-    const via6 = gateway.ipv6 === undefined ? {} : { gateway: gateway.ipv6 };
     const hasIpv6 = overlay.networks.hasIpv6();
     const ips = given.flatMap(({ ipv4, ipv6 }) => [
-      { address: formatCidr(ipv4), ...via },
-      ...(ipv6 === undefined || !hasIpv6 ? [] : [{ address: ipv6, ...via6 }]),
+      { address: formatCidr(ipv4), gateway: gateway.ipv4 },
+      ...(ipv6 === undefined || !hasIpv6 ? [] : [{ address: ipv6, gateway: gateway.ipv6 }]),
     ]);
     return renderResult({ interfaces: [], ips, routes: network.routes, dns: network.dns }, invocation.version);
   } catch (error) {
@@ -96,7 +94,7 @@ async function gatewayOf(
 }
 
 function check(invocation: Invocation, owner: AddressOwner, overlay: Overlay): void {
-  const { ips } = expected(previousResultOf(invocation));
+  const { ips } = expected(invocation);
   const mine = overlay
     .held()
     .find((one) => one.owner.container === owner.container && one.owner.interface === owner.interface);
@@ -113,9 +111,4 @@ async function collect(invocation: Invocation, overlay: Overlay): Promise<void> 
     const container = owner.container.slice(prefix.length);
     if (!valid.has({ container, interface: owner.interface })) await overlay.release(owner);
   }
-}
-
-async function assertAddresses(overlay: Overlay): Promise<void> {
-  const addresses = (await overlay.ready()).checks.find(({ name }) => name === "addresses");
-  if (addresses?.ok === false) throw cniError("CNI_NOT_AVAILABLE", addresses.detail);
 }

@@ -1,13 +1,14 @@
 /**
  * CHECK: verifies that a container's interface still has everything that ADD gave it. Routes and addresses that later
- * plugins of the chain added are allowed.
+ * plugins of the chain added are allowed. STATUS: verifies that containers can be added.
  */
 
 import type { CniRequest } from "../api/containers.ts";
 import type { Overlay } from "../features/containers/overlay.ts";
 import { portOf } from "../features/containers/owners.ts";
 import { defaultNetworkName, numberOf } from "../features/networks/network.ts";
-import { inspectInside, sameAddress } from "../host/inside.ts";
+import { routesThrough, sameAddress } from "../host/inside.ts";
+import { listAddresses } from "../host/netlink/address.ts";
 import { getLink } from "../host/netlink/link.ts";
 import { bridgeOf } from "../host/network-devices.ts";
 import { cniError } from "./error.ts";
@@ -19,23 +20,26 @@ import type { CniResult } from "./result.ts";
 /** @throws CNI_CHECK_FAILED, CNI_CONFIG_INVALID, HOST_NAMESPACE_INVALID */
 export async function checkInterface(invocation: Invocation, call: CniRequest, overlay: Overlay): Promise<void> {
   const { containerId, interface: name } = invocation;
-  const fail = (what: string) => cniError("CNI_CHECK_FAILED", `${containerId}: ${what}`, { container: containerId });
-  const previous = expected(previousResultOf(invocation));
+  const fail = (what: string) => cniError("CNI_CHECK_FAILED", `${containerId}: ${what}`);
+  const previous = expected(invocation);
   const at = previous.interfaces.findIndex((one) => one.name === name && (one.sandbox ?? "") !== "");
   if (at < 0) throw cniError("CNI_CONFIG_INVALID", `prevResult has no interface ${name} in the container`);
-  const inside = await inspectInside(await namespaceOf(call), name);
+  const netns = await namespaceOf(call);
+  const inside = await getLink(name, netns);
   if (inside === undefined) throw fail(`the interface ${name} is gone`);
   if (!inside.isUp) throw fail(`the interface ${name} is down`);
   const { mac } = previous.interfaces[at] ?? {};
   if (mac !== undefined && mac.toLowerCase() !== inside.mac)
     throw fail(`${name} has the MAC ${inside.mac}, not ${mac}`);
-  for (const { address } of previous.ips.filter((ip) => ip.interface === at)) {
-    if (!inside.addresses.some((one) => sameAddress(one, address))) throw fail(`${name} lacks the address ${address}`);
-  }
+  const addresses = await listAddresses(name, netns);
+  for (const { address } of previous.ips.filter((ip) => ip.interface === at))
+    if (!addresses.some((one) => !one.isLocal && sameAddress(one.address, address)))
+      throw fail(`${name} lacks the address ${address}`);
+  const present = (await routesThrough(name, netns)).map(({ destination }) => destination);
   const { isDefaultGateway, routes } = networkOf(invocation);
   const ours = [...(isDefaultGateway ? ["0.0.0.0/0"] : []), ...routes.map(({ dst }) => dst)];
   const missing = previous.routes.find(
-    ({ dst }) => ours.some((one) => sameAddress(one, dst)) && !inside.routes.some((one) => sameAddress(one, dst)),
+    ({ dst }) => ours.some((one) => sameAddress(one, dst)) && !present.some((one) => sameAddress(one, dst)),
   );
   if (missing !== undefined) throw fail(`the route to ${missing.dst} is gone`);
   const attachment = overlay.endpoints.get(portOf({ container: containerId, interface: name }));
@@ -51,7 +55,16 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
 }
 
 /** @throws CNI_CONFIG_INVALID */
-export function expected(previous: CniResult | undefined): CniResult {
+export function expected(invocation: Invocation): CniResult {
+  const previous = previousResultOf(invocation);
   if (previous !== undefined) return previous;
-  throw cniError("CNI_CONFIG_INVALID", "CHECK needs prevResult, the result of ADD", { key: "prevResult" });
+  throw cniError("CNI_CONFIG_INVALID", "CHECK needs prevResult, the result of ADD");
+}
+
+/** `needed`: checks of the router's readiness. Unreachable peers are not among them: this host can still run workloads. */
+export async function assertAvailable(overlay: Overlay, needed: readonly string[]): Promise<void> {
+  const { checks } = await overlay.ready();
+  const [failed] = needed.flatMap((name) => checks.filter((one) => one.name === name && !one.ok));
+  if (failed === undefined) return;
+  throw cniError(failed.name === "addresses" ? "CNI_NOT_AVAILABLE" : "CNI_CONNECTIVITY_LIMITED", failed.detail);
 }

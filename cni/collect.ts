@@ -5,50 +5,35 @@
  */
 
 import type { CniRequest } from "../api/containers.ts";
-import { WeaveError } from "../base/error.ts";
-import { type AddressOwner, ownerBy } from "../features/containers/owners.ts";
+import type { HttpReply } from "../api/routes.ts";
+import { ownerBy, portOf } from "../features/containers/owners.ts";
 import { recordTag } from "../host/attachment.ts";
-import { assertSucceeded, type CniAnswer, carriedFailure, runDelegate } from "./delegate.ts";
-import type { CniOverlay } from "./delegations.ts";
-import { type CniFailure, failureOf } from "./error.ts";
+import { assertSucceeded, type CniOverlay, runDelegate, throwCarried, toCarry } from "./delegate.ts";
 import type { Invocation } from "./invocation.ts";
 import { delegateOf, validAttachmentsOf } from "./network.ts";
+import { done } from "./result.ts";
 
 export async function collectInterfaces(
   invocation: Invocation,
   call: CniRequest,
   overlay: CniOverlay,
-): Promise<CniAnswer> {
-  const { network } = invocation;
-  const { delegated } = call;
+): Promise<HttpReply> {
+  const [{ network }, { delegated }] = [invocation, call];
   const valid = validAttachmentsOf(invocation);
   const program = delegateOf(invocation);
-  const failure =
-    carriedFailure(call) ??
-    (await failureIn(async () => {
-      if (program !== undefined && delegated !== undefined) return assertSucceeded(delegated, program);
-      const rows = overlay.endpoints.all().filter(({ tag }) => tag === recordTag(network));
-      const stale = rows.map(ownerBy).filter((owner) => valid !== undefined && !valid.has(owner));
-      if (program !== undefined) for (const owner of stale) overlay.delegations.note(network, owner);
-      await leaveAll(stale, overlay);
-    }));
-  if (program === undefined || delegated?.command === "GC")
-    return failure === undefined ? { kind: "done", result: undefined } : { kind: "failed", failure };
-  const owner = valid && overlay.delegations.takeStale(network, valid);
+  const delegations = overlay.delegations(network);
+  const step = async (): Promise<undefined> => {
+    throwCarried(call);
+    if (program !== undefined && delegated !== undefined) return void assertSucceeded(delegated, program);
+    const rows = overlay.endpoints.all().filter(({ tag }) => tag === recordTag(network));
+    const stale = rows.map(ownerBy).filter((owner) => valid?.has(owner) === false);
+    if (program !== undefined) for (const owner of stale) delegations.set(portOf(owner), owner);
+    const tried = await Promise.allSettled(stale.map((owner) => overlay.containers.leave(owner)));
+    for (const outcome of tried) if (outcome.status === "rejected") throw outcome.reason;
+  };
+  if (program === undefined || delegated?.command === "GC") return step().then(() => done);
+  const failure = await step().catch(toCarry);
+  const owner = [...delegations.values()].find((one) => valid?.has(one) === false);
+  if (owner !== undefined) delegations.delete(portOf(owner));
   return runDelegate(call, program, owner === undefined ? "GC" : "DEL", { failure, owner });
-}
-
-async function leaveAll(owners: readonly AddressOwner[], overlay: CniOverlay): Promise<void> {
-  const tried = await Promise.allSettled(owners.map((owner) => overlay.containers.leave(owner)));
-  for (const outcome of tried) if (outcome.status === "rejected") throw outcome.reason;
-}
-
-async function failureIn(work: () => Promise<void>): Promise<CniFailure | undefined> {
-  try {
-    await work();
-    return undefined;
-  } catch (error) {
-    if (error instanceof WeaveError) return failureOf(error);
-    throw error;
-  }
 }

@@ -4,49 +4,38 @@
  */
 import { type Facts, WeaveError } from "../base/error.ts";
 
-export type CniErrorCode =
-  /** The configuration's version is not supported, or does not have this command. */
-  | "CNI_VERSION_INCOMPATIBLE"
-  /** A key that other plugins know and that means nothing here. Facts: key. */
-  | "CNI_FIELD_UNSUPPORTED"
-  /** Environment variables are missing or wrong; the message names them. */
-  | "CNI_ENVIRONMENT_INVALID"
-  /** Not JSON, or not valid according to the specification. */
-  | "CNI_DECODING_FAILED"
-  /** A value in the network's configuration is wrong. */
-  | "CNI_CONFIG_INVALID"
-  | "CNI_NOT_AVAILABLE"
-  /** Not available, and existing containers may not reach others. */
-  | "CNI_CONNECTIVITY_LIMITED"
-  /** CHECK found that a container's network is not as it was made. */
-  | "CNI_CHECK_FAILED"
-  /** Another plugin failed that the network names. Facts: number (its own), details. */
-  | "CNI_DELEGATE_FAILED";
-
-export function cniError(code: CniErrorCode, message: string, facts: Facts = {}): WeaveError {
-  return new WeaveError(code, message, facts);
-}
-
-/** The specification's error object, without its version. */
-export interface CniFailure {
-  readonly code: number;
-  readonly msg: string;
-  readonly details: string;
-}
-
 const tryLater = 11;
 const other = 100;
 
-const numbers: Readonly<Record<string, number>> = {
+const own = {
+  /** The configuration's version is not supported, or does not have this command. */
   CNI_VERSION_INCOMPATIBLE: 1,
+  /** A key that other plugins know and that means nothing here. */
   CNI_FIELD_UNSUPPORTED: 2,
-  // Nothing was created, so there is nothing to clean up.
-  HOST_NAMESPACE_INVALID: 3,
+  /** Environment variables are missing or wrong; the message names them. */
   CNI_ENVIRONMENT_INVALID: 4,
-  HOST_CONTAINER_IN_HOST_NETWORK: 4,
-  HOST_INTERFACE_TAKEN: 4,
+  /** Not JSON, or not valid according to the specification. */
   CNI_DECODING_FAILED: 6,
   CNI_CONFIG_INVALID: 7,
+  CNI_NOT_AVAILABLE: 50,
+  /** Not available, and existing containers may not reach others. */
+  CNI_CONNECTIVITY_LIMITED: 51,
+  /** CHECK found that a container's network is not as it was made. */
+  CNI_CHECK_FAILED: other,
+  /** Another plugin failed that the network names. Facts: number (its own), details. */
+  CNI_DELEGATE_FAILED: other,
+};
+
+export function cniError(code: keyof typeof own, message: string, facts: Facts = {}): WeaveError {
+  return new WeaveError(code, message, facts);
+}
+
+const numbers: Readonly<Record<string, number>> = {
+  ...own,
+  // Nothing was created, so there is nothing to clean up.
+  HOST_NAMESPACE_INVALID: 3,
+  HOST_CONTAINER_IN_HOST_NETWORK: 4,
+  HOST_INTERFACE_TAKEN: 4,
   FIELD_INVALID: 7,
   ADDRESS_INVALID: 7,
   EXPOSE_REFUSED: 7,
@@ -67,12 +56,11 @@ const numbers: Readonly<Record<string, number>> = {
   API_TIMEOUT: tryLater,
   API_TOO_MANY_REQUESTS: tryLater,
   API_ROUTER_ENDING: tryLater,
-  CNI_NOT_AVAILABLE: 50,
-  CNI_CONNECTIVITY_LIMITED: 51,
 };
 
-export function failureOf({ code, message, facts }: WeaveError): CniFailure {
+/** The specification's error object, without its version. */
+export function failureOf({ code, message: msg, facts }: WeaveError) {
   const number = facts["number"];
-  if (typeof number === "number") return { code: number, msg: message, details: String(facts["details"] ?? "") };
-  return { code: numbers[code] ?? other, msg: message, details: code };
+  if (typeof number === "number") return { code: number, msg, details: String(facts["details"] ?? "") };
+  return { code: numbers[code] ?? other, msg, details: code };
 }

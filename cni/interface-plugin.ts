@@ -2,24 +2,23 @@
 
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { CniRequest } from "../api/containers.ts";
+import type { HttpReply } from "../api/routes.ts";
 import { type Cidr, formatCidr, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
-import { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { familyOf, ipOf } from "../base/ip.ts";
 import type { Joining } from "../features/containers/attach.ts";
 import type { Gateways } from "../features/containers/gateway.ts";
-import type { AddressOwner } from "../features/containers/owners.ts";
+import { type AddressOwner, portOf } from "../features/containers/owners.ts";
 import { displayName } from "../features/containers/row-writer.ts";
 import { defaultNetworkName } from "../features/networks/network.ts";
 import { recordTag } from "../host/attachment.ts";
 import { filterBridgedFrames } from "../host/bridged-frames.ts";
 import { bridgeOf } from "../host/network-devices.ts";
 import { macLeftByChain } from "./chain-result.ts";
-import { checkInterface } from "./check.ts";
+import { assertAvailable, checkInterface } from "./check.ts";
 import { collectInterfaces } from "./collect.ts";
-import { alsoDelegated, type CniAnswer, carriedFailure, delegatedResult, runDelegate } from "./delegate.ts";
-import type { CniOverlay } from "./delegations.ts";
-import { cniError, failureOf } from "./error.ts";
+import { alsoDelegated, type CniOverlay, delegatedResult, runDelegate, throwCarried, toCarry } from "./delegate.ts";
+import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { namespaceOf } from "./namespace.ts";
 import {
@@ -31,29 +30,29 @@ import {
   refuseUnsupported,
   requestsOf,
 } from "./network.ts";
-import { addedTo, type CniResult, type CniRoute, renderResult } from "./result.ts";
+import { addedTo, type CniResult, type CniRoute, done, renderResult } from "./result.ts";
 
 export async function answerInterface(
   invocation: Invocation,
   call: CniRequest,
   overlay: CniOverlay,
   signal: AbortSignal,
-): Promise<CniAnswer> {
+): Promise<HttpReply> {
   const owner = ownerOf(invocation);
   switch (invocation.command) {
     case "ADD":
       return add(invocation, call, overlay, signal);
     case "DEL": {
-      const answer = await alsoDelegated(invocation, call, { isThorough: true }, () => overlay.containers.leave(owner));
-      if (answer.kind === "done") overlay.delegations.remove(invocation.network, owner);
+      const answer = await alsoDelegated(invocation, call, () => overlay.containers.leave(owner));
+      if (answer === done) overlay.delegations(invocation.network).delete(portOf(owner));
       return answer;
     }
     case "CHECK":
-      return alsoDelegated(invocation, call, { isThorough: false }, () => checkInterface(invocation, call, overlay));
+      return alsoDelegated(invocation, call, () => checkInterface(invocation, call, overlay));
     case "GC":
       return collectInterfaces(invocation, call, overlay);
     case "STATUS":
-      return alsoDelegated(invocation, call, { isThorough: false }, () => assertAvailable(overlay));
+      return alsoDelegated(invocation, call, () => assertAvailable(overlay, ["datapath", "bridge", "addresses"]));
   }
 }
 
@@ -74,7 +73,7 @@ interface Source {
   /** The IPAM plugin's, with the prefix length of the container's address. */
   readonly gateways: readonly string[];
   readonly routes: readonly CniRoute[];
-  readonly dns: object | undefined;
+  readonly dns: CniResult["dns"];
 }
 
 async function add(
@@ -82,13 +81,12 @@ async function add(
   call: CniRequest,
   overlay: CniOverlay,
   signal: AbortSignal,
-): Promise<CniAnswer> {
+): Promise<HttpReply> {
   const owner = ownerOf(invocation);
   const program = delegateOf(invocation);
-  const failure = carriedFailure(call);
-  if (failure !== undefined) return { kind: "failed", failure };
+  throwCarried(call);
   const configured = networkOf(invocation);
-  refuseUnsupported(invocation);
+  refuseUnsupported(invocation, configured);
   const netns = await namespaceOf(call);
   // The `ipam.subnet` of another plugin is this host's share, not the network's.
   const wantedSubnet = program === undefined ? configured.subnet : undefined;
@@ -97,25 +95,24 @@ async function add(
   const ipFamily = configured.ipFamily ?? (overlay.networks.hasIpv6(name) ? undefined : "IPv4");
   // Another IPAM plugin chooses the families itself.
   const network = { ...configured, name, subnet, ipFamily: program === undefined ? ipFamily : undefined };
-  const done = async (source: Source): Promise<CniAnswer> => {
+  const finish = async (source: Source): Promise<HttpReply> => {
     const ours = await attach(invocation, { network, netns, source }, overlay, signal);
-    return { kind: "done", result: renderResult(addedTo(previousResultOf(invocation), ours), invocation.version) };
+    return renderResult(addedTo(previousResultOf(invocation), ours), invocation.version);
   };
-  if (program === undefined) return done(ownSource(network, overlay));
+  if (program === undefined) return finish(ownSource(network, overlay));
   if (call.delegated === undefined) {
     if (program === asksThroughInterface)
       await overlay.containers.join(joiningOf(invocation, network, netns, nothing, []), signal);
-    overlay.delegations.note(invocation.network, owner);
+    overlay.delegations(invocation.network).set(portOf(owner), owner);
     return runDelegate(call, program, "ADD");
   }
   try {
-    return await done(delegatedSource(delegatedResult(call.delegated, program)));
+    return await finish(delegatedSource(delegatedResult(call.delegated, program)));
   } catch (error) {
     // If the plugin was killed, the interface may already belong to the next call.
     if (program === asksThroughInterface && !signal.aborted) await overlay.containers.leave(owner);
     // Return the addresses to the delegated plugin.
-    if (error instanceof WeaveError) return runDelegate(call, program, "DEL", { failure: failureOf(error) });
-    throw error;
+    return runDelegate(call, program, "DEL", { failure: toCarry(error) });
   }
 }
 
@@ -160,7 +157,7 @@ async function attach(
   const { hostInterface, hostMac, mac, ipv6 } = attachment;
   const addresses = network.ipFamily === "IPv6" ? [] : attachment.addresses;
   const mtu = network.mtu ?? overlay.mtu;
-  const ip = (address: string, gateway: string | undefined) => ({ address, ...(gateway && { gateway }), interface: 2 });
+  const ip = (address: string, gateway: string | undefined) => ({ address, gateway, interface: 2 });
   return {
     interfaces: [
       { name: bridgeOf(attachment.network), mac: overlay.mac, mtu: overlay.mtu },
@@ -186,10 +183,10 @@ function joiningOf(
   const namespace = given.get("K8S_POD_NAMESPACE") ?? "default";
   const podName = given.get("K8S_POD_NAME") ?? containerId.slice(0, 12);
   const extras = {
-    mac: network.wanted.mac,
-    allowed: network.allowed,
+    mac: network.mac,
+    allowed: network.allowAddresses,
     hairpin: network.hairpinMode,
-    chain: network.wanted.isShaped ? ("shaped" as const) : ("chained" as const),
+    chain: network.isShaped ? ("shaped" as const) : ("chained" as const),
     withoutIpv4: network.ipFamily === "IPv6",
     routes: routes.map(({ dst, gw, mtu }) => ({ destination: dst, gateway: gw, mtu })),
   };
@@ -213,7 +210,7 @@ function joiningOf(
       pod,
       masquerade: network.ipMasq,
     },
-    labelled: network.wanted.labels && { namespace, name: podName, labels: network.wanted.labels },
+    labelled: network.labels && { namespace, name: podName, labels: network.labels },
   };
 }
 
@@ -257,7 +254,7 @@ function inFamily({ ipv4, ipv6 }: Gateways, { ipFamily }: InterfaceConfig): Gate
   if (ipv6 !== undefined || ipv4 === undefined) return { ipv4: undefined, ipv6 };
   const text =
     "ipFamily is IPv6, but this host does not forward IPv6. Set net.ipv6.conf.all.forwarding=1, and use an MTU of at least 1280";
-  throw cniError("CNI_CONFIG_INVALID", text, { key: "ipFamily" });
+  throw cniError("CNI_CONFIG_INVALID", text);
 }
 
 function gatewaySubnet({ addressRequests }: Source, { subnet }: InterfaceConfig, overlay: CniOverlay): Cidr {
@@ -275,19 +272,9 @@ function routesBy(gateways: Gateways, network: InterfaceConfig, source: Source):
     throw cniError("CNI_CONFIG_INVALID", "isDefaultGateway is set, and the IPAM plugin named no gateway");
   const named = [...network.routes, ...source.routes].map((route) => {
     const gw = route.gw ?? (familyOf(route.dst) === "IPv6" ? gateways.ipv6 : gateways.ipv4);
-    if (gw === undefined)
-      throw cniError("CNI_CONFIG_INVALID", `the route to ${route.dst} has no gateway`, { key: "routes" });
+    if (gw === undefined) throw cniError("CNI_CONFIG_INVALID", `the route to ${route.dst} has no gateway`);
     return { ...route, gw };
   });
   const all = [...named, ...(network.isDefaultGateway ? everywhere : [])];
   return [...new Map(all.toReversed().map((route) => [route.dst, route])).values()].toReversed();
-}
-
-/** Throws unless containers can be added. Unreachable peers do not count: this host can still run workloads. */
-async function assertAvailable(overlay: CniOverlay): Promise<void> {
-  const failed = (await overlay.ready()).checks.filter(({ ok }) => !ok);
-  const limited = failed.find(({ name }) => name === "datapath" || name === "bridge");
-  if (limited !== undefined) throw cniError("CNI_CONNECTIVITY_LIMITED", limited.detail);
-  const unavailable = failed.find(({ name }) => name === "addresses");
-  if (unavailable !== undefined) throw cniError("CNI_NOT_AVAILABLE", unavailable.detail);
 }

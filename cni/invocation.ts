@@ -4,7 +4,8 @@
  */
 
 import type { CniRequest } from "../api/containers.ts";
-import { type Fields, fieldsIn, isFields, textAt } from "../base/fields.ts";
+import { type Fields, fieldsIn, isFields, parseJson, textAt } from "../base/fields.ts";
+import { read, textThat } from "../base/json-schema.ts";
 import { cniError } from "./error.ts";
 import {
   type CniCommand,
@@ -30,13 +31,13 @@ export interface Invocation {
 
 /** Container ids and network names. The host's record has no longer ids. */
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,127}$/;
-const interfacePattern = /^(?!\.{1,2}$)[^\s/:]{1,15}$/;
 
+/** By field of the request: the environment variable, and the values that are valid. */
 const variables = {
-  containerId: "CNI_CONTAINERID",
-  netns: "CNI_NETNS",
-  interface: "CNI_IFNAME",
-  path: "CNI_PATH",
+  containerId: ["CNI_CONTAINERID", namePattern],
+  netns: ["CNI_NETNS", /./s],
+  interface: ["CNI_IFNAME", /^(?!\.{1,2}$)[^\s/:]{1,15}$/],
+  path: ["CNI_PATH", /./s],
 } as const;
 
 const needed: Readonly<Record<CniCommand, readonly (keyof typeof variables)[]>> = {
@@ -47,21 +48,29 @@ const needed: Readonly<Record<CniCommand, readonly (keyof typeof variables)[]>> 
   STATUS: ["path"],
 };
 
-/** @throws CNI_ENVIRONMENT_INVALID, CNI_DECODING_FAILED, CNI_VERSION_INCOMPATIBLE, CNI_CONFIG_INVALID */
+const NetworkName = textThat(
+  (name) => namePattern.test(name),
+  "letters, digits and _.- that begin with a letter or digit",
+);
+const invalid = (text: string) => cniError("CNI_ENVIRONMENT_INVALID", text);
+
+/** @throws CNI_ENVIRONMENT_INVALID, CNI_DECODING_FAILED, CNI_VERSION_INCOMPATIBLE, FIELD_INVALID */
 export function invocationOf(call: CniRequest): Invocation {
   const { command } = call;
-  if (!isCommand(command)) throw cniError("CNI_ENVIRONMENT_INVALID", `CNI_COMMAND is ${JSON.stringify(command)}`);
-  const missing = needed[command].filter((name) => call[name] === "").map((name) => variables[name]);
-  if (missing.length > 0) throw cniError("CNI_ENVIRONMENT_INVALID", `${command} needs ${missing.join(", ")}`);
-  const concernsContainer = needed[command].includes("containerId");
-  if (concernsContainer) checkNames(call);
-  const config = configOf(call.config);
+  if (!isCommand(command)) throw invalid(`CNI_COMMAND is ${JSON.stringify(command)}`);
+  const missing = needed[command].filter((name) => call[name] === "").map((name) => variables[name][0]);
+  if (missing.length > 0) throw invalid(`${command} needs ${missing.join(", ")}`);
+  const wrong = needed[command].find((name) => !variables[name][1].test(call[name]));
+  if (wrong !== undefined)
+    throw invalid(`${variables[wrong][0]} is ${JSON.stringify(call[wrong])}, which is not valid`);
+  const config = parseJson(call.config);
+  if (!isFields(config))
+    throw cniError(
+      "CNI_DECODING_FAILED",
+      `the network configuration is not ${config === undefined ? "JSON" : "an object"}`,
+    );
   const version = versionOf(config, command);
-  const network = config["name"];
-  if (typeof network !== "string" || !namePattern.test(network)) {
-    const text = `name must begin with a letter or digit and go on with these, "_", "." and "-", not be ${JSON.stringify(network)}`;
-    throw cniError("CNI_CONFIG_INVALID", text, { key: "name" });
-  }
+  const network = read(NetworkName, config["name"], "name");
   const { containerId, netns, interface: name } = call;
   return { command, version, network, containerId, netns, interface: name, arguments: argumentsOf(call), config };
 }
@@ -74,32 +83,6 @@ export function versionToAnswer(call: CniRequest): CniVersion {
 
 function isCommand(text: string): text is CniCommand {
   return Object.hasOwn(commandsSince, text);
-}
-
-function checkNames({ containerId, interface: name }: CniRequest): void {
-  if (!namePattern.test(containerId)) {
-    throw cniError(
-      "CNI_ENVIRONMENT_INVALID",
-      `CNI_CONTAINERID is ${JSON.stringify(containerId)}, which is not a valid container id`,
-    );
-  }
-  if (!interfacePattern.test(name)) {
-    throw cniError(
-      "CNI_ENVIRONMENT_INVALID",
-      `CNI_IFNAME is ${JSON.stringify(name)}, which is not a valid interface name`,
-    );
-  }
-}
-
-function configOf(text: string): Fields {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch (error) {
-    throw cniError("CNI_DECODING_FAILED", `the network configuration is not JSON: ${(error as Error).message}`);
-  }
-  if (isFields(parsed)) return parsed;
-  throw cniError("CNI_DECODING_FAILED", "the network configuration is not a JSON object");
 }
 
 function versionOf(config: Fields, command: CniCommand): CniVersion {
@@ -120,10 +103,7 @@ function argumentsOf({ arguments: text }: CniRequest): ReadonlyMap<string, strin
   for (const pair of text.split(";").filter((part) => part !== "")) {
     const [, key, value] = /^([^=]+)=(.*)$/.exec(pair) ?? [];
     if (key === undefined || value === undefined)
-      throw cniError(
-        "CNI_ENVIRONMENT_INVALID",
-        `CNI_ARGS has ${JSON.stringify(pair)}, which is not of the form KEY=VALUE`,
-      );
+      throw invalid(`CNI_ARGS has ${JSON.stringify(pair)}, which is not of the form KEY=VALUE`);
     pairs.set(key, value);
   }
   if (/^(1|t|true)$/i.test(pairs.get("IgnoreUnknown") ?? "")) return pairs;
@@ -131,8 +111,5 @@ function argumentsOf({ arguments: text }: CniRequest): ReadonlyMap<string, strin
     (key) => !["IgnoreUnknown", "IP", "MAC"].includes(key) && !key.startsWith("K8S_"),
   );
   if (unknown.length === 0) return pairs;
-  throw cniError(
-    "CNI_ENVIRONMENT_INVALID",
-    `CNI_ARGS has unknown keys: ${unknown.join(", ")}; IgnoreUnknown=1 lets them pass`,
-  );
+  throw invalid(`CNI_ARGS has unknown keys: ${unknown.join(", ")}; IgnoreUnknown=1 lets them pass`);
 }

@@ -1,215 +1,135 @@
 /**
  * A network's own keys (`docs/reference/cni.md`), and those that a runtime adds for one container (`runtimeConfig`, `args`,
- * CNI_ARGS). Options of other interface plugins that we do not implement are refused. All other keys are ignored.
+ * CNI_ARGS). Options of other interface plugins that we do not implement are refused. All other keys are ignored. Each command reads
+ * only the keys that it needs, so that DEL succeeds with a configuration that ADD refused.
  */
-
+import * as v from "valibot";
 import type { AddressRequest } from "../api/address-notation.ts";
-import type { Labels } from "../api/policy-types.ts";
 import { type Cidr, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
-import { type Fields, fieldsAt, flagAt, isFields, listAt, numberAt, textAt, wrong } from "../base/fields.ts";
-import { type IpFamily, isIp, parsePrefix } from "../base/ip.ts";
+import { isFields } from "../base/fields.ts";
+import { anyObject, fieldsOf, listOf, numberFrom, oneOf, parsed, read, textThat } from "../base/json-schema.ts";
+import { unlessDefault } from "../base/wire-fields.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { isNetworkName } from "../features/networks/network.ts";
 import { parseAllowedAddress, unicastMac } from "../host/allowed-address.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
-import type { CniAddress, CniInterface, CniResult, CniRoute } from "./result.ts";
+import { CniResult, CniRoute } from "./result.ts";
 
-/** Plugins whose addresses are the router's own. */
-const ownPlugin = "weave-ipam";
-const interfacePlugin = "weave-net";
+const flag = (usual: boolean) => v.optional(v.boolean("true or false"), usual);
+const text = v.string("a text");
 
-export interface CniNetwork {
-  readonly mtu: number | undefined;
-  readonly hairpinMode: boolean;
-  /** The host has an address in the container's subnet. */
-  readonly isGateway: boolean;
-  /** The host is also the container's default gateway. */
-  readonly isDefaultGateway: boolean;
-  readonly ipMasq: boolean;
-  /** Containers get addresses of the mesh in this family only; undefined: in those of the mesh's network. */
-  readonly ipFamily: IpFamily | undefined;
-  /** Additional source addresses for containers. Only the administrator can set them, never a pod's author. */
-  readonly allowed: readonly string[];
-  readonly routes: readonly CniRoute[];
-  readonly dns: object | undefined;
+/** The interface plugin would run itself without end. */
+const isIpamPlugin = (type: string) => type !== "weave-net" && /^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(type);
+const IpamType = fieldsOf({ type: unlessDefault(textThat(isIpamPlugin, "an IPAM plugin's name")) });
+const MeshNetwork = unlessDefault(textThat(isNetworkName, "a name of letters, digits and _.-"));
+
+/** The prefix length defaults to that of the subnet. */
+function parseWanted(given: string): { readonly address: number; readonly prefixLength?: number } | undefined {
+  const address = parseIpv4(given);
+  return address === undefined ? parseAddressWithPrefix(given) : { address };
+}
+
+const Ips = listOf(parsed(parseWanted, "an IPv4 address; a container's IPv6 address follows from its IPv4 address"));
+const Mac = unlessDefault(textThat((mac) => unicastMac.test(mac), "a unicast address such as 02:00:00:00:00:01"));
+const isAllowable = (given: string) => parseAllowedAddress(given) !== undefined;
+
+const Ipam = fieldsOf({
   /** The subnet from which the router allocates. */
-  readonly subnet: Cidr | undefined;
+  subnet: unlessDefault(parsed(parseCidr, "a network such as 10.32.1.0/24")),
   /** An existing gateway. */
-  readonly gateway: string | undefined;
-  readonly wanted: Wanted;
+  gateway: unlessDefault(textThat((given) => parseIpv4(given) !== undefined, "an IPv4 address")),
+  routes: listOf(CniRoute),
+});
+/** Of the CNI conventions. */
+const Conventional = fieldsOf({ ips: Ips, mac: Mac, labels: listOf(fieldsOf({ key: text, value: text })) });
+const Runtime = fieldsOf({ ips: Ips, mac: Mac, bandwidth: v.optional(anyObject, {}) });
+const Network = fieldsOf({
+  mtu: unlessDefault(numberFrom(576, 9_000)),
+  hairpinMode: flag(true),
+  /** The host has an address in the container's subnet. */
+  isGateway: flag(false),
+  /** The host is also the container's default gateway. */
+  isDefaultGateway: flag(false),
+  ipMasq: flag(false),
+  /** Containers get addresses of the mesh in this family only; undefined: in those of the mesh's network. */
+  ipFamily: unlessDefault(oneOf("IPv4", "IPv6")),
+  /** Additional source addresses for containers. Only the administrator can set them, never a pod's author. */
+  allowAddresses: listOf(textThat(isAllowable, "an address, a network without host bits, or a MAC")),
+  routes: listOf(CniRoute),
+  dns: v.optional(anyObject),
+  ipam: v.optional(Ipam, {}),
+  args: v.optional(fieldsOf({ cni: v.optional(Conventional, {}) }), {}),
+  runtimeConfig: v.optional(Runtime, {}),
+});
+
+/** The plugin that gives the addresses; undefined when the router does. @throws FIELD_INVALID */
+export function delegateOf({ config: { ipam } }: Invocation): string | undefined {
+  const type = isFields(ipam) ? read(IpamType, ipam, "ipam").type : undefined;
+  return type === "weave-ipam" ? undefined : type;
 }
 
-export interface Wanted {
-  /** `prefixLength` defaults to that of the subnet. */
-  readonly addresses: readonly { readonly address: number; readonly prefixLength: number | undefined }[];
-  readonly mac: string | undefined;
-  /** From `args.cni.labels` of the CNI conventions: `[{ "key": "app", "value": "web" }]`. */
-  readonly labels: Labels | undefined;
-  /** The plugin `bandwidth` will limit the rate at which the container sends. */
-  readonly isShaped: boolean;
-}
-
-/** The plugin that gives the addresses; undefined when the router does. @throws CNI_CONFIG_INVALID */
-export function delegateOf({ config }: Invocation): string | undefined {
-  const ipam = config["ipam"];
-  const type = isFields(ipam) ? textAt(ipam, "type") : undefined;
-  if (type === undefined || type === ownPlugin) return undefined;
-  // The interface plugin would run itself without end.
-  if (type !== interfacePlugin && /^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(type)) return type;
-  throw wrong("ipam.type", type, "an IPAM plugin's name");
-}
-
-/** The name of the mesh's network; undefined: the default one. For interfaces only, as `refuseUnsupported`. @throws CNI_CONFIG_INVALID */
+/** The name of the mesh's network; undefined: the default one. For interfaces only, as `refuseUnsupported`. @throws FIELD_INVALID */
 export function meshNetworkOf({ config }: Invocation): string | undefined {
-  const name = textAt(config, "network");
-  if (name === undefined || isNetworkName(name)) return name;
-  throw wrong("network", name, "a name of letters, digits and _.-");
+  return read(MeshNetwork, config["network"], "network");
 }
 
-/** @throws CNI_CONFIG_INVALID, CNI_FIELD_UNSUPPORTED, CNI_ENVIRONMENT_INVALID */
-export function networkOf(invocation: Invocation): CniNetwork {
-  const { config } = invocation;
-  const ipam = fieldsAt(config, "ipam");
-  const gateway = textAt(ipam, "gateway");
-  if (gateway !== undefined && parseIpv4(gateway) === undefined)
-    throw wrong("ipam.gateway", gateway, "an IPv4 address");
-  const isDefaultGateway = flagAt(config, "isDefaultGateway", false);
+export type CniNetwork = Readonly<ReturnType<typeof networkOf>>;
+
+/** `runtimeConfig` takes precedence over `args`, and both over CNI_ARGS, the oldest form. @throws FIELD_INVALID */
+export function networkOf({ config, arguments: given }: Invocation) {
+  const { ipam, args, runtimeConfig: runtime, ...network } = read(Network, config);
+  const ips = [runtime.ips, args.cni.ips].find((list) => list.length > 0);
+  const labels = args.cni.labels.map(({ key, value }) => [key, value] as const);
   return {
-    mtu: numberAt(config, "mtu", 576, 9_000),
-    hairpinMode: flagAt(config, "hairpinMode", true),
-    isGateway: isDefaultGateway || flagAt(config, "isGateway", false),
-    isDefaultGateway,
-    ipMasq: flagAt(config, "ipMasq", false),
-    ipFamily: ipFamilyOf(config),
-    allowed: listAt(config, "allowAddresses").map(allowedAddress),
-    routes: [...routesAt(config, "routes"), ...routesAt(ipam, "routes")],
-    dns: config["dns"] === undefined ? undefined : fieldsAt(config, "dns"),
-    subnet: subnetOf(ipam),
-    gateway,
-    wanted: wantedOf(invocation),
+    ...network,
+    ...ipam,
+    isGateway: network.isGateway || network.isDefaultGateway,
+    routes: [...network.routes, ...ipam.routes],
+    addresses: ips ?? read(Ips, given.get("IP")?.match(/[^,]+/g) ?? [], "IP"),
+    mac: (runtime.mac ?? args.cni.mac ?? read(Mac, given.get("MAC"), "MAC"))?.toLowerCase(),
+    labels: labels.length === 0 ? undefined : Object.fromEntries(labels),
+    /** The plugin `bandwidth` will limit the rate at which the container sends. */
+    isShaped: Number(runtime.bandwidth["egressRate"]) > 0,
   };
 }
 
-function ipFamilyOf(config: Fields): IpFamily | undefined {
-  const text = textAt(config, "ipFamily");
-  if (text === undefined || text === "IPv4" || text === "IPv6") return text;
-  throw wrong("ipFamily", text, "IPv4 or IPv6");
-}
-
-function allowedAddress(text: unknown): string {
-  if (typeof text === "string" && parseAllowedAddress(text) !== undefined) return text;
-  throw wrong("allowAddresses", text, "addresses, networks without host bits, or MACs");
-}
-
 /** For interfaces only: an IPAM plugin gets the configuration of the plugin that runs it. */
-export function refuseUnsupported(invocation: Invocation): void {
+export function refuseUnsupported(invocation: Invocation, { ipMasq, gateway }: CniNetwork): void {
+  if (ipMasq && gateway !== undefined && delegateOf(invocation) === undefined)
+    throw cniError(
+      "CNI_FIELD_UNSUPPORTED",
+      "ipMasq makes this host the gateway, and ipam.gateway names one that is there already: leave one of them out",
+    );
   const { config } = invocation;
-  const bridge = textAt(config, "bridge");
-  const unsupported = [
-    ...(bridge === undefined || bridge === overlayBridge ? [] : ["bridge"]),
-    ...["vlan", "vlanTrunk", "promiscMode"].filter((key) => Boolean(config[key])),
-  ];
-  const isOwn = delegateOf(invocation) === undefined;
-  if (isOwn && flagAt(config, "ipMasq", false) && textAt(fieldsAt(config, "ipam"), "gateway") !== undefined) {
-    const text =
-      "ipMasq makes this host the gateway, and ipam.gateway names one that is there already: leave one of them out";
-    throw cniError("CNI_FIELD_UNSUPPORTED", text, { key: "ipMasq" });
-  }
-  const [key] = unsupported;
+  const key = ["bridge", "vlan", "vlanTrunk", "promiscMode"].find(
+    (one) => config[one] && config[one] !== overlayBridge,
+  );
   if (key === undefined) return;
-  const text = `weave-net has no ${key}, and the configuration says ${key}: ${JSON.stringify(config[key])}`;
-  throw cniError("CNI_FIELD_UNSUPPORTED", text, { key });
+  const reason = `weave-net has no ${key}, and the configuration says ${key}: ${JSON.stringify(config[key])}`;
+  throw cniError("CNI_FIELD_UNSUPPORTED", reason);
 }
 
-/** Undefined when there is none. @throws CNI_CONFIG_INVALID */
+/** Undefined when there is none. @throws FIELD_INVALID */
 export function previousResultOf({ config }: Invocation): CniResult | undefined {
-  const previous = config["prevResult"];
-  return previous === undefined || previous === null ? undefined : resultOf(fieldsAt(config, "prevResult"));
+  return read(fieldsOf({ prevResult: v.optional(CniResult) }), config).prevResult;
 }
 
 /** The specification's key, and the key of its first edition, which libcni also sends. */
 const validKeys = ["cni.dev/valid-attachments", "cni.dev/attachments"] as const;
+const Attachments = listOf(fieldsOf({ containerID: v.optional(text), ifname: v.optional(text) }));
 
-/** The attachments that GC must keep. Undefined if the runtime gives no list: then nothing is known to be stale. @throws CNI_CONFIG_INVALID */
+/** The attachments that GC must keep. Undefined if the runtime gives no list: then nothing is known to be stale. @throws FIELD_INVALID */
 export function validAttachmentsOf({ config }: Invocation): { has(owner: AddressOwner): boolean } | undefined {
   const key = validKeys.find((one) => Object.hasOwn(config, one));
   if (key === undefined) return undefined;
-  const valid = listAt(config, key).filter(isFields);
-  const names = new Set(valid.map((one) => `${textAt(one, "containerID") ?? ""}/${textAt(one, "ifname") ?? ""}`));
+  const names = new Set(read(Attachments, config[key] ?? [], key).map((one) => `${one.containerID}/${one.ifname}`));
   return { has: (owner) => names.has(`${owner.container}/${owner.interface}`) };
 }
 
-/** A result that another plugin printed. */
-export function resultOf(fields: Fields): CniResult {
-  const objects = <T>(key: string) => listAt(fields, key).filter(isFields) as unknown as readonly T[];
-  return {
-    interfaces: objects<CniInterface>("interfaces"),
-    ips: objects<CniAddress>("ips").filter(({ address }) => typeof address === "string"),
-    routes: routesAt(fields, "routes"),
-    dns: isFields(fields["dns"]) ? fields["dns"] : undefined,
-  };
-}
-
 /** An address for each that the runtime names, or else `any`. `subnet`: of those without prefix length. */
-export function requestsOf({ wanted }: CniNetwork, subnet: Cidr, any: AddressRequest): readonly AddressRequest[] {
-  if (wanted.addresses.length === 0) return [any];
-  return wanted.addresses.map(({ address, prefixLength = subnet.prefixLength }) => {
-    return { kind: "exact", address: { address, prefixLength } };
-  });
-}
-
-/** @throws CNI_CONFIG_INVALID */
-function subnetOf(ipam: Fields): Cidr | undefined {
-  const text = textAt(ipam, "subnet");
-  if (text === undefined) return undefined;
-  const subnet = parseCidr(text);
-  if (subnet === undefined) throw wrong("ipam.subnet", text, "a network such as 10.32.1.0/24");
-  return subnet;
-}
-
-/** @throws CNI_CONFIG_INVALID */
-function routesAt(fields: Fields, key: string): readonly CniRoute[] {
-  return listAt(fields, key).map((route) => {
-    if (!isFields(route)) throw wrong(key, route, 'a list of { "dst", "gw" }');
-    const dst = textAt(route, "dst") ?? "";
-    const gw = textAt(route, "gw");
-    if (parsePrefix(dst) === undefined) throw wrong(`${key}.dst`, dst, "a network such as 10.0.0.0/8");
-    if (gw !== undefined && !isIp(gw)) throw wrong(`${key}.gw`, gw, "an address");
-    const mtu = numberAt(route, "mtu", 68, 65_535);
-    return { dst, ...(gw !== undefined && { gw }), ...(mtu !== undefined && { mtu }) };
-  });
-}
-
-/** `runtimeConfig` takes precedence over `args`, and both over CNI_ARGS, the oldest form. */
-function wantedOf({ config, arguments: given }: Invocation): Wanted {
-  const runtime = fieldsAt(config, "runtimeConfig");
-  const conventional = fieldsAt(fieldsAt(config, "args"), "cni");
-  const ips = [runtime, conventional].map((fields) => listAt(fields, "ips")).find((list) => list.length > 0);
-  const inArguments = (given.get("IP") ?? "").split(",").filter((text) => text !== "");
-  const mac = textAt(runtime, "mac") ?? textAt(conventional, "mac") ?? given.get("MAC");
-  if (mac !== undefined && !unicastMac.test(mac)) {
-    throw wrong("mac", mac, "a unicast address such as 02:00:00:00:00:01");
-  }
-  const labels = listAt(conventional, "labels").map(wantedLabel);
-  return {
-    addresses: (ips ?? inArguments).map(wantedAddress),
-    mac: mac?.toLowerCase(),
-    labels: labels.length === 0 ? undefined : Object.fromEntries(labels),
-    isShaped: Number(fieldsAt(runtime, "bandwidth")["egressRate"]) > 0,
-  };
-}
-
-function wantedLabel(label: unknown): readonly [string, string] {
-  const [key, value] = isFields(label) ? [label["key"], label["value"]] : [];
-  if (typeof key === "string" && typeof value === "string") return [key, value];
-  throw wrong("args.cni.labels", label, 'labels such as { "key": "app", "value": "web" }');
-}
-
-function wantedAddress(text: unknown): Wanted["addresses"][number] {
-  const whole = typeof text === "string" ? parseAddressWithPrefix(text) : undefined;
-  const address = whole?.address ?? (typeof text === "string" ? parseIpv4(text) : undefined);
-  if (address !== undefined) return { address, prefixLength: whole?.prefixLength };
-  throw wrong("ips", text, "IPv4 addresses; a container's IPv6 address follows from its IPv4 address");
+export function requestsOf({ addresses }: CniNetwork, subnet: Cidr, any: AddressRequest): readonly AddressRequest[] {
+  if (addresses.length === 0) return [any];
+  return addresses.map((wanted) => ({ kind: "exact", address: { prefixLength: subnet.prefixLength, ...wanted } }));
 }

@@ -2,38 +2,48 @@
  * CNI results in the newest form; `renderResult` converts them for older versions. Before version 1.0.0 an address has
  * a field for its family; version 1.1.0 added the MTU of interfaces and routes.
  */
-import { familyOf } from "../base/ip.ts";
+import * as v from "valibot";
+import type { HttpReply } from "../api/routes.ts";
+import { familyOf, isIp, parsePrefix } from "../base/ip.ts";
+import { anyObject, fieldsOf, listOf, numberFrom, textThat } from "../base/json-schema.ts";
+import { unlessDefault } from "../base/wire-fields.ts";
 import { type CniVersion, isAtLeast } from "./version.ts";
 
-export interface CniInterface {
-  readonly name: string;
-  readonly mac?: string | undefined;
-  readonly mtu?: number | undefined;
-  /** The container's namespace, as the runtime named it; absent for the host's interfaces. */
-  readonly sandbox?: string | undefined;
-}
+const [text, number] = [v.string("a text"), v.number("a number")];
 
-export interface CniAddress {
-  /** With prefix length. */
-  readonly address: string;
-  readonly gateway?: string | undefined;
-  /** An index into the list of interfaces. */
-  readonly interface?: number | undefined;
-}
+export type CniRoute = v.InferOutput<typeof CniRoute>;
+export const CniRoute = fieldsOf({
+  dst: textThat((given) => parsePrefix(given) !== undefined, "a network such as 10.0.0.0/8"),
+  gw: unlessDefault(textThat(isIp, "an address")),
+  mtu: unlessDefault(numberFrom(68, 65_535)),
+});
 
-export interface CniRoute {
-  readonly dst: string;
-  readonly gw?: string | undefined;
-  readonly mtu?: number | undefined;
-}
+/** The interfaces and addresses of other plugins keep their further fields. */
+const Interface = v.looseObject(
+  {
+    name: v.optional(text),
+    mac: v.optional(text),
+    mtu: v.optional(number),
+    /** The container's namespace, as the runtime named it; absent for the host's interfaces. */
+    sandbox: v.optional(text),
+  },
+  "an object",
+);
+/** `address` has a prefix length, and `interface` is an index into the list of interfaces. */
+const Address = v.looseObject({ address: text, gateway: v.optional(text), interface: v.optional(number) }, "given");
 
-export interface CniResult {
-  readonly interfaces: readonly CniInterface[];
-  readonly ips: readonly CniAddress[];
-  readonly routes: readonly CniRoute[];
+export type CniResult = v.InferOutput<typeof CniResult>;
+export const CniResult = fieldsOf({
+  interfaces: listOf(Interface),
+  ips: listOf(Address),
+  routes: listOf(CniRoute),
   /** Handed through. */
-  readonly dns: object | undefined;
-}
+  dns: v.optional(anyObject),
+});
+
+/** The answers that the executable prints. */
+export const done: HttpReply = { status: 200, text: "" };
+export const printed = (json: object, status = 200): HttpReply => ({ status, text: `${JSON.stringify(json)}\n` });
 
 /** Appends our result to that of the earlier plugins in the chain. */
 export function addedTo(previous: CniResult | undefined, ours: CniResult): CniResult {
@@ -49,16 +59,16 @@ export function addedTo(previous: CniResult | undefined, ours: CniResult): CniRe
 }
 
 /** JSON for the version; an IPAM plugin's has no interfaces. */
-export function renderResult({ interfaces, ips, routes, dns }: CniResult, cniVersion: CniVersion): object {
+export function renderResult({ interfaces, ips, routes, dns }: CniResult, cniVersion: CniVersion): HttpReply {
   const hasMtu = isAtLeast(cniVersion, "1.1.0");
   const saysFamily = !isAtLeast(cniVersion, "1.0.0");
-  return {
+  return printed({
     cniVersion,
     ...(interfaces.length > 0 && { interfaces: hasMtu ? interfaces : interfaces.map(withoutMtu) }),
     ips: saysFamily ? ips.map((ip) => ({ version: familyOf(ip.address) === "IPv6" ? "6" : "4", ...ip })) : ips,
     ...(routes.length > 0 && { routes: hasMtu ? routes : routes.map(withoutMtu) }),
     dns: dns ?? {},
-  };
+  });
 }
 
 function withoutMtu<T extends { readonly mtu?: number | undefined }>(one: T): T {

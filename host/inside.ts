@@ -1,26 +1,6 @@
-/** Reads a container's network configuration in its namespace, to check that it is as it was created. */
+/** Reads a container's routes in its namespace, and compares addresses. */
 import { ipFamilies, parseIpOrPrefix } from "../base/ip.ts";
-import { listAddresses } from "./netlink/address.ts";
-import { getLink } from "./netlink/link.ts";
 import { type ListedRoute, listRoutes, mainTable } from "./netlink/route.ts";
-
-export interface InterfaceInside {
-  readonly mac: string;
-  readonly isUp: boolean;
-  /** Global ones, with prefix length. */
-  readonly addresses: readonly string[];
-  /** Destinations of its routes, `0.0.0.0/0` and `::/0` among them. */
-  readonly routes: readonly string[];
-}
-
-/** Undefined when there is no such interface. @throws HOST_NETLINK_REFUSED */
-export async function inspectInside(netns: string, name: string): Promise<InterfaceInside | undefined> {
-  const link = await getLink(name, netns);
-  if (link === undefined) return undefined;
-  const addresses = (await listAddresses(name, netns)).flatMap(({ address, isLocal }) => (isLocal ? [] : address));
-  const routes = (await routesThrough(name, netns)).map(({ destination }) => destination);
-  return { mac: link.mac, isUp: link.isUp, addresses, routes };
-}
 
 /** The main table's routes of both families through an interface. */
 export async function routesThrough(name: string, netns: string): Promise<readonly ListedRoute[]> {

@@ -19,6 +19,7 @@ import { linkLocalAddress } from "../../host/bridge.ts";
 import { weavePrefix } from "../../host/container-labels.ts";
 import { createdInPodman, mayBeKnownToPodman } from "../../host/podman.ts";
 import { namespaceOf } from "../namespace.ts";
+import { done, printed } from "../result.ts";
 import { inputOf, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupported } from "./call.ts";
 import { PodmanContainers, podmanTag, speedUpArp } from "./containers.ts";
 
@@ -41,10 +42,10 @@ export function podmanFeature({ event }: FeatureContext, parts: Omit<Parts, "con
 async function answerNetavark(parts: Parts, call: NetavarkRequest, signal: AbortSignal): Promise<HttpReply> {
   try {
     const answer = await carryOut(parts, call, signal);
-    return { status: 200, text: answer === undefined ? "" : `${JSON.stringify(answer)}\n` };
+    return answer === undefined ? done : printed(answer);
   } catch (error) {
     if (!(error instanceof WeaveError)) throw error;
-    return { status: 422, text: `${JSON.stringify({ error: error.message })}\n` };
+    return printed({ error: error.message }, 422);
   }
 }
 
