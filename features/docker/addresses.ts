@@ -16,7 +16,7 @@ import { ipv6Of } from "../../base/ipv6.ts";
 import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { type AddressOwner, dockersPrefix, isDockers, portOf } from "../containers/owners.ts";
-import { dockerError, unsupported } from "./error.ts";
+import { refusal, unsupported } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { separateSubnets } from "./network-routes.ts";
 import { lesseeOfStarting } from "./starting.ts";
@@ -46,7 +46,7 @@ export function requestPool(request: Fields, overlay: DockerOverlay): object {
   if (other !== undefined && formatCidr(other.subnet) !== formatCidr(subnet) && !isDefault(subnet, overlay)) {
     const why = `the subnet ${text} overlaps ${formatCidr(other.subnet)} of network ${other.name}`;
     const remedy = "Choose a --subnet, in Compose a `subnet`, that `weave network ls` does not show";
-    throw dockerError("DOCKER_OPTION_UNSUPPORTED", `${why}. ${remedy}`, { option: "--subnet" });
+    throw refusal(`${why}. ${remedy}`);
   }
   const id = [formatCidr(subnet), textAt(request, "SubPool") ?? []].flat().join();
   overlay.latest.pool = { id, subnet };
@@ -59,7 +59,7 @@ function requestIpv6Pool(text: string | undefined, overlay: DockerOverlay): obje
   return poolAnswer(ipv6Pools + id, text ?? ipv6PoolFor(subnet, overlay));
 }
 
-/** `subnet`: the IPv4 pool; undefined: the network has no `--subnet`. @throws DOCKER_OPTION_UNSUPPORTED */
+/** `subnet`: the IPv4 pool; undefined: the network has no `--subnet`. @throws DOCKER_REFUSED */
 export function ipv6PoolFor(subnet: Cidr | undefined, overlay: DockerOverlay): string {
   return subnet === undefined ? "::/0" : ipv6For(subnet, overlay);
 }
@@ -81,7 +81,7 @@ function outside(subnet: Cidr, range: Cidr): Error {
   const text =
     `the subnet ${formatCidr(subnet)} is not a part of the mesh's range ${formatCidr(range)}. Use --subnet ${proposed}. ` +
     `In Compose, write \`subnet: ${proposed}\`, and move \`gateway\`, \`ip_range\`, each \`ipv4_address\` and other uses of these addresses into it`;
-  return dockerError("DOCKER_OPTION_UNSUPPORTED", text, { option: "--subnet" });
+  return refusal(text);
 }
 
 export async function requestAddress(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
@@ -113,7 +113,7 @@ function requestIpv6Address(pool: string, wanted: string | undefined, overlay: D
   throw unsupported(why, "--ip6", "`ipv6_address`");
 }
 
-/** The IPv6 subnet or address that belongs to an IPv4 one. @throws DOCKER_OPTION_UNSUPPORTED */
+/** The IPv6 subnet or address that belongs to an IPv4 one. @throws DOCKER_REFUSED */
 export function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
   const prefix = overlay.ipv6Prefix();
   if (prefix === undefined) throw unsupported("the mesh has no IPv6 addresses yet", "--ipv6", "`enable_ipv6`");

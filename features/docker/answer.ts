@@ -6,13 +6,14 @@ import { WeaveError } from "../../base/error.ts";
 import { type Fields, isFields } from "../../base/fields.ts";
 import { addressSpace, releaseAddress, requestAddress, requestPool } from "./addresses.ts";
 import { createEndpoint, deleteEndpoint, endpointInfo, joinEndpoint, leaveEndpoint } from "./endpoints.ts";
-import { dockerError } from "./error.ts";
+import { refusal } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { createNetwork } from "./network-options.ts";
 
 type Answer = (request: Fields, overlay: DockerOverlay, signal: AbortSignal) => object | Promise<object>;
 
 const nothing: Answer = () => ({});
+/** Moby issue 39331. */
 const emptyRequest = "weave's router was interrupted, and Docker repeated its request without its content. Try again";
 
 /** The answers with which Docker loads the plugin. */
@@ -57,7 +58,7 @@ export async function answerDocker(
   if (answer === undefined) return driverDescription.get(call);
   try {
     const fields = isFields(request) ? request : {};
-    if (answer !== nothing && Object.keys(fields).length === 0) throw dockerError("DOCKER_REQUEST_EMPTY", emptyRequest);
+    if (answer !== nothing && Object.keys(fields).length === 0) throw refusal(emptyRequest);
     return await answer(fields, overlay, signal);
   } catch (error) {
     if (error instanceof WeaveError) return { Err: error.message, Error: error.message };

@@ -17,7 +17,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { type AddressOwner, isDockers, ownerBy } from "../containers/owners.ts";
 import { interfacePrefix, ipv6For, isDefault, ownerFor, ownerOf } from "./addresses.ts";
-import { dockerError, unsupported } from "./error.ts";
+import { refusal, unsupported } from "./error.ts";
 import { changeHostsFile } from "./hosts-file.ts";
 import { containerOfEndpoint, type Joining } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
@@ -31,7 +31,7 @@ const ranks = Array.from({ length: 16 }, (_, rank) => rank);
 const hostsNetns = "/proc/self/ns/net";
 const interfaceNameOption = "com.docker.network.endpoint.ifname";
 
-/** @throws FIELD_INVALID, DOCKER_ENDPOINT_UNKNOWN, DOCKER_NETWORK_UNKNOWN, NETWORK_REFUSED */
+/** @throws FIELD_INVALID, DOCKER_REFUSED, NETWORK_REFUSED */
 export async function createEndpoint(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
   if (interfaceNameOption in fieldsAt(request, "Options"))
     throw unsupported(
@@ -47,15 +47,15 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
   const owner = address === undefined ? ownerByEndpoint(request) : ownerOf(address.address, overlay);
   if (owner === undefined) {
     const text = textAt(wanted, "Address");
-    throw dockerError("DOCKER_ENDPOINT_UNKNOWN", `${text} was not asked for, or is given back`, { address: text });
+    throw refusal(`${text} was not asked for, or is given back`);
   }
   const { network, mtu, asksIpv6 } = await networkOf(request, address && subnetOf(address), overlay, signal);
   const givenIpv6 = textAt(wanted, "AddressIPv6");
   const hasIpv6 = givenIpv6 !== undefined;
   if (hasIpv6 && address !== undefined && ipOf(givenIpv6) !== ipOf(ipv6For(address, overlay))) {
-    const text =
-      "Docker created this network at the same time as another one, and mixed up their IPv6 pools. Create it again";
-    throw dockerError("DOCKER_NETWORK_UNKNOWN", text);
+    throw refusal(
+      "Docker created this network at the same time as another one, and mixed up their IPv6 pools. Create it again",
+    );
   }
   // Docker may have started after us, and drops traffic that no rule accepts.
   await overlay.assureForwarding();
@@ -108,21 +108,20 @@ async function networkOf(
   return { network: name, mtu: Math.min(mtu, overlay.mtu), asksIpv6: ipv6 };
 }
 
-/** @throws DOCKER_ENDPOINT_UNKNOWN, DOCKER_TOO_MANY_NETWORKS */
+/** @throws DOCKER_REFUSED */
 export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Promise<object> {
   const attached = overlay.endpoints.all();
   const attachment = attachmentOf(request, attached);
   if (attachment === undefined) {
     const endpoint = endpointOf(request);
-    throw dockerError("DOCKER_ENDPOINT_UNKNOWN", `there is no interface for endpoint ${endpoint}`, { endpoint });
+    throw refusal(`there is no interface for endpoint ${endpoint}`);
   }
   const sandbox = recordTag(textAt(request, "SandboxKey") ?? "");
   const siblings = () => overlay.endpoints.all().filter((one) => one.sandbox === sandbox && one.tag !== attachment.tag);
   // Rank 0 has the most specific route to the host, and only `weave` has routes through the host.
   const preferred = attachment.network === defaultNetwork ? ranks : [...ranks.slice(1), 0];
   const rank = preferred.find((free) => !siblings().some((one) => one.rank === free));
-  if (rank === undefined)
-    throw dockerError("DOCKER_TOO_MANY_NETWORKS", `a container can be on at most ${ranks.length} networks of weave`);
+  if (rank === undefined) throw refusal(`a container can be on at most ${ranks.length} networks of weave`);
   overlay.containers.note(attachment.hostInterface, { sandbox, rank });
   if (siblings().length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
   const network = textAt(request, "NetworkID") ?? "";
@@ -164,7 +163,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
 /**
  * Applies the container's labels before it starts, and returns the networks that it must send to its host. While Docker itself
  * starts, the port stays closed.
- * @throws DOCKER_ENDPOINT_UNKNOWN, DOCKER_OPTION_UNSUPPORTED, and the errors of wrong labels
+ * @throws DOCKER_REFUSED, and the errors of wrong labels
  */
 async function openIfKnown(
   container: Joining | undefined,
@@ -173,11 +172,7 @@ async function openIfKnown(
 ): Promise<readonly string[]> {
   if (container === undefined) {
     // A new container may have routes that this host does not know yet.
-    if (overlay.isDockerUp())
-      throw dockerError(
-        "DOCKER_ENDPOINT_UNKNOWN",
-        "Docker did not report the container's labels in time. Start it again",
-      );
+    if (overlay.isDockerUp()) throw refusal("Docker did not report the container's labels in time. Start it again");
     return [];
   }
   const { destinations, hasRoutes } = await overlay.containers.describe(ownerBy(attachment), container);
@@ -185,8 +180,9 @@ async function openIfKnown(
     throw routesNeedDefaultNetwork(container.name);
   const other = destinations.some((one) => halvesOfDefault.includes(one)) && container.wayOut;
   if (!other) return destinations;
-  const text = `${container.name} has the route default, but its packets could leave by Docker's network ${other}. Take it off that network, or make that network internal`;
-  throw dockerError("DOCKER_OPTION_UNSUPPORTED", text, { option: "weave.route" });
+  throw refusal(
+    `${container.name} has the route default, but its packets could leave by Docker's network ${other}. Take it off that network, or make that network internal`,
+  );
 }
 
 /**

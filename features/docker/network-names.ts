@@ -8,7 +8,7 @@ import { readDocker } from "../../host/docker.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
-import { dockerError } from "./error.ts";
+import { refusal } from "./error.ts";
 
 /** The router as Docker's plugin uses it. */
 export interface DockerOverlay extends Overlay {
@@ -53,13 +53,12 @@ export class DockerNetworkNames {
     this.#store = store;
   }
 
-  /** `id`: that of the network or of its pool. @throws DOCKER_NETWORK_UNKNOWN */
+  /** `id`: that of the network or of its pool. @throws DOCKER_REFUSED */
   async get(id: string): Promise<StoredNetwork> {
     const stored = this.#stored(keyPrefix + id) ?? this.#allStored().find(({ pool }) => pool === id);
     const network = stored ?? (await this.read()).find((one) => one.id === id || one.pool === id);
     if (network !== undefined) return network;
-    const text = `Docker did not report the name of network ${id.slice(0, 12)}. Start the container again`;
-    throw dockerError("DOCKER_NETWORK_UNKNOWN", text, { network: id });
+    throw refusal(`Docker did not report the name of network ${id.slice(0, 12)}. Start the container again`);
   }
 
   /** The stored names. */

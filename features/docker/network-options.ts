@@ -4,7 +4,7 @@ import { parseCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
 import { addressSpace, ipv6PoolFor } from "./addresses.ts";
-import { dockerError, unsupported } from "./error.ts";
+import { refusal, unsupported } from "./error.ts";
 import { type DockerOverlay, mtuOption } from "./network-names.ts";
 
 /** The address space of `--ipam-driver null`. */
@@ -43,11 +43,10 @@ const driverOptions = new Map<string, { readonly accepts: (value: string) => boo
   ["works.weave.multicast", { accepts: (value) => value === "" || yes.test(value) }],
 ]);
 
-/** @throws DOCKER_MESH_ROUTED, DOCKER_OPTION_UNSUPPORTED */
+/** @throws DOCKER_REFUSED */
 export function createNetwork(request: Fields, overlay: DockerOverlay): object {
   if (overlay.isRouted()) {
-    const text = "this mesh routes, and Docker's networks are segments: attach containers by weave attach";
-    throw dockerError("DOCKER_MESH_ROUTED", text);
+    throw refusal("this mesh routes, and Docker's networks are segments: attach containers by weave attach");
   }
   checkPools(request, overlay);
   const given = fieldsAt(fieldsAt(request, "Options"), "com.docker.network.generic");
@@ -72,10 +71,10 @@ function checkPools(request: Fields, overlay: DockerOverlay): void {
   const space = textAt(ipv4, "AddressSpace");
   if (space === noAddressSpace) return;
   if (space !== addressSpace) {
-    const text =
+    throw refusal(
       "Docker would assign the same addresses on each host. Run `docker network create -d weave --ipam-driver weave NAME`. " +
-      "In Compose, add `ipam: { driver: weave }`";
-    throw dockerError("DOCKER_OPTION_UNSUPPORTED", text, { option: "--ipam-driver" });
+        "In Compose, add `ipam: { driver: weave }`",
+    );
   }
   if (more.length > 0)
     throw unsupported("a network of weave has one IPv4 subnet", "the second --subnet", "it from `ipam.config`");

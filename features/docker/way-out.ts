@@ -7,13 +7,13 @@ import { askDocker, readDocker } from "../../host/docker.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { wayOutBridge as name } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
-import { dockerError } from "./error.ts";
+import { refusal } from "./error.ts";
 import { mtuOption } from "./network-names.ts";
 
 const usualMtu = 1_500;
 const inTurn = oneAtATime();
 
-/** Leaves an existing bridge as it is, because Swarm or the administrator may have made it. @throws DOCKER_NETWORK_UNKNOWN */
+/** Leaves an existing bridge as it is, because Swarm or the administrator may have made it. @throws DOCKER_REFUSED */
 export function ensureWayOut(): Promise<void> {
   return inTurn(async () => {
     if ((await getLink(name)) !== undefined) return;
@@ -28,7 +28,8 @@ export function ensureWayOut(): Promise<void> {
     const made = await askDocker("/networks/create", { method: "POST", body, timeoutMs: 20_000 });
     // 409: Docker has the network already.
     if (made?.status === 201 || made?.status === 409) return;
-    const text = `Docker did not create the network ${name}, by which containers reach the internet: ${made?.text.trim() ?? "it did not answer"}. Create it yourself, or use an --internal network`;
-    throw dockerError("DOCKER_NETWORK_UNKNOWN", text, { network: name });
+    throw refusal(
+      `Docker did not create the network ${name}, by which containers reach the internet: ${made?.text.trim() ?? "it did not answer"}. Create it yourself, or use an --internal network`,
+    );
   });
 }
