@@ -38,7 +38,7 @@ describe("changes", () => {
             cluster.namespaces.set(step.object);
             there.set(step.object.name, step.object.object);
           } else if (step.kind === "remove") {
-            cluster.namespaces.remove(step);
+            cluster.namespaces.remove({ ...step, object: undefined });
             there.delete(step.name);
           } else if (step.kind === "replace") {
             cluster.namespaces.replace(step.objects);

@@ -1,155 +1,85 @@
-/**
- * The cluster's objects that policies depend on, and the changes that were not yet sent to the router. Most updates
- * from the API server do not affect these objects, and are dropped here.
- */
-import type {
-  ClusterPolicyObject,
-  NamespaceObject,
-  NodeObject,
-  PodObject,
-  PolicyChanges,
-  PolicyObject,
-  PolicyObjects,
+/** The cluster's objects that policies depend on, and the changes that were not yet sent to the router. */
+import {
+  type ClusterPolicyObject,
+  type NamespaceObject,
+  type NodeObject,
+  objectKinds,
+  type PodObject,
+  type PolicyChanges,
+  type PolicyObject,
+  type PolicyObjects,
+  policyIdOf,
 } from "../api/policy-types.ts";
-import type { Listener } from "./collection.ts";
-import { NodeBlocks } from "./node-blocks.ts";
+import { Mirror } from "./mirror.ts";
+import { withNodes } from "./node-blocks.ts";
 import type { Nodes } from "./nodes.ts";
-import { keepNode, type Named } from "./policy-objects.ts";
+import { keepNode } from "./policy-objects.ts";
+
+type Kind = keyof PolicyObjects;
+
+const byKind = <Value>(of: (kind: Kind) => Value) =>
+  Object.fromEntries(objectKinds.map((kind) => [kind, of(kind)])) as Record<Kind, Value>;
 
 export class ClusterState {
-  readonly namespaces: Kind<NamespaceObject>;
-  readonly pods: Kind<PodObject>;
-  readonly policies: NodeBlocks;
-  readonly clusterPolicies: Kind<ClusterPolicyObject>;
+  readonly namespaces = new Mirror<NamespaceObject>();
+  readonly pods = new Mirror<PodObject>();
+  readonly policies = new Mirror<PolicyObject>();
+  readonly clusterPolicies = new Mirror<ClusterPolicyObject>();
   readonly #nodes: Nodes;
-  /** Filled from `#nodes` when changes are taken. */
-  readonly #nodeObjects = new Kind<NodeObject>(() => {});
-  readonly #policies: Kind<PolicyObject>;
-  /** Nodes, their addresses or their labels changed since changes were last taken. */
+  /** As the router gets them. `policies` and `nodes` are filled when changes are taken: while a cluster starts, each node changes. */
+  readonly #sent = { ...this.#watched, policies: new Mirror<PolicyObject>(), nodes: new Mirror<NodeObject>() };
+  /** The names of the objects that were added, changed or deleted since changes were last taken. */
+  readonly #news = byKind(() => new Set<string>());
+  /** The same for the policies and the nodes as the API server has them. */
+  readonly #newPolicies = new Set<string>();
   #areNodesNew = false;
 
   /** `noted` is called at every change. */
   constructor(nodes: Nodes, noted: () => void) {
-    this.namespaces = new Kind(noted);
-    this.pods = new Kind(noted);
-    this.#policies = new Kind(noted);
-    this.clusterPolicies = new Kind(noted);
     this.#nodes = nodes;
-    this.policies = new NodeBlocks(this.#policies, () => nodes.all());
+    const addTo = (news: Set<string>) => (names: readonly string[]) => names.forEach(news.add, news);
+    for (const kind of objectKinds) this.#sent[kind].onChange(addTo(this.#news[kind]));
+    this.policies.onChange(addTo(this.#newPolicies));
     nodes.onChange(() => {
-      // Later for all together: while a cluster starts each node reports its addresses.
       this.#areNodesNew = true;
-      noted();
     });
+    for (const mirror of [nodes, ...Object.values(this.#watched)]) mirror.onChange(noted);
   }
 
-  /**
-   * Every kind was listed once. Before that the policies must not be applied: half of a cluster forbids too much or
-   * allows too much.
-   */
+  get #watched() {
+    const { namespaces, pods, policies, clusterPolicies } = this;
+    return { namespaces, pods, policies, clusterPolicies };
+  }
+
+  /** Before that the policies must not be applied: half of a cluster forbids too much or allows too much. */
   get isKnown(): boolean {
-    return this.#nodes.isKnown && this.#watched.every(({ isListed }) => isListed);
+    return [this.#nodes, ...Object.values(this.#watched)].every(({ isKnown }) => isKnown);
   }
 
   get hasNews(): boolean {
-    return this.isKnown && (this.#areNodesNew || this.#watched.some(({ hasNews }) => hasNews));
-  }
-
-  get #watched(): readonly Pick<Kind<unknown>, "isListed" | "hasNews">[] {
-    return [this.namespaces, this.pods, this.#policies, this.clusterPolicies];
+    const news = [this.#newPolicies, ...Object.values(this.#news)];
+    return this.isKnown && (this.#areNodesNew || news.some(({ size }) => size > 0));
   }
 
   /** Returns all objects and clears the pending changes. */
   takeAll(): PolicyObjects {
     this.takeChanges();
-    return {
-      namespaces: this.namespaces.all(),
-      pods: this.pods.all(),
-      policies: this.#policies.all(),
-      clusterPolicies: this.clusterPolicies.all(),
-      nodes: this.#nodeObjects.all(),
-    };
+    return byKind((kind) => this.#sent[kind].all()) as PolicyObjects;
   }
 
   /** Returns and clears the pending changes. An object that was added and deleted in between is listed as removed. */
   takeChanges(): PolicyChanges {
-    if (this.#areNodesNew) {
-      this.policies.renew();
-      this.#nodeObjects.replace(this.#nodes.all().map(keepNode));
+    const nodes = this.#nodes.all();
+    if (this.#areNodesNew) this.#sent.nodes.replace(nodes.map(keepNode));
+    const concerned = this.#areNodesNew ? this.policies.all().map(({ metadata }) => policyIdOf(metadata)) : [];
+    for (const name of new Set([...this.#newPolicies, ...concerned])) {
+      const policy = this.policies.get(name);
+      this.#sent.policies.set({ name, object: policy && withNodes(policy, nodes) });
     }
+    const set = byKind((kind) => [...this.#news[kind]].flatMap((name): unknown => this.#sent[kind].get(name) ?? []));
+    const removed = byKind((kind) => [...this.#news[kind]].filter((name) => !this.#sent[kind].get(name)));
+    for (const news of [this.#newPolicies, ...Object.values(this.#news)]) news.clear();
     this.#areNodesNew = false;
-    const namespaces = this.namespaces.takeChanges();
-    const pods = this.pods.takeChanges();
-    const policies = this.#policies.takeChanges();
-    const clusterPolicies = this.clusterPolicies.takeChanges();
-    const nodes = this.#nodeObjects.takeChanges();
-    return {
-      set: {
-        namespaces: namespaces.set,
-        pods: pods.set,
-        policies: policies.set,
-        clusterPolicies: clusterPolicies.set,
-        nodes: nodes.set,
-      },
-      removed: {
-        namespaces: namespaces.removed,
-        pods: pods.removed,
-        policies: policies.removed,
-        clusterPolicies: clusterPolicies.removed,
-        nodes: nodes.removed,
-      },
-    };
-  }
-}
-
-/** All objects of a kind. */
-class Kind<T> implements Listener<Named<T>> {
-  readonly #noted: () => void;
-  readonly #byName = new Map<string, T>();
-  /** Names of the objects that were added, changed or deleted since the last update of the router. */
-  readonly #news = new Set<string>();
-  isListed = false;
-
-  constructor(noted: () => void) {
-    this.#noted = noted;
-  }
-
-  get hasNews(): boolean {
-    return this.#news.size > 0;
-  }
-
-  replace(listed: readonly Named<T>[]): void {
-    const names = new Set(listed.map(({ name }) => name));
-    for (const name of this.#byName.keys()) if (!names.has(name)) this.remove({ name });
-    for (const one of listed) this.set(one);
-    if (this.isListed) return;
-    this.isListed = true;
-    this.#noted();
-  }
-
-  set({ name, object }: Named<T>): void {
-    // Comparing JSON is enough, because the API server always writes the same object the same way.
-    if (JSON.stringify(object) === JSON.stringify(this.#byName.get(name))) return;
-    if (object === undefined) this.#byName.delete(name);
-    else this.#byName.set(name, object);
-    this.#news.add(name);
-    this.#noted();
-  }
-
-  remove({ name }: Pick<Named<T>, "name">): void {
-    this.set({ name, object: undefined });
-  }
-
-  all(): readonly T[] {
-    return [...this.#byName.values()];
-  }
-
-  takeChanges(): { readonly set: readonly T[]; readonly removed: readonly string[] } {
-    const names = [...this.#news];
-    this.#news.clear();
-    return {
-      set: names.flatMap((name) => this.#byName.get(name) ?? []),
-      removed: names.filter((name) => !this.#byName.has(name)),
-    };
+    return { set: set as PolicyObjects, removed };
   }
 }

@@ -6,50 +6,7 @@
 
 import { anonymousClient, type PeerObject, type PolicyObject } from "../api/policy-types.ts";
 import { parseIpOrPrefix, parsePrefix, prefixContains } from "../base/ip.ts";
-import type { Listener } from "./collection.ts";
 import type { NodeAddresses } from "./nodes.ts";
-import type { Named } from "./policy-objects.ts";
-
-/** Policies on their way to `next`, with their blocks extended. */
-export class NodeBlocks implements Listener<Named<PolicyObject>> {
-  readonly #next: Listener<Named<PolicyObject>>;
-  readonly #nodes: () => readonly NodeAddresses[];
-  /** Policies with blocks, as the API server has them. */
-  readonly #withBlocks = new Map<string, Named<PolicyObject>>();
-
-  constructor(next: Listener<Named<PolicyObject>>, nodes: () => readonly NodeAddresses[]) {
-    this.#next = next;
-    this.#nodes = nodes;
-  }
-
-  replace(listed: readonly Named<PolicyObject>[]): void {
-    this.#withBlocks.clear();
-    this.#next.replace(listed.map((one) => this.#extended(one)));
-  }
-
-  set(one: Named<PolicyObject>): void {
-    this.#next.set(this.#extended(one));
-  }
-
-  remove(one: Named<PolicyObject>): void {
-    this.#withBlocks.delete(one.name);
-    this.#next.remove(one);
-  }
-
-  /** Call it when nodes were added or removed, or their addresses changed. */
-  renew(): void {
-    for (const one of this.#withBlocks.values()) this.set(one);
-  }
-
-  #extended(one: Named<PolicyObject>): Named<PolicyObject> {
-    if (one.object === undefined || !hasBlock(one.object)) {
-      this.#withBlocks.delete(one.name);
-      return one;
-    }
-    this.#withBlocks.set(one.name, one);
-    return { name: one.name, object: withNodes(one.object, this.#nodes()) };
-  }
-}
 
 function hasBlock({ spec: { ingress = [], egress = [] } }: PolicyObject): boolean {
   const peers = [...ingress.flatMap(({ from = [] }) => from), ...egress.flatMap(({ to = [] }) => to)];
@@ -58,6 +15,7 @@ function hasBlock({ spec: { ingress = [], egress = [] } }: PolicyObject): boolea
 
 /** The policy with the nodes' addresses on the mesh in each `ipBlock` that matches a node. */
 export function withNodes({ metadata, spec }: PolicyObject, nodes: readonly NodeAddresses[]): PolicyObject {
+  if (!hasBlock({ metadata, spec })) return { metadata, spec };
   const clients = nodes.flatMap(({ serviceClient }) =>
     serviceClient ? { underlay: [anonymousClient], mesh: [serviceClient] } : [],
   );

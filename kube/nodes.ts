@@ -4,7 +4,7 @@ import type { Labels } from "../api/policy-types.ts";
 import { type PeerKey, parsePeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
 import { abridged } from "../base/lists.ts";
-import type { Listener } from "./collection.ts";
+import { Mirror } from "./mirror.ts";
 import type { Condition, Node } from "./objects.ts";
 
 export interface NodeAddresses {
@@ -58,46 +58,9 @@ export function namesOf(nodes: readonly { readonly name: string }[]): string {
   return abridged(names, namedMax);
 }
 
-export class Nodes implements Listener<Node> {
-  /** By name; undefined before the first list. */
-  #byName: Map<string, NodeFacts> | undefined;
-  readonly #listeners: (() => void)[] = [];
-
-  /** `noted` is called when nodes were listed, and when their facts changed since. */
-  onChange(noted: () => void): void {
-    this.#listeners.push(noted);
-  }
-
-  #noted(): void {
-    for (const noted of this.#listeners) noted();
-  }
-
-  replace(nodes: readonly Node[]): void {
-    this.#byName = new Map(nodes.map((node) => [node.metadata.name, factsOf(node)]));
-    this.#noted();
-  }
-
-  set(node: Node): void {
-    const { name } = node.metadata;
-    const [before, facts] = [this.get(name), factsOf(node)];
-    this.#byName?.set(name, facts);
-    if (JSON.stringify(before) !== JSON.stringify(facts)) this.#noted();
-  }
-
-  remove(node: Node): void {
-    if (this.#byName?.delete(node.metadata.name)) this.#noted();
-  }
-
-  all(): readonly NodeFacts[] {
-    return [...(this.#byName?.values() ?? [])];
-  }
-
-  get isKnown(): boolean {
-    return this.#byName !== undefined;
-  }
-
-  get(name: string): NodeFacts | undefined {
-    return this.#byName?.get(name);
+export class Nodes extends Mirror<NodeFacts, Node> {
+  constructor() {
+    super((node) => ({ name: node.metadata.name, object: factsOf(node) }));
   }
 }
 

@@ -6,7 +6,8 @@
 import type { WeaveError } from "../base/error.ts";
 import type { Millis } from "../base/time.ts";
 import { ClusterState } from "./cluster-state.ts";
-import { follow, type Listener, type Pacing } from "./collection.ts";
+import { follow, type Pacing } from "./collection.ts";
+import { Mirror } from "./mirror.ts";
 import { keepClusterPolicy, keepNamespace, keepPod, keepPolicy } from "./policy-objects.ts";
 import { repeat, Trigger } from "./repeat.ts";
 import type { Parts } from "./surroundings.ts";
@@ -19,7 +20,7 @@ const retryMsMax: Millis = 5_000;
 const clusterPolicyDefinition = {
   path: "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
   query: { fieldSelector: "metadata.name=clusternetworkpolicies.policy.networking.k8s.io" },
-  keep: () => {},
+  keep: () => ({ name: "", object: true as const }),
 };
 /** Both versions have the same fields. A cluster serves one or both, depending on the release of its CRD. */
 const clusterPolicyPaths = ["v1beta1", "v1alpha2"].map(
@@ -60,18 +61,11 @@ export class Policies {
     const part = { name: "policy", reconcile: () => this.#tell(), pause: () => this.#news(signal) };
     const telling = { sleep: (ms: Millis) => sleep(Math.min(ms, retryMsMax)), random, say };
     const defined = new Trigger();
-    let isAbsent = false;
-    const note = (exists: boolean) => {
-      isAbsent = !exists;
-      if (exists) defined.fire();
-    };
-    const definition: Listener<void> = {
-      replace: (found) => note(found.length > 0),
-      set: () => note(true),
-      remove: () => note(false),
-    };
+    const definition = new Mirror<true>();
+    definition.onChange(() => definition.all().length > 0 && defined.fire());
     // A new CRD is served a moment after its event, so the lists pause only while it is known to be absent.
-    const mayAppear = async () => (isAbsent ? defined.wait(signal) : undefined);
+    const mayAppear = async () =>
+      definition.isKnown && definition.all().length === 0 ? defined.wait(signal) : undefined;
     const custom = { paths: clusterPolicyPaths, keep: keepClusterPolicy, mayAppear };
     await Promise.all([
       follow(server, clusterPolicyDefinition, definition, watching, signal),

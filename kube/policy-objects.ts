@@ -11,15 +11,9 @@ import {
   type PolicyObject,
   routeLengthMax,
 } from "../api/policy-types.ts";
+import type { Named } from "./mirror.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { ClusterNetworkPolicy, KubeObject, NetworkPolicy, Pod } from "./objects.ts";
-
-export interface Named<T> {
-  /** Unique among its kind: `shop/web-1`, or a namespace's own. */
-  readonly name: string;
-  /** Undefined: to policy there is none. */
-  readonly object: T | undefined;
-}
 
 export function keepNamespace({ metadata: { name, labels = {} } }: KubeObject): Named<NamespaceObject> {
   return { name, object: { name, labels } };

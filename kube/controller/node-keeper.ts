@@ -7,6 +7,7 @@ import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
 import { type Collection, follow, type Surroundings } from "../collection.ts";
+import { Mirror } from "../mirror.ts";
 import { networkConditionOf, networkReasons } from "../network-condition.ts";
 import { factsOf, type NodeFacts, nodeIpsOf, siteAddresses } from "../nodes.ts";
 import type { KubeObject, Node, Pod } from "../objects.ts";
@@ -150,17 +151,9 @@ export class NodeKeeper {
 
   /** Returns the function that gives the current objects; undefined before the first list. */
   #follow<T extends KubeObject>(collection: Omit<Collection<T, T>, "keep">): () => readonly T[] | undefined {
-    let objects: Map<string, T> | undefined;
-    const idOf = ({ metadata }: T) => metadata.uid ?? metadata.name;
-    const listener = {
-      replace(all: readonly T[]) {
-        objects = new Map(all.map((one) => [idOf(one), one]));
-      },
-      set: (one: T) => objects?.set(idOf(one), one),
-      remove: (one: T) => objects?.delete(idOf(one)),
-    };
-    const whole = { ...collection, keep: (one: T) => one };
-    void follow(this.#options.server, whole, listener, this.#deps, this.#deps.signal);
-    return () => objects && [...objects.values()];
+    const objects = new Mirror<T>();
+    const keep = (object: T) => ({ name: object.metadata.uid ?? object.metadata.name, object });
+    void follow(this.#options.server, { ...collection, keep }, objects, this.#deps, this.#deps.signal);
+    return () => (objects.isKnown ? objects.all() : undefined);
   }
 }
