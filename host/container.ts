@@ -43,29 +43,27 @@ export interface Container {
  */
 export async function resolveContainer(text: string): Promise<Container> {
   if (text === "" || text.length > 4096) throw unknown(text);
-  if (text.startsWith("/")) return checkNotHost(text, await namespaceAtPath(text));
-  const candidates = await candidatesOf(text);
-  const running = await Promise.all(candidates.filter(isRunning).map(withIdentity));
-  const distinct = [...new Map(running.map((container) => [container.identity, container])).values()];
-  if (distinct.length > 1) {
-    const matches = distinct.map(({ runtime, id }) => `${prefixOf(runtime)}:${id.slice(0, 12)}`).join(", ");
-    throw hostError(
-      "HOST_CONTAINER_AMBIGUOUS",
-      `several containers are called ${text}: ${matches}; use one of these names`,
-      {
-        container: text,
-        matches,
-      },
-    );
+  const candidates = text.startsWith("/") ? [await namespaceAt(text)] : await candidatesOf(text);
+  const running = new Map<string, Container>();
+  for (const { netns, ...candidate } of candidates) {
+    if (netns === undefined) continue;
+    const identity = await netnsIdentity(netns);
+    running.set(identity, { ...candidate, netns, identity });
   }
-  const [only] = distinct;
+  if (running.size > 1) {
+    const matches = Array.from(
+      running.values(),
+      ({ runtime, id }) => `${runtime === "process" ? "pid" : runtime}:${id.slice(0, 12)}`,
+    ).join(", ");
+    const message = `several containers are called ${text}: ${matches}; use one of these names`;
+    throw hostError("HOST_CONTAINER_AMBIGUOUS", message, { container: text, matches });
+  }
+  const [only] = running.values();
   if (only !== undefined) return checkNotHost(text, only);
-  const [stopped] = candidates;
-  if (stopped === undefined) throw unknown(text);
-  throw hostError("HOST_CONTAINER_NOT_RUNNING", `${stopped.runtime} container ${text} is not running; start it first`, {
-    container: text,
-    runtime: stopped.runtime,
-  });
+  const runtime = candidates[0]?.runtime;
+  if (runtime === undefined) throw unknown(text);
+  const message = `${runtime} container ${text} is not running; start it first`;
+  throw hostError("HOST_CONTAINER_NOT_RUNNING", message, { container: text, runtime });
 }
 
 /** The ids of a runtime's containers, also of stopped ones. Empty unless it is Docker or podman. Undefined: it does not answer. */
@@ -82,11 +80,9 @@ interface Candidate extends Omit<Container, "netns" | "identity"> {
   readonly netns: string | undefined;
 }
 
-type Running = Candidate & { readonly netns: string };
-
 const lookups: Readonly<Record<string, (text: string) => Promise<readonly Candidate[]>>> = {
-  netns: namedNamespace,
-  pid: processById,
+  netns: async (text) => (/^[\w-][\w.-]*$/.test(text) ? namespaceIfAny(`${namedNamespaces}/${text}`) : []),
+  pid: async (text) => (/^[1-9]\d{0,9}$/.test(text) ? namespaceIfAny(netnsOfProcess(Number(text))) : []),
   podman: podmanContainer,
   docker: dockerContainer,
   containerd: containerdTask,
@@ -99,31 +95,20 @@ async function candidatesOf(text: string): Promise<readonly Candidate[]> {
   return (await Promise.all(Object.values(lookups).map((ask) => ask(text)))).flat();
 }
 
-async function namespaceAtPath(path: string): Promise<Container> {
-  const identity = await netnsIdentity(path);
-  const ofProcess = /^\/proc\/(\d+)\/ns\/net$/.exec(path);
-  if (ofProcess) return { ...fromProcess(Number(ofProcess[1]), identity), netns: path, identity };
-  const name = path.startsWith(`${namedNamespaces}/`) ? path.slice(namedNamespaces.length + 1) : path;
-  return { id: name, name, netns: path, identity, pid: undefined, runtime: "netns" };
+/** @throws HOST_NAMESPACE_INVALID */
+async function namespaceAt(netns: string): Promise<Candidate> {
+  const pid = /^\/proc\/(\d+)\/ns\/net$/.exec(netns)?.[1];
+  if (pid === undefined) {
+    const name = netns.startsWith(`${namedNamespaces}/`) ? netns.slice(namedNamespaces.length + 1) : netns;
+    return { id: name, name, netns, pid, runtime: "netns" };
+  }
+  // The inode is part of the id, because process ids are reused.
+  const id = `pid-${Number(pid)}-${(await netnsIdentity(netns)).split(":")[1]}`;
+  return { id, name: `process ${Number(pid)}`, netns, pid: Number(pid), runtime: "process" };
 }
 
-async function namedNamespace(text: string): Promise<readonly Candidate[]> {
-  if (!/^[A-Za-z0-9_.-]+$/.test(text) || text.startsWith(".")) return [];
-  const netns = `${namedNamespaces}/${text}`;
-  if ((await netnsIdentityIfAny(netns)) === undefined) return [];
-  return [{ id: text, name: text, netns, pid: undefined, runtime: "netns" }];
-}
-
-async function processById(text: string): Promise<readonly Candidate[]> {
-  if (!/^[1-9]\d{0,9}$/.test(text)) return [];
-  const netns = netnsOfProcess(Number(text));
-  const identity = await netnsIdentityIfAny(netns);
-  return identity === undefined ? [] : [{ ...fromProcess(Number(text), identity), netns }];
-}
-
-/** The inode is part of the id, because process ids are reused. */
-function fromProcess(pid: number, identity: string): Omit<Container, "netns" | "identity"> {
-  return { id: `pid-${pid}-${identity.split(":")[1]}`, name: `process ${pid}`, pid, runtime: "process" };
+async function namespaceIfAny(netns: string): Promise<readonly Candidate[]> {
+  return (await netnsIdentityIfAny(netns)) === undefined ? [] : [await namespaceAt(netns)];
 }
 
 async function podmanContainer(text: string): Promise<readonly Candidate[]> {
@@ -208,14 +193,6 @@ function isOnPath(program: string): boolean {
   return folders.some((folder) => folder !== "" && existsSync(`${folder}/${program}`));
 }
 
-function isRunning(candidate: Candidate): candidate is Running {
-  return candidate.netns !== undefined;
-}
-
-async function withIdentity(candidate: Running): Promise<Container> {
-  return { ...candidate, identity: await netnsIdentity(candidate.netns) };
-}
-
 async function checkNotHost(text: string, container: Container): Promise<Container> {
   const ofHost = [ownNetnsIdentity, await netnsIdentityIfAny("/proc/1/ns/net")];
   if (!ofHost.includes(container.identity)) return container;
@@ -224,10 +201,6 @@ async function checkNotHost(text: string, container: Container): Promise<Contain
     `${text} uses the host's own network, which reaches the overlay by other means; only a container with a network namespace of its own can be attached`,
     { container: text },
   );
-}
-
-function prefixOf(runtime: ContainerRuntime): string {
-  return runtime === "process" ? "pid" : runtime;
 }
 
 function unknown(text: string): Error {

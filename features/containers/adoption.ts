@@ -13,7 +13,8 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import { atMost } from "../../host/turns.ts";
+import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 
 export type AdoptionDeps = Pick<FeatureContext, "request" | "ipam" | "event">;
@@ -37,8 +38,7 @@ interface Wanted {
 export class Adoption {
   readonly #deps: AdoptionDeps;
   readonly #wanted = new Map<string, Wanted>();
-  readonly #queue: Wanted[] = [];
-  #workers = 0;
+  readonly #inTurn = atMost(claimsAtOnce);
 
   constructor(deps: AdoptionDeps) {
     this.#deps = deps;
@@ -46,21 +46,22 @@ export class Adoption {
 
   /** Claims the addresses that these use but do not hold. Does not wait for the claims, which may need a ring. */
   reconcile(attached: readonly Attachment[]): void {
-    const missing = missingIn(attached, this.#deps.ipam().allocations);
+    const held = this.#deps
+      .ipam()
+      .allocations.flatMap(({ owner, addresses }) => addresses.map((one) => nameOf(owner, one)));
+    const borne = attached.flatMap(({ containerId: container, interface: name, addresses }) =>
+      addresses.map((address) => ({ owner: { container, interface: name }, address })),
+    );
+    const missing = new Map(borne.map((one) => [nameOf(one.owner, one.address), one]));
+    for (const name of held) missing.delete(name);
     for (const [name, { isClaimed }] of this.#wanted) if (!missing.has(name) && !isClaimed) this.#wanted.delete(name);
     for (const [name, found] of missing) {
-      const one = this.#wanted.get(name) ?? {
-        ...found,
-        withdrawal: new AbortController(),
-        isClaimed: false,
-        reason: "",
-      };
+      const before = this.#wanted.get(name);
+      if (before?.isClaimed) continue;
+      const one = { ...found, withdrawal: new AbortController(), isClaimed: true, reason: before?.reason ?? "" };
       this.#wanted.set(name, one);
-      if (one.isClaimed) continue;
-      one.isClaimed = true;
-      this.#queue.push(one);
+      void this.#inTurn(() => this.#claim(one));
     }
-    while (this.#workers < claimsAtOnce && this.#queue.length > 0) void this.#claimInTurn();
   }
 
   /** Call it on a detach, so that the owner's waiting claims no longer succeed. */
@@ -85,12 +86,6 @@ export class Adoption {
     return rest > 0
       ? [...shown, `${rest} more addresses are used by containers of this host, but not assigned to them`]
       : shown;
-  }
-
-  async #claimInTurn(): Promise<void> {
-    this.#workers++;
-    for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) await this.#claim(next);
-    this.#workers--;
   }
 
   async #claim(one: Wanted): Promise<void> {
@@ -129,22 +124,6 @@ export async function claimBorne(
       ignoreError("claim-is-left-to-sweep"),
     );
   }
-}
-
-/** The addresses that containers use but do not hold, by name. */
-function missingIn(
-  attached: readonly Attachment[],
-  allocations: IpamStatus["allocations"],
-): ReadonlyMap<string, { readonly owner: AddressOwner; readonly address: Cidr }> {
-  const held = new Set(allocations.flatMap(({ owner, addresses }) => addresses.map((one) => nameOf(owner, one))));
-  const missing = new Map<string, { readonly owner: AddressOwner; readonly address: Cidr }>();
-  for (const { containerId: container, interface: name, addresses } of attached) {
-    for (const address of addresses) {
-      const owner = { container, interface: name };
-      if (!held.has(nameOf(owner, address))) missing.set(nameOf(owner, address), { owner, address });
-    }
-  }
-  return missing;
 }
 
 function nameOf({ container, interface: name }: AddressOwner, { address }: Cidr): string {

@@ -1,6 +1,6 @@
 /** The DNS server. It receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
 
-import { randomBytes } from "node:crypto";
+import { randomInt } from "node:crypto";
 import { createServer, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -97,7 +97,8 @@ export class DnsServer {
     this.#zone = zone;
     this.#clients = clients;
     this.index = new NameIndex({ isOwn: this.#isOfMesh, networkName });
-    const random = systemOrder();
+    // The order of records is no secret, and each draw from the system is slow.
+    const random = seededRandom(randomInt(2 ** 32));
     this.#responder = new Responder(this.index, zone, random);
     this.#responder.onUse = useReporter(onUse, random);
   }
@@ -314,16 +315,4 @@ function useReporter(take: Deps["onUse"], random: Random): (hosts: Iterable<Peer
     for (const host of hosts) used.add(host);
     if (!isPausing) report();
   };
-}
-
-/** Random bytes for shuffling records, drawn in advance because each draw is slow. */
-function systemOrder(): Random {
-  let drawn = Buffer.alloc(0);
-  const bytes = (length: number) => {
-    if (drawn.length < length) drawn = randomBytes(Math.max(length, 4_096));
-    const taken = drawn.subarray(0, length);
-    drawn = drawn.subarray(length);
-    return taken;
-  };
-  return { bytes, uint32: () => bytes(4).readUInt32BE() };
 }

@@ -49,7 +49,6 @@ const formats = {
     op: [6, "u32"],
     data: [7, "data"],
   },
-  byteorder: { sreg: [1, "u32"], dreg: [2, "u32"], op: [3, "u32"], len: [4, "u32"], size: [5, "u32"] },
   cmp: { sreg: [1, "u32"], op: [2, "u32"], data: [3, "data"] },
   counter: { bytes: [1, "u64"], packets: [2, "u64"] },
   ct: { dreg: [1, "u32"], key: [2, "u32"], direction: [3, "u8"], sreg: [4, "u32"] },
