@@ -49,6 +49,13 @@ export function fieldsOf<const Entries extends v.ObjectEntries>(entries: Entries
   return v.pipe(anyObject, v.transform(known), v.object(entries));
 }
 
+/** Other fields stay as they are. */
+export function atLeastFieldsOf<const Entries extends v.ObjectEntries>(entries: Entries) {
+  const present = (given: Fields): unknown =>
+    Object.fromEntries(Object.entries(given).filter(([, value]) => value !== null));
+  return v.pipe(anyObject, v.transform(present), v.looseObject(entries, "given"));
+}
+
 /** Another field is an error. */
 export function onlyFieldsOf<const Entries extends v.ObjectEntries>(entries: Entries) {
   const others = (given: unknown) => Object.keys(given as Fields).filter((name) => !Object.hasOwn(entries, name));
@@ -57,6 +64,12 @@ export function onlyFieldsOf<const Entries extends v.ObjectEntries>(entries: Ent
     ({ input }) => `unknown field ${shown(others(input)[0])}`,
   );
   return v.pipe(anyObject as Schema, hasNoOthers, fieldsOf(entries));
+}
+
+/** Optional. `empty` is absent too, because Go writes it for a field that is not set. */
+export function unless<Output>(empty: "" | 0, schema: Schema<Output>) {
+  const given = (value: unknown): unknown => (value === empty || value === null ? undefined : value);
+  return v.optional(v.pipe(v.unknown(), v.transform(given), v.optional(schema)));
 }
 
 /** Absent is empty. Without `lengthMax` only the size of the whole request or shared value bounds the list. */

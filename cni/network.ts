@@ -7,8 +7,7 @@ import * as v from "valibot";
 import type { AddressRequest } from "../api/address-notation.ts";
 import { type Cidr, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
 import { isFields } from "../base/fields.ts";
-import { anyObject, fieldsOf, listOf, numberFrom, oneOf, parsed, read, textThat } from "../base/json-schema.ts";
-import { unlessDefault } from "../base/wire-fields.ts";
+import { anyObject, fieldsOf, listOf, numberFrom, oneOf, parsed, read, textThat, unless } from "../base/json-schema.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { isNetworkName } from "../features/networks/network.ts";
 import { parseAllowedAddress, unicastMac } from "../host/allowed-address.ts";
@@ -22,8 +21,8 @@ const text = v.string("a text");
 
 /** The interface plugin would run itself without end. */
 const isIpamPlugin = (type: string) => type !== "weave-net" && /^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(type);
-const IpamType = fieldsOf({ type: unlessDefault(textThat(isIpamPlugin, "an IPAM plugin's name")) });
-const MeshNetwork = unlessDefault(textThat(isNetworkName, "a name of letters, digits and _.-"));
+const IpamType = fieldsOf({ type: unless("", textThat(isIpamPlugin, "an IPAM plugin's name")) });
+const MeshNetwork = unless("", textThat(isNetworkName, "a name of letters, digits and _.-"));
 
 /** The prefix length defaults to that of the subnet. */
 function parseWanted(given: string): { readonly address: number; readonly prefixLength?: number } | undefined {
@@ -32,21 +31,27 @@ function parseWanted(given: string): { readonly address: number; readonly prefix
 }
 
 const Ips = listOf(parsed(parseWanted, "an IPv4 address; a container's IPv6 address follows from its IPv4 address"));
-const Mac = unlessDefault(textThat((mac) => unicastMac.test(mac), "a unicast address such as 02:00:00:00:00:01"));
+const Mac = unless(
+  "",
+  textThat((mac) => unicastMac.test(mac), "a unicast address such as 02:00:00:00:00:01"),
+);
 const isAllowable = (given: string) => parseAllowedAddress(given) !== undefined;
 
 const Ipam = fieldsOf({
   /** The subnet from which the router allocates. */
-  subnet: unlessDefault(parsed(parseCidr, "a network such as 10.32.1.0/24")),
+  subnet: unless("", parsed(parseCidr, "a network such as 10.32.1.0/24")),
   /** An existing gateway. */
-  gateway: unlessDefault(textThat((given) => parseIpv4(given) !== undefined, "an IPv4 address")),
+  gateway: unless(
+    "",
+    textThat((given) => parseIpv4(given) !== undefined, "an IPv4 address"),
+  ),
   routes: listOf(CniRoute),
 });
 /** Of the CNI conventions. */
 const Conventional = fieldsOf({ ips: Ips, mac: Mac, labels: listOf(fieldsOf({ key: text, value: text })) });
 const Runtime = fieldsOf({ ips: Ips, mac: Mac, bandwidth: v.optional(anyObject, {}) });
 const Network = fieldsOf({
-  mtu: unlessDefault(numberFrom(576, 9_000)),
+  mtu: unless(0, numberFrom(576, 9_000)),
   hairpinMode: flag(true),
   /** The host has an address in the container's subnet. */
   isGateway: flag(false),
@@ -54,7 +59,7 @@ const Network = fieldsOf({
   isDefaultGateway: flag(false),
   ipMasq: flag(false),
   /** Containers get addresses of the mesh in this family only; undefined: in those of the mesh's network. */
-  ipFamily: unlessDefault(oneOf("IPv4", "IPv6")),
+  ipFamily: unless("", oneOf("IPv4", "IPv6")),
   /** Additional source addresses for containers. Only the administrator can set them, never a pod's author. */
   allowAddresses: listOf(textThat(isAllowable, "an address, a network without host bits, or a MAC")),
   routes: listOf(CniRoute),

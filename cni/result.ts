@@ -5,8 +5,7 @@
 import * as v from "valibot";
 import type { HttpReply } from "../api/routes.ts";
 import { familyOf, isIp, parsePrefix } from "../base/ip.ts";
-import { anyObject, fieldsOf, listOf, numberFrom, textThat } from "../base/json-schema.ts";
-import { unlessDefault } from "../base/wire-fields.ts";
+import { anyObject, atLeastFieldsOf, fieldsOf, listOf, numberFrom, textThat, unless } from "../base/json-schema.ts";
 import { type CniVersion, isAtLeast } from "./version.ts";
 
 const [text, number] = [v.string("a text"), v.number("a number")];
@@ -14,23 +13,20 @@ const [text, number] = [v.string("a text"), v.number("a number")];
 export type CniRoute = v.InferOutput<typeof CniRoute>;
 export const CniRoute = fieldsOf({
   dst: textThat((given) => parsePrefix(given) !== undefined, "a network such as 10.0.0.0/8"),
-  gw: unlessDefault(textThat(isIp, "an address")),
-  mtu: unlessDefault(numberFrom(68, 65_535)),
+  gw: unless("", textThat(isIp, "an address")),
+  mtu: unless(0, numberFrom(68, 65_535)),
 });
 
 /** The interfaces and addresses of other plugins keep their further fields. */
-const Interface = v.looseObject(
-  {
-    name: v.optional(text),
-    mac: v.optional(text),
-    mtu: v.optional(number),
-    /** The container's namespace, as the runtime named it; absent for the host's interfaces. */
-    sandbox: v.optional(text),
-  },
-  "an object",
-);
+const Interface = atLeastFieldsOf({
+  name: v.optional(text),
+  mac: v.optional(text),
+  mtu: v.optional(number),
+  /** The container's namespace, as the runtime named it; absent for the host's interfaces. */
+  sandbox: v.optional(text),
+});
 /** `address` has a prefix length, and `interface` is an index into the list of interfaces. */
-const Address = v.looseObject({ address: text, gateway: v.optional(text), interface: v.optional(number) }, "given");
+const Address = atLeastFieldsOf({ address: text, gateway: v.optional(text), interface: v.optional(number) });
 
 export type CniResult = v.InferOutput<typeof CniResult>;
 export const CniResult = fieldsOf({
