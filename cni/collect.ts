@@ -24,7 +24,10 @@ export async function collectInterfaces(
   const delegations = overlay.delegations(network);
   const step = async (): Promise<undefined> => {
     throwCarried(call);
-    if (program !== undefined && delegated !== undefined) return void assertSucceeded(delegated, program);
+    if (program !== undefined && delegated !== undefined) {
+      assertSucceeded(delegated, program);
+      return undefined;
+    }
     const rows = overlay.endpoints.all().filter(({ tag }) => tag === recordTag(network));
     const stale = rows.map(ownerBy).filter((owner) => valid?.has(owner) === false);
     if (program !== undefined) for (const owner of stale) delegations.set(portOf(owner), owner);

@@ -99,5 +99,8 @@ export function assertSucceeded({ status, output }: Delegated, program: string):
   const { code, msg, details } = fieldsIn(output);
   const reason = typeof msg === "string" ? msg : `exit status ${status}`;
   const number = typeof code === "number" ? code : 100;
-  throw cniError("CNI_DELEGATE_FAILED", `${program}: ${reason}`, { number, details: String(details ?? output) });
+  throw cniError("CNI_DELEGATE_FAILED", `${program}: ${reason}`, {
+    number,
+    details: typeof details === "string" ? details : output,
+  });
 }

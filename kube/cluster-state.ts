@@ -37,7 +37,9 @@ export class ClusterState {
   /** `noted` is called at every change. */
   constructor(nodes: Nodes, noted: () => void) {
     this.#nodes = nodes;
-    const addTo = (news: Set<string>) => (names: readonly string[]) => names.forEach(news.add, news);
+    const addTo = (news: Set<string>) => (names: readonly string[]) => {
+      for (const name of names) news.add(name);
+    };
     for (const kind of objectKinds) this.#sent[kind].onChange(addTo(this.#news[kind]));
     this.policies.onChange(addTo(this.#newPolicies));
     nodes.onChange(() => {

@@ -140,7 +140,6 @@ export type Control =
   /** A message of a newer version. */
   | { readonly kind: "unknown" };
 export type Proof = Extract<Control, { kind: "proof" }>;
-export type Fence = Extract<Control, { kind: "fence" }>;
 
 /** Not copied, because the result is framed at once and every frame passes here. */
 export function encodeControl(control: Exclude<Control, { kind: "unknown" }>): Uint8Array {

@@ -15,9 +15,9 @@ import type { RouterRequest } from "./core-types.ts";
 interface TokenFileParts {
   readonly config: Pick<RouterConfig, "join" | "joinSetting" | "targets">;
   readonly paths: Pick<RunPaths, "token">;
-  isMember(): boolean;
-  request(body: RouterRequest): Promise<unknown>;
-  report(event: EventOutput): void;
+  readonly isMember: () => boolean;
+  readonly request: (body: RouterRequest) => Promise<unknown>;
+  readonly report: (event: EventOutput) => void;
 }
 
 export function tokenFileFeature({ config, paths, isMember, request, report }: TokenFileParts): Feature {

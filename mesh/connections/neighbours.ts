@@ -51,7 +51,7 @@ export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"
   /** Where a neighbour can be dialled again, best first. */
   endpointsChanged(peer: PeerKey, endpoints: readonly Endpoint[]): void;
   /** Two living hosts have the identity `peer`. */
-  twinsFound(peer: PeerKey, addresses: readonly string[]): void;
+  readonly twinsFound: (peer: PeerKey, addresses: readonly string[]) => void;
   /** A neighbour proved that another living host has our identity. */
   fenced(addresses: readonly string[]): void;
 }
