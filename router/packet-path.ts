@@ -1,3 +1,4 @@
+/** Connects the parts that move packets: the datapath process, the kernel's own path, the networks' devices and the flood filter. */
 import type { Cidr } from "../base/address.ts";
 import type { EventOutput } from "../base/machine.ts";
 import { FloodFilter } from "../datapath/flood-filter/flood-filter.ts";
