@@ -15,7 +15,7 @@ import { Founding } from "../mesh/members/founding.ts";
 import { Members } from "../mesh/members/members.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import { Mesh } from "../mesh/mesh.ts";
-import type { RouterDeps, RouterOptions } from "./core-types.ts";
+import type { RouterDeps, RouterOptions, RouterOutput } from "./core-types.ts";
 
 /** More than a mesh has hosts. */
 const cachedIdsMax = 8_192;
@@ -31,6 +31,19 @@ export const unicastChannels = {
 } as const;
 
 export type Machines = Readonly<ReturnType<typeof machinesOf>>;
+
+export type MachineName = Exclude<keyof Machines, "self" | "idOf">;
+export type OutputOf<Name extends MachineName> = ReturnType<Machines[Name]["step"]>[number];
+
+/** `shell` gets an output at once, and `shell-later` when all messages before it have been worked off. */
+export type Inputs = { readonly [Name in MachineName]: Parameters<Machines[Name]["step"]>[1] } & {
+  readonly [Name in "shell" | "shell-later"]: RouterOutput;
+};
+
+/** `request`: a request to share a value, which is answered after this input. */
+export type InnerMessage = {
+  [To in keyof Inputs]: { readonly to: To; readonly input: Inputs[To]; readonly request?: number };
+}[keyof Inputs];
 
 export function machinesOf(deps: RouterDeps, options: RouterOptions) {
   const { crypto, random, durable } = deps;

@@ -2,9 +2,8 @@
 import { newIdentityRemedy } from "../base/remedies.ts";
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
 import type { MembersRequest } from "../mesh/members/members-types.ts";
-import type { Machines } from "./core-machines.ts";
+import type { InnerMessage, Machines } from "./core-machines.ts";
 import type { RouterRequest } from "./core-types.ts";
-import type { InnerMessage } from "./core-wiring.ts";
 import { exclusionOf } from "./status/exclusion.ts";
 
 export function isAboutMembers(body: RouterRequest): body is MembersRequest {

@@ -2,22 +2,17 @@
 import type { PeerKey } from "../base/host-id.ts";
 import type { GossipOutput } from "../gossip/gossip-types.ts";
 import type { MeshInput } from "../mesh/mesh-types.ts";
-import { channels, type Machines, unicastChannels } from "./core-machines.ts";
+import {
+  channels,
+  type InnerMessage,
+  type Inputs,
+  type MachineName,
+  type Machines,
+  type OutputOf,
+  unicastChannels,
+} from "./core-machines.ts";
 import { afterMembersChanged, takeOvers } from "./core-members.ts";
 import type { RouterInput, RouterOutput } from "./core-types.ts";
-
-export type MachineName = Exclude<keyof Machines, "self" | "idOf">;
-export type OutputOf<Name extends MachineName> = ReturnType<Machines[Name]["step"]>[number];
-
-/** `shell` gets an output at once, and `shell-later` when all messages before it have been worked off. */
-type Inputs = { readonly [Name in MachineName]: Parameters<Machines[Name]["step"]>[1] } & {
-  readonly [Name in "shell" | "shell-later"]: RouterOutput;
-};
-
-/** `request`: a request to share a value, which is answered after this input. */
-export type InnerMessage = {
-  [To in keyof Inputs]: { readonly to: To; readonly input: Inputs[To]; readonly request?: number };
-}[keyof Inputs];
 
 /** The receivers that take a message as it is, or a function that translates it. */
 type Wire<Message> =

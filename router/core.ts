@@ -17,18 +17,12 @@ import { needsAdmin, type SharedValuesView } from "../gossip/shared-values.ts";
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
 import type { TopologyView } from "../mesh/mesh-types.ts";
-import { type Machines, machinesOf } from "./core-machines.ts";
+import { type InnerMessage, type MachineName, type Machines, machinesOf, type OutputOf } from "./core-machines.ts";
 import { afterMembersChanged, isAboutMembers, replyIfExcluded, replyIfFenced } from "./core-members.ts";
 import { overlayOf, presentIn } from "./core-overlay.ts";
 import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core-ownership.ts";
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
-import {
-  type InnerMessage,
-  type MachineName,
-  messagesOfInput,
-  messagesOfOutput,
-  type OutputOf,
-} from "./core-wiring.ts";
+import { messagesOfInput, messagesOfOutput } from "./core-wiring.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
 /** The machines that have timers, in the order in which they are woken. */
