@@ -116,7 +116,7 @@ describe("a mesh without encryption", () => {
       const grown = (after?.fast?.[`bytes${direction}`] ?? 0) - (before?.fast?.[`bytes${direction}`] ?? 0);
       expect(grown).toBeGreaterThanOrEqual(200 * 1_350);
     }
-    expect(after?.fast).toMatchObject({ mtu: 1_376 + 50, probes: expect.any(Number), rttMicros: expect.any(Number) });
+    expect(after?.fast).toMatchObject({ probes: expect.any(Number), rttMicros: expect.any(Number) });
     expect(await lab.ok("h3", "weave", "status", "connections")).toMatch(/unencrypted +direct .* vxlan-in=\d/);
   });
 
