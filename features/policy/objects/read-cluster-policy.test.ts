@@ -76,3 +76,11 @@ test.each([
   expect(egress).toEqual([{ id: "p egress 1", tier: "Admin", ...rule }]);
   expect(errors).toHaveLength(1);
 });
+
+test("without Kubernetes a rule about nodes fails closed, and the policy's other rules stay", () => {
+  const errors: Error[] = [];
+  const spec = specOf("egress: [{ action: Accept, to: [{ nodes: {} }] }, { action: Deny, to: [{ namespaces: {} }] }]");
+  const { egress } = readClusterPolicy({ metadata: { name: "p" }, spec }, undefined, (error) => errors.push(error));
+  expect(egress).toMatchObject([nothing, { action: "Deny", peers: [{ kind: "pods" }, { kind: "block" }] }]);
+  expect(errors).toHaveLength(1);
+});

@@ -128,7 +128,9 @@ export function readClusterPolicy(
     const rules = (values ?? [undefined]).flatMap((value, at): Rule | Rule[] => {
       const place = { id: `${id} ${direction} ${at + 1}`, tier };
       const rule = isUnderstood && values && json.readOr(tolerate, Rules[direction], value, `spec.${direction}[${at}]`);
-      if (rule) return withStrangers({ ...place, ...ruleOf(rule, network?.nodes) }, network);
+      if (rule && network === undefined && "to" in rule && rule.to.some(({ kind }) => kind === "nodes"))
+        tolerate(json.fieldError("spec.egress", "there are no nodes without Kubernetes. Use networks"));
+      else if (rule) return withStrangers({ ...place, ...ruleOf(rule, network?.nodes ?? []) }, network);
       return isFields(value) && value["action"] === "Accept"
         ? { ...place, action: "Accept", peers: [], ports: undefined }
         : { ...place, action: "Deny", peers: undefined, ports: undefined };
@@ -138,7 +140,7 @@ export function readClusterPolicy(
   return { id, tier, priority, subjects: subject, ingress: rulesOf("ingress"), egress: rulesOf("egress") };
 }
 
-function ruleOf(rule: v.InferOutput<(typeof Rules)[keyof typeof Rules]>, nodes?: PodNetwork["nodes"]) {
+function ruleOf(rule: v.InferOutput<(typeof Rules)[keyof typeof Rules]>, nodes: PodNetwork["nodes"]) {
   const { name, action, protocols: ports } = rule;
   const given = "from" in rule ? rule.from : rule.to;
   const read = given.flatMap((peer) => peersOf(peer, nodes));
@@ -159,11 +161,9 @@ function withStrangers(rule: Rule, network: PodNetwork | undefined): Rule[] {
   return [rule, { ...rule, peers, isForStrangers: true }];
 }
 
-function peersOf(peer: v.InferOutput<typeof Destination>, nodes: PodNetwork["nodes"] | undefined): readonly Peer[] {
+function peersOf(peer: v.InferOutput<typeof Destination>, nodes: PodNetwork["nodes"]): readonly Peer[] {
   if (peer.kind === "pods") return [peer];
   if (peer.kind === "nodes") {
-    if (nodes === undefined)
-      throw json.fieldError("spec.egress", "there are no nodes without Kubernetes. Use networks");
     return nodes
       .filter(({ labels }) => selects(peer.selector, labels))
       .flatMap(({ addresses, meshAddresses }) => peersAt([...addresses, ...meshAddresses]));
@@ -173,7 +173,7 @@ function peersOf(peer: v.InferOutput<typeof Destination>, nodes: PodNetwork["nod
     return ip !== undefined && peer.blocks.some((block) => contains(block, ip));
   };
   // As for an ipBlock: a node is the same peer at its address on the mesh.
-  const onMesh = (nodes ?? []).flatMap((node) => (node.addresses.some(isInside) ? node.meshAddresses : []));
+  const onMesh = nodes.flatMap((node) => (node.addresses.some(isInside) ? node.meshAddresses : []));
   return [...peer.blocks.map((block) => blockPeerOf(block)), ...peersAt(onMesh.filter((text) => !isInside(text)))];
 }
 
