@@ -47,7 +47,7 @@ const Ipam = fieldsOf({
   ),
   routes: listOf(CniRoute),
 });
-/** Of the CNI conventions. */
+/** The arguments that the CNI conventions define. */
 const Conventional = fieldsOf({ ips: Ips, mac: Mac, labels: listOf(fieldsOf({ key: text, value: text })) });
 const Runtime = fieldsOf({ ips: Ips, mac: Mac, bandwidth: v.optional(anyObject, {}) });
 const Network = fieldsOf({

@@ -96,7 +96,7 @@ export interface ConnectionDeps {
   readonly launchProof: () => LaunchProof;
   /** This host's wall clock at a monotonic time, in seconds; undefined: unknown. */
   readonly unixTime: (at: Millis) => number | undefined;
-  /** Of this host's interfaces. */
+  /** The addresses of this host's interfaces. */
   readonly ownAddresses: () => readonly string[];
   /** The round trip of this host's slowest connection. */
   readonly slowestMs: () => Millis;

@@ -20,7 +20,7 @@ const root = new URL("../../", import.meta.url).pathname;
 /** The program of `make sanitized` dies at its first fault. */
 const program = `${root}build${process.env["WEAVE_TEST_SANITIZED"] === "1" ? "/sanitized" : ""}/weave-datapath`;
 export const sleevePort = 6783;
-/** Of the containers. */
+/** The MTU of the containers' interfaces. */
 const mtu = 1_390;
 
 export function sh(script: string): string {

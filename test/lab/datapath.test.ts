@@ -210,7 +210,7 @@ describe("the size of datagrams", () => {
 describe("through a relay", () => {
   const { hosts, h1, h2, h3 } = testbed(3);
 
-  /** Of a packet of 1,328 bytes, as the relay counts them. ARP adds a little. */
+  /** How many datagrams the relay counts for a packet of 1,328 bytes. ARP adds a little. */
   async function datagramsPerPacket(): Promise<number> {
     const { relayed: before = 0 } = await h2.counters();
     h1.inContainer(`ping -q -f -c 50 -w 20 -s 1300 ${h3.overlay} || true`);

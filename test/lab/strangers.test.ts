@@ -1,4 +1,4 @@
-/** What strangers, local users, containers and members can learn from a router or do to it. attack.alone.test.ts has the floods. */
+/** Attacks on a router by strangers, local users, containers and members. attack.alone.test.ts has the floods. */
 
 import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
