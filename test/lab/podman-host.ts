@@ -87,7 +87,7 @@ export async function makeBusyboxImage(folder: string): Promise<void> {
   await run("sh", [
     "-c",
     `cd "$1" && mkdir -p tmp etc proc sys dev root www && echo hello >www/index.html && cp /bin/busybox bin/ &&
-      for name in $(/bin/busybox --list); do [ -e "bin/$name" ] || ln -s busybox "bin/$name"; done &&
+      chroot . /bin/busybox --install -s /bin &&
       echo root:x:0:0:root:/root:/bin/sh >etc/passwd`,
     "sh",
     root,
