@@ -3,6 +3,7 @@
  * behind NATs. Clients are in a namespace that only h1 reaches. Each test builds on the ones before it.
  */
 import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { netnsOfName } from "../../host/netns.ts";
 import { anyStatus, run } from "../../host/run.ts";
@@ -36,7 +37,11 @@ const echo = (name: string) => `chroot /host ${process.execPath} ${folder}/echo.
 /** It leaves its address to the route, as most UDP servers do. It answers with its name, the client, and the datagram. */
 const echoServer = `const socket = require("node:dgram").createSocket("udp4");
   socket.on("message", (data, { address, port }) => socket.send(process.argv[2] + " " + address + " " + data, port, address));
-  socket.bind(7002);`;
+  socket.on("message", (data, { address }) => console.log(address, String(data).slice(0, 40)));
+  socket.bind(7002, () => console.log("listening"));`;
+/** The first port is closed, so that the container's kernel answers too. */
+const sender = `const [source, target, word] = process.argv.slice(2), socket = require("node:dgram").createSocket("udp4");
+  socket.bind(0, source, () => socket.send(word, 7003, target, () => socket.send(word, 7002, target, () => socket.close())));`;
 /** One flow that never pauses. Prints the start and the length of each answer. */
 const flow = (port: number, bytes: number) => {
   const script = `const socket = require("node:dgram").createSocket("udp4");
@@ -57,6 +62,7 @@ async function attach(host: string, flags: string, command = ["-e", addressServe
 
 beforeAll(async () => {
   await lab.file("echo.cjs", echoServer);
+  await lab.file("send.cjs", sender);
   await Promise.all([lab.startDocker(home), internet.connect(vps), placeUfw(lab, vps)]);
   await outside(`ip route add ${server} via 192.168.5.1`);
   await internet.addDockersFirewall(vps);
@@ -152,30 +158,48 @@ test("an approved name keeps a member's container of the same name from the port
   await soon(() => get(8080)).toContain("hello");
 });
 
-describe.runIf(isFull)("with the other features", () => {
-  /** Changes the publishing host's rules as an intruder would, and sends one datagram. Returns whether an answer came. */
-  async function isAnsweredAs(source: string, target: string): Promise<boolean> {
-    const out = `chain out { type nat hook postrouting priority 0; ip saddr ${source} snat to ${source}; }`;
-    const counting = `chain in { type filter hook prerouting priority -400; ip daddr ${source} counter; }`;
-    const script = `ip address add ${source}/32 dev lo; nft 'table ip intruder { ${out}; ${counting}; }'
-    dig +tries=1 +time=1 -b ${source} -p 7002 @${target} game.test >/dev/null || true
-    nft list chain ip intruder in; nft delete table ip intruder; ip address del ${source}/32 dev lo`;
-    return !(await sh(vps, script)).includes("packets 0 ");
+/**
+ * Sends a datagram from each source as an intruder on the publishing host would, and waits until the echo server `name` has them all.
+ * Returns the sources for which any packet came back through the mesh.
+ */
+async function answeredSources(name: string, sources: readonly string[]): Promise<string[]> {
+  await soon(() => lab.known(home, name)).not.toBe("");
+  const [target, own, word] = [await lab.known(home, name), await lab.hostAddress(vps), randomUUID()];
+  const capture = lab.start(vps, "sh", "-c", "exec tcpdump --immediate-mode -lnq -i weave -Q in ip 2>&1");
+  await capture.printed("listening");
+  const send = (source: string) => `${process.execPath} ${folder}/send.cjs ${source} ${target} ${word}`;
+  for (const source of sources) {
+    // Without this rule the exposed host would masquerade.
+    const keeping = `chain out { type nat hook postrouting priority 0; ip saddr ${source} snat to ${source}; }`;
+    await sh(
+      vps,
+      `ip address add ${source}/32 dev lo; nft 'table ip intruder { ${keeping}; }'; ${send(source)}
+      nft delete table ip intruder; ip address del ${source}/32 dev lo`,
+    );
+    await soon(() => sh(home, `docker logs ${name}`)).toContain(`${source} ${word}`);
   }
+  // The server answers in order, so this answer is the last.
+  await sh(vps, send(own));
+  await capture.printed(`${target}.7002 > ${own}.`);
+  await capture.stop();
+  return sources.filter((source) => new RegExp(`> ${source}[.:]`).test(capture.stdout()));
+}
 
-  test("the publishing host gets answers only for public addresses, and only of approved containers", async () => {
-    await sh(home, "ip address add 192.0.2.77/32 dev lo");
-    for (const name of ["lobby2", "lobby"]) await start(name, "", echo(name));
-    const [other, lobby] = [await lab.known(home, "lobby2"), await lab.known(home, "lobby")];
-    await publish("lobby 7101:7002/udp");
-    await soon(() => isAnsweredAs("198.18.0.1", lobby)).toBe(true);
-    for (const source of ["192.168.1.50", "172.30.0.1", "192.0.2.77"])
-      expect(await isAnsweredAs(source, lobby), source).toBe(false);
-    expect(await isAnsweredAs("198.18.0.1", other)).toBe(false);
-    await sh(home, `weave publish approve --undo ${vps} lobby 7002/udp`);
-    await soon(() => isAnsweredAs("198.18.0.3", lobby)).toBe(false);
-  });
+test("the publishing host gets answers only for public addresses, and only of approved containers", async () => {
+  const ofHome = "192.0.2.77";
+  await sh(home, `ip address add ${ofHome}/32 dev lo`);
+  for (const name of ["lobby2", "lobby"]) await start(name, "", echo(name));
+  for (const name of ["lobby2", "lobby"]) await soon(() => sh(home, `docker logs ${name}`)).toContain("listening");
+  await sh(home, `weave publish approve ${vps} lobby 7002-7003/udp`);
+  await add("lobby 7101:7002/udp");
+  await soon(listed).toMatch(/^7101.*active$/m);
+  expect(await answeredSources("lobby", ["192.168.1.50", "172.30.0.1", ofHome, "198.18.0.1"])).toEqual(["198.18.0.1"]);
+  expect(await answeredSources("lobby2", ["198.18.0.1"])).toEqual([]);
+  await sh(home, `weave publish approve --undo ${vps} lobby 7002-7003/udp`);
+  await soon(() => answeredSources("lobby", ["198.18.0.3"])).toEqual([]);
+});
 
+describe.runIf(isFull)("with the other features", () => {
   test("a container's own question from a published port leaves by its own host", async () => {
     await start("other", "", echo("other"));
     await publish("other 7200/udp");
