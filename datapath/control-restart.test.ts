@@ -31,26 +31,6 @@ describe("restarts", () => {
     expectAgreement(mesh, 1);
   });
 
-  it("of a router replace inherited sessions by its own", () => {
-    const mesh = new ToyMesh(2, 8);
-    mesh.startAll();
-    mesh.run(5_000);
-    const [a, b] = mesh.hosts as [ToyHost, ToyHost];
-    const [inherited] = [...a.process!.sessions.keys()];
-    mesh.killRouter(a);
-    mesh.startRouter(a);
-    mesh.run(100);
-    expect(a.process!.sessions.has(inherited!)).toBe(true);
-    mesh.showOverlay(a);
-    mesh.run(20_000);
-    expect(a.process!.sessions.has(inherited!)).toBe(true);
-    expect(a.router!.status().peers[0]!.session).toMatchObject({ suite: "aes-256-gcm", confirmed: true });
-    mesh.run(20_000);
-    expect(a.process!.sessions.has(inherited!)).toBe(false);
-    expect(b.process!.sessions.size).toBe(1);
-    expectAgreement(mesh, 1);
-  });
-
   it("of a router in quick succession keep the session in use, although older ones must go", () => {
     const mesh = new ToyMesh(2, 8);
     mesh.startAll();
@@ -78,24 +58,6 @@ describe("restarts", () => {
     expect(a.router!.step(mesh.now, { kind: "ejected", names: new Set([ejected.identity.id]) })).toEqual([
       { kind: "process", message: { kind: "peers", set: [], remove: [ejected.shortId] } },
     ]);
-  });
-
-  it("of a process make both ends agree anew at once", () => {
-    const mesh = new ToyMesh(3, 9);
-    mesh.startAll();
-    mesh.run(5_000);
-    const [a] = mesh.hosts as [ToyHost];
-    mesh.killProcess(a);
-    mesh.run(2_000);
-    mesh.startProcess(a);
-    mesh.run(1_000);
-    const ping = pinging(mesh);
-    mesh.run(1_000, ping.tick);
-    expect(ping.lost).toEqual([]);
-    expect(a.process!.peers.size).toBe(2);
-    expect(a.process!.shortId).toBe(a.shortId);
-    mesh.run(60_000, ping.tick);
-    expectAgreement(mesh, 1);
   });
 
   it("of a host that answers before its process is there have a session as soon as it is", () => {

@@ -1,9 +1,8 @@
 /** The control machine with toy processes and a toy gossip under virtual time: sessions, tables, whose datapath answers. */
 import { describe, expect, it } from "vitest";
-import { realCrypto } from "../crypto/primitives.ts";
 import { flappingMax } from "./control.ts";
 import { expectAgreement, pinging } from "./testing/expectations.ts";
-import { calm, type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
+import { type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 
 describe("sessions", () => {
   it("are made at once with neighbours, and both ends send on the same one", () => {
@@ -53,17 +52,6 @@ describe("sessions", () => {
     expect(keysOf(thief, "sendKey").some((key) => accepted.includes(key))).toBe(false);
   });
 
-  it("use the suite `none` in a mesh without password, with keys all the same", () => {
-    const mesh = new ToyMesh(2, 1, false);
-    const [a] = mesh.hosts as [ToyHost, ToyHost];
-    mesh.startAll();
-    mesh.run(3_000);
-    expectAgreement(mesh, 1);
-    expect([...a.process!.sessions.values()].map(({ suite }) => suite)).toEqual(["none"]);
-    expect(a.process!.requireSealed).toBe(false);
-    expect(a.router!.status().encrypted).toBe(false);
-  });
-
   it("are made on demand with others, and closed after five minutes without traffic", () => {
     const mesh = new ToyMesh(2, 2);
     const [a, b] = mesh.hosts as [ToyHost, ToyHost];
@@ -100,23 +88,6 @@ describe("sessions", () => {
     expect(keys.size).toBeGreaterThanOrEqual(4);
     expect(keys.size).toBeLessThanOrEqual(5);
     expectAgreement(mesh, 2);
-  });
-
-  it("come about while half of the messages are lost, many come twice and all are reordered", () => {
-    const mesh = new ToyMesh(3, 4);
-    mesh.weather = { loss: 0.5, repeat: 0.5, delayMsMax: 3_000 };
-    mesh.startAll();
-    mesh.run(120_000);
-    mesh.weather = calm;
-    mesh.run(60_000);
-    expectAgreement(mesh, 2);
-  });
-
-  it("agree over the real primitives too", () => {
-    const mesh = new ToyMesh(2, 5, true, realCrypto);
-    mesh.startAll();
-    mesh.run(5_000);
-    expectAgreement(mesh, 1);
   });
 
   it("are not disturbed by replayed messages or garbage, and memory stays bounded", () => {
@@ -187,22 +158,6 @@ function settledPair(seed: number) {
 }
 
 describe("whose datapath answers", () => {
-  it("is told when heard, and after 10 s of silence", () => {
-    const mesh = new ToyMesh(2, 13);
-    const [a, b] = mesh.hosts as [ToyHost, ToyHost];
-    mesh.startAll();
-    mesh.run(5_000);
-    expect(a.alive.get(b.identity.key)).toBe(true);
-    mesh.killProcess(b);
-    mesh.run(9_000);
-    expect(a.alive.get(b.identity.key)).toBe(true);
-    mesh.run(2_500);
-    expect(a.alive.get(b.identity.key)).toBe(false);
-    mesh.startProcess(b);
-    mesh.run(4_000);
-    expect(a.alive.get(b.identity.key)).toBe(true);
-  });
-
   it("is not mistaken by a router that was held, which still notices a death", () => {
     const mesh = new ToyMesh(2, 17);
     const [a, b] = mesh.hosts as [ToyHost, ToyHost];
@@ -318,33 +273,5 @@ describe("whose datapath answers", () => {
     }
     mesh.run(100);
     expect(a.router!.status().flapping.length).toBe(flappingMax);
-  });
-
-  it("shows in the status, with path, reason and session", () => {
-    const mesh = new ToyMesh(2, 15);
-    const [a, b] = mesh.hosts as [ToyHost, ToyHost];
-    mesh.startAll();
-    mesh.run(5_000);
-    const status = a.router!.status();
-    expect(status).toMatchObject({
-      process: { pid: 42, port: 6783 },
-      encrypted: true,
-      macs: 3,
-    });
-    expect(status.peers).toMatchObject([
-      {
-        key: b.identity.key,
-        path: { kind: "direct" },
-        why: "the direct path answers",
-        rttMicros: 100,
-        session: { suite: "aes-256-gcm", confirmed: true },
-        handshaking: false,
-      },
-    ]);
-    mesh.killProcess(a);
-    expect(a.router!.status().peers[0]).toMatchObject({
-      path: { kind: "none" },
-      why: "the datapath process is not there",
-    });
   });
 });

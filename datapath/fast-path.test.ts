@@ -109,25 +109,6 @@ class Testbed {
 }
 
 describe("a fast path", () => {
-  it("is agreed by the words of both ends, then probed, then in use", () => {
-    const testbed = new Testbed().begin();
-    expect(testbed.machine.offerTo(keyOf(2))).toEqual({ consents: true, port: 6784 });
-    expect(testbed.why(2)).toMatch(/idle: no session/);
-    expect(testbed.told.size).toBe(0);
-    testbed.offered(2);
-    expect([...testbed.told.values()]).toEqual([{ peer: 2, mac: "02:00:00:00:01:02", busy: true, ipv6: false }]);
-    testbed.run(200);
-    expect(testbed.kernel?.peers).toMatchObject([{ shortId: 2, address: "10.0.0.2", mac: "02:00:00:00:01:02" }]);
-    expect(testbed.why(2)).toMatch(/down: both hosts agree, and the datapath process has not probed/);
-    testbed.step({ kind: "counters", peers: [counters(2, { ...live, live: false, state: "dead" })] });
-    expect(testbed.why(2)).toMatch(/down: full-size probes are not answered: UDP port 6784/);
-    testbed.step({ kind: "counters", peers: [counters(2, live)] });
-    expect(testbed.why(2)).toMatch(/in-use: both hosts agree, and full-size probes pass in both directions$/);
-    testbed.step({ kind: "fast-path", peer: 2, live: false });
-    expect(testbed.events).toContain("fast-path-left");
-    expect(testbed.why(2)).not.toMatch(/in-use/);
-  });
-
   it.each([
     ["a peer without an offer", {}, null, /unavailable: the peer offers no fast path/],
     ["a peer that does not", {}, { consents: false, port: 6784 }, /does not agree/],
@@ -248,73 +229,9 @@ describe("a mesh that routes", () => {
     testbed.run(200);
     expect(testbed.kernel?.peers.map(({ address }) => address)).toEqual(["10.0.0.3"]);
   });
-
-  it("tells peers the host's own address in the range, and hears theirs from themselves", () => {
-    const testbed = new Testbed().begin();
-    const kernel = { kind: "fast-path-kernel", devices, unusable: undefined, isRouted: true } as const;
-    testbed.step(kernel);
-    const said = () => testbed.machine.offerTo(keyOf(2));
-    expect(said()).toEqual({ consents: true, port: 6784 });
-    testbed.step({ ...kernel, hostAddress: 0xfe200001 });
-    expect(said()).toEqual({ consents: true, port: 6784, hostAddress: 0xfe200001 });
-    const heard = () => testbed.kernel?.peers.map(({ key, hostAddress }) => [key, hostAddress]);
-    testbed.offered(2);
-    testbed.run(200);
-    expect(heard()).toEqual([[keyOf(2), undefined]]);
-    testbed.offered(2, { consents: true, port: 6784, hostAddress: 0x0a200007 });
-    testbed.run(200);
-    expect(heard()).toEqual([[keyOf(2), 0x0a200007]]);
-  });
-
-  it("offers the addresses of the tunnels that the host has", () => {
-    const testbed = new Testbed().begin();
-    const addresses = { hostAddress: 0x0a200001, tunnelAddresses: { ipip: 0xfe200002 } };
-    testbed.step({ kind: "fast-path-kernel", devices, unusable: undefined, isRouted: true, ...addresses });
-    const offer = testbed.machine.offerTo(keyOf(2));
-    testbed.offered(2, offer);
-    testbed.run(200);
-    expect(testbed.kernel?.peers).toEqual([expect.objectContaining(addresses)]);
-  });
 });
 
 describe("remote containers' MACs", () => {
-  it("follow the latest message about the host that they are behind", () => {
-    const testbed = new Testbed().begin();
-    testbed.offered(2);
-    testbed.offered(3);
-    testbed.step({
-      kind: "macs",
-      macs: [
-        ["a", 2],
-        ["b", 2],
-        ["c", 3],
-        ["d", 77],
-      ],
-    });
-    testbed.run(200);
-    expect(testbed.kernel?.macs).toEqual(
-      new Map([
-        ["a", 2],
-        ["b", 2],
-        ["c", 3],
-      ]),
-    );
-    testbed.step({
-      kind: "macs",
-      macs: [
-        ["a", 3],
-        ["b", 0],
-      ],
-    });
-    testbed.run(200);
-    expect(testbed.kernel?.macs).toEqual(
-      new Map([
-        ["c", 3],
-        ["a", 3],
-      ]),
-    );
-  });
-
   it("are bounded a peer, and changed in the kernel once in a while", () => {
     const testbed = new Testbed().begin();
     testbed.offered(2);

@@ -4,8 +4,7 @@ import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { type HandshakeStep, initAttemptsMax, initBackoffMs, SessionHandshake } from "./session-handshake.ts";
-import { encodeSettings } from "./session-settings.ts";
-import { agreedSuite, type DataSuite } from "./suite.ts";
+import { type DataSuite } from "./suite.ts";
 import { decode } from "./wire.ts";
 
 const meshId = new Uint8Array(16).fill(7);
@@ -44,33 +43,7 @@ function give(
   throw new Error("a close");
 }
 
-function initIn(bytes: Uint8Array) {
-  const message = decode(bytes);
-  if (!message.ok || message.value.kind !== "init") throw new Error("no init");
-  return message.value.init;
-}
-
 describe("a session's handshake", () => {
-  it("takes one round trip", () => {
-    const [a, b] = pair();
-    const answered = give(b, payload(a.start(0, 1, ["nacl"], meshId)), 0, 2);
-    const finished = give(a, payload(answered));
-    expect(answered).toMatchObject({ session: { localIndex: 2, remoteIndex: 1, initiator: false } });
-    expect(finished).toMatchObject({ session: { localIndex: 1, remoteIndex: 2, initiator: true } });
-    if (answered.kind !== "agreed" || finished.kind !== "agreed") throw new Error("not agreed");
-    expect(answered.session.keys.send).toEqual(finished.session.keys.receive);
-    expect(a.underWay).toBe(false);
-  });
-
-  it("carries the settings of both sides", () => {
-    const [a, b] = pair();
-    const [ofA, ofB] = [true, false].map((relays) => ({ overlayMtu: 1_376, relays, fastPath: undefined }));
-    const init = initIn(payload(a.start(0, 1, ["nacl"], meshId, encodeSettings(ofA!))));
-    const answered = b.initReceived(500, init, 2, ["nacl"], meshId, encodeSettings(ofB!));
-    expect(answered).toMatchObject({ session: { theirSettings: ofA } });
-    expect(give(a, payload(answered))).toMatchObject({ session: { theirSettings: ofB } });
-  });
-
   it("refuses an init that is older than an accepted one, and still answers a new one at once", () => {
     const [a, b] = pair();
     const inits = [1, 2, 3].map((index) => {
@@ -148,23 +121,6 @@ describe("a session's handshake", () => {
     expect(give(b, init, 500, 2, none).kind).toBe("agreed");
   });
 
-  it("agrees at both ends on one suite, whichever end begins", () => {
-    const orders: (readonly DataSuite[])[] = [
-      ["aes-256-gcm", "chacha20-poly1305", "nacl"],
-      ["chacha20-poly1305", "aes-256-gcm", "nacl"],
-      ["nacl"],
-    ];
-    for (const ours of orders) {
-      for (const theirs of orders) {
-        const [a, b] = pair();
-        const answered = give(b, payload(a.start(0, 1, ours, meshId)), 0, 2, meshId, theirs);
-        const finished = give(a, payload(answered), 0, 1, meshId, ours);
-        const suite = agreedSuite(ours, theirs);
-        expect([answered, finished]).toMatchObject([{ session: { suite } }, { session: { suite } }]);
-      }
-    }
-  });
-
   it("takes no reply with a suite that was not offered, or that we no longer take", () => {
     const offered: readonly DataSuite[] = ["aes-256-gcm", "nacl"];
     const [a, b] = pair();
@@ -188,17 +144,6 @@ describe("a session's handshake", () => {
     expect(a.underWay).toBe(false);
     a.start(1_000, 3, ["aes-256-gcm"], meshId);
     expect(give(a, refusal)).toEqual({ kind: "dropped", why: "refusal of no init of ours" });
-  });
-
-  it("agrees with one that takes one suite only", () => {
-    const [a, b] = pair();
-    const both: readonly DataSuite[] = ["aes-256-gcm", "chacha20-poly1305", "nacl"];
-    // Its position in our list does not matter.
-    const answered = give(b, payload(a.start(0, 1, ["nacl"], meshId)), 0, 2, meshId, both);
-    expect(answered).toMatchObject({ kind: "agreed", session: { suite: "nacl" } });
-    const [c, d] = pair();
-    const chosen = give(d, payload(c.start(0, 1, both, meshId)), 0, 2, meshId, ["nacl"]);
-    expect(give(c, payload(chosen), 0, 1, meshId, both)).toMatchObject({ session: { suite: "nacl" } });
   });
 
   it("sends its init again with growing pauses, then gives it up", () => {

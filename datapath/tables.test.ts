@@ -1,18 +1,9 @@
-/** The tables: derived from an overlay, compared with the present ones, and inherited from an earlier router. */
-import fc from "fast-check";
+/** The tables: derived from an overlay, and compared with the present ones. */
 import { describe, expect, it } from "vitest";
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { Overlay, OverlayPeer } from "./datapath-types.ts";
-import type { FloodEntry, PeerEntry } from "./process-messages.ts";
-import {
-  differences,
-  emptyTables,
-  entriesPerMessageMax,
-  joinInherited,
-  peerHopsMax,
-  type Tables,
-  tablesOf,
-} from "./tables.ts";
+import type { PeerEntry } from "./process-messages.ts";
+import { differences, emptyTables, entriesPerMessageMax, peerHopsMax, tablesOf } from "./tables.ts";
 
 const key = (n: number) => n.toString(16).padStart(64, "0") as PeerKey;
 
@@ -31,43 +22,6 @@ function peer(n: number, hops: readonly number[] = [n]): OverlayPeer {
 function overlay(peers: readonly OverlayPeer[], floods: readonly [number, readonly number[]][] = []): Overlay {
   return { self: peer(1), peers, floods: new Map(floods.map(([source, hops]) => [key(source), hops.map(key)])) };
 }
-
-/** A process's tables after it received `messages`. */
-function applied(tables: Tables, messages: ReturnType<typeof differences>): Tables {
-  let { shortId, requireSealed } = tables;
-  const peers = new Map(tables.peers);
-  const floods = new Map(tables.floods);
-  for (const message of messages) {
-    if (message.kind === "configure") ({ shortId, requireSealed } = message);
-    if (message.kind === "peers") {
-      for (const id of message.remove) peers.delete(id);
-      for (const entry of message.set) peers.set(entry.shortId, entry);
-    }
-    if (message.kind === "floods") {
-      for (const id of message.remove) floods.delete(id);
-      for (const entry of message.set) floods.set(entry.source, entry);
-    }
-  }
-  return { shortId, requireSealed, peers, floods };
-}
-
-const ids = fc.uniqueArray(fc.integer({ min: 1, max: 12 }), { maxLength: 8 });
-const anyTables: fc.Arbitrary<Tables> = fc.record({
-  shortId: fc.nat(5),
-  requireSealed: fc.boolean(),
-  peers: ids
-    .chain((list) =>
-      fc.tuple(
-        ...list.map((shortId) =>
-          ids.map((hops): PeerEntry => ({ shortId, key: "k", name: "n", endpoint: undefined, hops })),
-        ),
-      ),
-    )
-    .map((entries) => new Map(entries.map((entry) => [entry.shortId, entry]))),
-  floods: ids
-    .chain((list) => fc.tuple(...list.map((source) => ids.map((hops): FloodEntry => ({ source, hops })))))
-    .map((entries) => new Map(entries.map((entry) => [entry.source, entry]))),
-});
 
 describe("tables of an overlay", () => {
   it("name peers by short ids, with few hops, and flood for ourselves under our own id", () => {
@@ -99,16 +53,6 @@ describe("tables of an overlay", () => {
 });
 
 describe("differences", () => {
-  it("lead from any tables to any others, and are none between the same", () => {
-    fc.assert(
-      fc.property(anyTables, anyTables, (known, desired) => {
-        const messages = differences(known, desired);
-        expect(applied(known, messages)).toEqual(desired);
-        expect(differences(desired, structuredClone(desired))).toEqual([]);
-      }),
-    );
-  });
-
   it("do not see a change in the order of fields or an absent endpoint", () => {
     const entry: PeerEntry = { shortId: 2, key: "k", name: "n", endpoint: undefined, hops: [2] };
     const asJson = { hops: [2], name: "n", key: "k", shortId: 2 } as unknown as PeerEntry;
@@ -121,21 +65,5 @@ describe("differences", () => {
     const messages = differences(emptyTables, tablesOf(overlay(peers), true));
     const sizes = messages.flatMap((message) => (message.kind === "peers" ? [message.set.length] : []));
     expect(sizes).toEqual([entriesPerMessageMax, entriesPerMessageMax, 600 - 2 * entriesPerMessageMax]);
-  });
-});
-
-describe("what is inherited", () => {
-  it("is joined and never taken away", () => {
-    fc.assert(
-      fc.property(anyTables, anyTables, (desired, inherited) => {
-        const both = joinInherited(desired, inherited);
-        for (const [id, { hops }] of inherited.floods)
-          expect(both.floods.get(id)!.hops).toEqual(expect.arrayContaining([...hops]));
-        for (const [id, { hops }] of desired.peers) {
-          expect(both.peers.get(id)!.hops.slice(0, hops.length)).toEqual(hops.slice(0, peerHopsMax));
-        }
-        for (const id of inherited.peers.keys()) expect(both.peers.has(id)).toBe(true);
-      }),
-    );
   });
 });

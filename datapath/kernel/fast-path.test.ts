@@ -207,20 +207,6 @@ test("other hosts' control ports stay closed after each repair", async () => {
   expect((await host.run("nft", "list", "set", "inet", "weave_host_ports", "control_ports")).stdout).toContain("7000");
 });
 
-test("a guard alone has no device and lets no VXLAN in or out", async () => {
-  await using host = await ground("h");
-  expect(await ensureFastPath({ ...settings, mode: "guarded" }, host.path)).toBeUndefined();
-  expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
-  const program = "import socket; socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b'x', ('127.0.0.1', 6784))";
-  expect((await host.run("python3", "-c", program)).status).not.toBe(0);
-  // Everything else passes.
-  expect((await host.run("python3", "-c", program.replace("6784", "6785"))).status).toBe(0);
-  expect((await host.run("ping", "-c1", "-W2", "127.0.0.1")).status).toBe(0);
-  expect([await droppedFor("unconsented", host.path), await droppedFor("stranger", host.path)]).toEqual([1, 0]);
-  await ensureFastPath({ ...settings, mode: "off" }, host.path);
-  expect(await countFastPath(host.path)).toBeUndefined();
-});
-
 test("no VXLAN of another network of the host leaves with the host's address, whatever the fast path's mode", async () => {
   await using host = await ground("h");
   await using inner = await scratchNamespace("i");

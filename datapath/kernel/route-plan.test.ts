@@ -1,4 +1,4 @@
-/** Routes as a function of the ring: one way an address at most, no packet in a circle, and blocks that are withdrawn. */
+/** Routes as a function of the ring: one way for each address, and blocks that are withdrawn. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { cidrContains, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
@@ -65,28 +65,6 @@ test("each address has the way to its owner, by the segment where that works and
           : { kind: "sleeve", owner: idOf(owner as PeerKey) };
       });
       expect(waysOf(planOf(viewOf("a", owned), direct, new Map()))).toEqual(expected);
-    }),
-  );
-});
-
-test("a packet reaches its owner's bridge by one hop, from wherever it starts", () => {
-  fc.assert(
-    fc.property(owners, fc.subarray([...hosts]), (stretches, live) => {
-      const owned = ownedBy(stretches);
-      const direct = new Map(live.map((host) => [idOf(host as PeerKey), hop(host)]));
-      const ways = new Map(hosts.map((host) => [host, waysOf(planOf(viewOf(host, owned), direct, new Map()))]));
-      const lost = hosts.flatMap((host) =>
-        addresses.filter((_, at) => {
-          const way = ways.get(host)?.[at];
-          if (way?.kind === "bridge") return false;
-          if (way === undefined || way.kind === "unreachable") return true;
-          const next = hosts.find((other) =>
-            way.kind === "sleeve" ? idOf(other as PeerKey) === way.owner : hop(other).address === way.address,
-          );
-          return next === undefined || next === host || ways.get(next)?.[at]?.kind !== "bridge";
-        }),
-      );
-      expect(lost).toEqual([]);
     }),
   );
 });

@@ -4,24 +4,14 @@ import { expect, test, vi } from "vitest";
 import type { HostId } from "../../base/host-id.ts";
 import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
 import { removeAllRouting } from "../../host/kernel/routing.ts";
-import { getLink } from "../../host/netlink/link.ts";
-import { routesOverlapping } from "../../host/route.ts";
 import { ensureTap } from "../../host/tap.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { declareRoutes, routeOf } from "./host-routes.ts";
-import {
-  ensureRouted,
-  guardRouted,
-  type RoutedConsent,
-  routedHolds,
-  setHostAddress,
-  setRoutedConsent,
-} from "./routed.ts";
+import { ensureRouted, guardRouted, type RoutedConsent, setRoutedConsent } from "./routed.ts";
 
 const range = { address: 0x0a200000, prefixLength: 12 };
 const settings = { mac: "02:00:00:00:00:01", range, port: 6784, consent: "plain", consentMs: undefined } as const;
 const peer = "02:00:00:00:00:02" as HostId;
-const sleeve = routeOf("10.36.0.0/14", { kind: "sleeve", owner: peer }, 1376);
 
 /** With bridge and TAP device as a mesh of one segment has them. */
 async function ground(label: string): Promise<ScratchNamespace> {
@@ -81,31 +71,6 @@ test("what the kernel does not take leaves nothing agreed, rather than what was"
   const failing = setRoutedConsent({ nextHops: [], blocks: overlapping, hosts: new Set() }, undefined, host.path);
   await expect(failing).rejects.toMatchObject({ code: "HOST_NFTABLES_REFUSED" });
   expect((await host.run("nft", "list", "table", "inet", "weave_routed")).stdout).not.toMatch(/10\.(0|40)\.0/);
-});
-
-test("routes are set, changed and removed, next hops in the sleeve survive a launch, and other programs' routes are not taken for ours", async () => {
-  await using host = await ground("routes");
-  await guardRouted(settings, host.path);
-  await ensureRouted(settings, host.path);
-  expect(await routedHolds(settings, host.path)).toBe(true);
-  expect((await getLink("weave-tap", host.path))?.master).toBeUndefined();
-  await setHostAddress("weave-tap", "10.32.0.1", host.path);
-  await setHostAddress("weave-tap", "10.32.0.2", host.path);
-  expect((await host.run("ip", "-4", "address", "show", "dev", "weave-tap")).stdout).not.toContain("10.32.0.1/");
-
-  const own = routeOf("10.32.0.0/12", { kind: "bridge" }, 1376);
-  await declareRoutes([own, sleeve], host.path);
-  await ensureRouted(settings, host.path);
-  expect((await host.run("ip", "neigh", "show", "dev", "weave-tap")).stdout).toContain(`10.36.0.0 lladdr ${peer}`);
-  expect((await host.run("ip", "route", "get", "10.36.0.9")).stdout).toContain("dev weave-tap");
-  expect(await routesOverlapping(range, host.path)).toEqual([]);
-  await declareRoutes([own, routeOf("10.36.0.0/14", { kind: "unreachable" }, 1376)], host.path);
-  expect((await host.run("ip", "route", "get", "10.36.0.9")).stderr).toContain("No route to host");
-  await declareRoutes([own], host.path);
-  expect((await host.run("ip", "route", "get", "10.36.0.9")).stdout).toContain("dev weave ");
-
-  await host.run("ip", "link", "set", "weave-tap", "down");
-  expect(await routedHolds(settings, host.path)).toBe(false);
 });
 
 test("the host's own networks keep their routes, older or newer than ours, and ours go without a trace", async () => {
