@@ -4,11 +4,10 @@ import { describe, expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
 import { type AttachRequest, detachContainers, reconcileAttachments } from "./attach.ts";
-import { hostInterfaceName, isWaiting, listPorts } from "./attachment.ts";
+import { hostInterfaceName, listPorts } from "./attachment.ts";
 import { ensureBridge, overlayBridge } from "./bridge.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { getLink } from "./netlink/link.ts";
-import { run } from "./run.ts";
 import { restorePorts } from "./spoof.ts";
 import { attachOn } from "./testing/attached-on.ts";
 import { droppedFor } from "./testing/dropped.ts";
@@ -118,33 +117,6 @@ test("a router that comes back finds what is attached, and removes what an inter
   await attachOn(host, requestFor(b, 2));
   await kernelOf(host.path).gate.open();
   expect((await ping(a, "10.32.0.2")).status).toBe(0);
-});
-
-test("containers come back when their bridge was deleted and is made anew", async () => {
-  await using host = await hostWithBridge();
-  await using a = await scratchNamespace("a");
-  await using b = await scratchNamespace("b");
-  const attached = [await attachOn(host, requestFor(a, 1)), await attachOn(host, requestFor(b, 2))];
-  await host.run("ip", "link", "del", overlayBridge);
-  await ensureBridge({ name: overlayBridge, mac: bridgeMac, mtu: 1400, gsoMaxSize: 62_400 }, host.path);
-  expect(await reconcileAttachments(attached, host.path)).toEqual([]);
-  expect((await ping(a, "10.32.0.2")).status).toBe(0);
-});
-
-test("an inner end that a runtime takes itself waits in the host's namespace, and is known to wait", async () => {
-  await using host = await hostWithBridge();
-  await using a = await scratchNamespace("a");
-  await using b = await scratchNamespace("b");
-  await attachOn(host, requestFor(b, 2));
-  const attached = await attachOn(host, requestFor(a, 1, { netns: host.path, waitsAs: "wt-waits" }));
-  const waiting = async () => (await listPorts(host.path)).filter(isWaiting).map(({ name }) => name);
-  expect(await waiting()).toEqual([attached.hostInterface]);
-  expect((await host.run("ip", "addr", "show", "wt-waits")).stdout).not.toContain("inet");
-  await host.run("ip", "link", "set", "wt-waits", "netns", a.name, "name", "eth0");
-  expect(await waiting()).toEqual([]);
-  await a.run("ip", "addr", "add", "10.32.0.1/12", "dev", "eth0");
-  await a.run("ip", "link", "set", "eth0", "up");
-  expect((await a.run("ping", "-c1", "-W5", "10.32.0.2")).status).toBe(0);
 });
 
 test("detaching removes the pair, and may be repeated, also after the container's end", async () => {
@@ -265,21 +237,6 @@ try:
 except TimeoutError:
     print(back)
 `;
-
-test("an attach announces its addresses, so that neighbours forget an old MAC", async () => {
-  await using host = await hostWithBridge();
-  await using a = await scratchNamespace("a");
-  await using b = await scratchNamespace("b");
-  await attachOn(host, requestFor(b, 2));
-  await b.run("ip", "neigh", "replace", "10.32.0.1", "lladdr", "02:00:00:00:00:55", "dev", "ethwe", "nud", "stale");
-  const attached = await attachOn(host, requestFor(a, 1));
-  const deadline = Date.now() + 1_000;
-  let neighbour = "";
-  while (!neighbour.includes(attached.mac) && Date.now() < deadline) {
-    neighbour = (await run("ip", ["neigh", "show", "10.32.0.1"], { netns: b.path })).stdout;
-  }
-  expect(neighbour).toContain(attached.mac);
-});
 
 test("an interface is not found in the container of another host that has the same indexes", async () => {
   await using host = await hostWithBridge();

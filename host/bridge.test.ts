@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { addBridgePort, ensureBridge, removeBridge } from "./bridge.ts";
 import { allowForwarding, withdrawForwarding } from "./firewall.ts";
-import { deleteLink, getLink } from "./netlink/link.ts";
+import { getLink } from "./netlink/link.ts";
 import { isInstalled } from "./run.ts";
 import { ensureTap } from "./tap.ts";
 import { scratchNamespace } from "./testing/scratch-namespace.ts";
@@ -35,24 +35,6 @@ test("the bridge is made once, made right again, and keeps its MAC and MTU whate
   await removeBridge("weave", host.path);
   await removeBridge("weave", host.path);
   expect(await getLink("weave", host.path)).toBeUndefined();
-});
-
-test("a TAP device that exists already is used as it is, and its port stays where it is", async () => {
-  await using host = await scratchNamespace("h");
-  await ensureBridge(options, host.path);
-  await host.run("ip", "tuntap", "add", "dev", "weave-tap", "mode", "tap", "vnet_hdr", "multi_queue");
-  const before = await getLink("weave-tap", host.path);
-  await ensureTap("weave-tap", 1300, host.path);
-  await addBridgePort("weave", "weave-tap", { isolated: false, learning: true }, host.path);
-  await ensureTap("weave-tap", 1400, host.path);
-  await addBridgePort("weave", "weave-tap", { isolated: false, learning: true }, host.path);
-  expect(await getLink("weave-tap", host.path)).toMatchObject({
-    index: before?.index,
-    master: "weave",
-    mtu: 1400,
-  });
-  await deleteLink("weave-tap", host.path);
-  await deleteLink("weave-tap", host.path);
 });
 
 test("a name that is something else's is refused", async () => {

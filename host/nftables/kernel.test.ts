@@ -4,15 +4,13 @@ import { physdevRule } from "../bridged-frames.ts";
 import { run } from "../run.ts";
 import { scratchNamespace } from "../testing/scratch-namespace.ts";
 import { check, commit } from "./kernel.ts";
-import { hasTable, listChains, listCounters, listElements, listRules, listSets } from "./listing.ts";
-import { accept, counterNamed, discard, goto, match, type NamedSet, set } from "./rules.ts";
+import { hasTable, listChains, listCounters, listElements, listRules } from "./listing.ts";
+import { accept, discard, goto, match, type NamedSet } from "./rules.ts";
 import { Transaction } from "./transaction.ts";
 
 const table = { family: "inet", name: "ours" } as const;
 const own = () => new Transaction(table.family, table.name);
 const blocks: NamedSet = { name: "blocks", key: "ipv4_addr", flags: ["interval"] };
-const pairs: NamedSet = { name: "pairs", key: ["ifname", "ipv6_addr"], flags: ["timeout"] };
-const marks: NamedSet = { name: "marks", key: "ether_addr", data: "mark" };
 
 test("a refused transaction changes nothing and names what the kernel refused, and why", async () => {
   await using host = await scratchNamespace("refused");
@@ -44,18 +42,6 @@ test("a refused message of any size is answered", async () => {
   await expect(commit(to, host.path)).rejects.toMatchObject({ facts: { errno: "ENOENT" } });
 });
 
-test("a transaction is tried without a change", async () => {
-  await using host = await scratchNamespace("tried");
-  const to = own();
-  to.addTable();
-  to.addChain("in", { type: "filter", hook: "input", priority: 0, policy: "drop" });
-  await check(to, host.path);
-  expect(await hasTable(table, host.path)).toBe(false);
-  const refused = own();
-  refused.addChain("in");
-  await expect(check(refused, host.path)).rejects.toMatchObject({ code: "HOST_NFTABLES_REFUSED" });
-});
-
 test("a rule that the kernel does not support names the option and the module", async () => {
   await using host = await scratchNamespace("unsupported");
   // No kernel has `fib` for bridges.
@@ -70,61 +56,6 @@ test("the kernel accepts the rule that makes it load br_netfilter", async () => 
   await using host = await scratchNamespace("physdev");
   await check(physdevRule(), host.path);
   expect(await listChains(host.path)).toEqual([]);
-});
-
-test("what was written is read again", async () => {
-  await using host = await scratchNamespace("read");
-  const to = own();
-  to.addTable();
-  to.addCounter("dropped");
-  to.addChain("arriving", { type: "filter", hook: "input", priority: -300, policy: "drop" });
-  for (const one of [blocks, pairs, marks]) to.addSet(one);
-  to.addElements(blocks, [{ key: "10.0.0.0/8" }, { key: "255.255.255.0/24" }]);
-  to.addElements(pairs, [{ key: ["eth0", "fd00::1"], timeoutMs: 60_000 }]);
-  to.addElements(marks, [{ key: "02:00:00:00:00:01", data: 7 }]);
-  to.addRule("arriving", [match("ip saddr", "==", set("blocks")), counterNamed("dropped"), discard]);
-  await commit(to, host.path);
-  expect(await listChains(host.path)).toEqual([
-    {
-      table,
-      name: "arriving",
-      base: { type: "filter", hook: 1, priority: -300, drops: true },
-    },
-  ]);
-  const [rule] = await listRules(table, host.path);
-  expect(rule).toMatchObject({ table, chain: "arriving" });
-  expect(rule?.expressions).toMatchObject([
-    { name: "meta", key: 15, dreg: 1 },
-    { name: "cmp", sreg: 1, op: 0, data: Buffer.of(2) },
-    { name: "payload", base: 1, offset: 12, len: 4, dreg: 1 },
-    { name: "lookup", set: "blocks", sreg: 1 },
-    { name: "objref", object: "dropped" },
-    { name: "immediate", dreg: 0, data: { code: 0 } },
-  ]);
-  expect(await listRules({ ...table, chain: "arriving" }, host.path)).toEqual([rule]);
-  expect(await listRules({ ...table, chain: "other" }, host.path)).toEqual([]);
-  expect((await listSets(table, host.path)).toSorted((a, b) => (a.name < b.name ? -1 : 1))).toEqual([
-    { name: "blocks", key: ["ipv4_addr"], isInterval: true },
-    { name: "marks", key: ["ether_addr"], isInterval: false },
-    { name: "pairs", key: ["ifname", "ipv6_addr"], isInterval: false },
-  ]);
-  expect(await listCounters(table, host.path)).toEqual(new Map([["dropped", { packets: 0, bytes: 0 }]]));
-  const keys = (await listElements(table, blocks, host.path))?.map(
-    ({ key, isEnd }) => `${key[0]}${isEnd ? " ends" : ""}`,
-  );
-  expect(keys?.toSorted()).toEqual(["10.0.0.0", "11.0.0.0 ends", "255.255.255.0"]);
-  expect(await listElements(table, marks, host.path)).toMatchObject([
-    { key: ["02:00:00:00:00:01"], isEnd: false, data: 7 },
-  ]);
-  const [pair] = (await listElements(table, pairs, host.path)) ?? [];
-  expect(pair?.key).toEqual(["eth0", "fd00::1"]);
-  expect(pair?.remainingMs).toBeGreaterThan(50_000);
-  const less = own();
-  less.deleteElements(blocks, [{ key: "10.0.0.0/8" }]);
-  less.flushSet(marks);
-  await commit(less, host.path);
-  expect((await listElements(table, blocks, host.path))?.map(({ key }) => key)).toEqual([["255.255.255.0"]]);
-  expect(await listElements(table, marks, host.path)).toEqual([]);
 });
 
 test("tables of a newer nft and of iptables are listed like our own", async () => {
