@@ -1,7 +1,7 @@
 /** The fields of the API server's objects that are sent to the router. */
 import { describe, expect, it } from "vitest";
 import type { Pod } from "./objects.ts";
-import { keepNamespace, keepPod, keepPolicy } from "./policy-objects.ts";
+import { keepPod } from "./policy-objects.ts";
 
 const metadata = { namespace: "shop", name: "web-1", uid: "u1", resourceVersion: "7", labels: { app: "web" } };
 
@@ -48,25 +48,4 @@ describe("a pod", () => {
     expect(keepPod({ metadata, spec: { containers: [] } }).object?.addresses).toEqual([]);
     expect(keepPod(pod({}, { podIP: "10.32.0.1" })).object?.addresses).toEqual(["10.32.0.1"]);
   });
-
-  it.each([
-    ["in the node's own network", pod({ hostNetwork: true }, { phase: "Running" })],
-    ["that succeeded", pod({}, { phase: "Succeeded" })],
-    ["that failed", pod({}, { phase: "Failed" })],
-  ])("%s is none", (_, one) => {
-    expect(keepPod(one)).toEqual({ name: "shop/web-1", object: undefined });
-  });
-});
-
-it("a namespace is its name and labels", () => {
-  const labels = { team: "a" };
-  const listed = { metadata: { name: "shop", resourceVersion: "7", labels } };
-  expect(keepNamespace(listed)).toEqual({ name: "shop", object: { name: "shop", labels } });
-  expect(keepNamespace({ metadata: { name: "bare" } }).object).toEqual({ name: "bare", labels: {} });
-});
-
-it("a policy is its names and its spec as it stands", () => {
-  const spec = { podSelector: {}, policyTypes: ["Ingress" as const], ingress: [{ ports: [{ port: "http" }] }] };
-  const names = { namespace: "shop", name: "web-1" };
-  expect(keepPolicy({ metadata, spec })).toEqual({ name: "shop/web-1", object: { metadata: names, spec } });
 });

@@ -6,7 +6,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { discovered } from "./discovery.ts";
 import { type Change, isOf, ObjectStore, Refusal, type StoredObject } from "./store.ts";
 
 export interface TestApiServer {
@@ -85,8 +84,6 @@ async function answer(store: ObjectStore, request: IncomingMessage, response: Se
   const path = pathname.replace(/\/status$/, "");
   switch (request.method ?? "") {
     case "GET": {
-      const kinds = discovered(path);
-      if (kinds !== undefined) return send(response, 200, kinds);
       if (query.has("watch")) return watch(store, path, query, response);
       return send(response, 200, isCollection(path) ? page(store, path, query) : store.get(path));
     }

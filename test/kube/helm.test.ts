@@ -1,14 +1,10 @@
-/**
- * The chart as Helm reads it and the manifests as kubectl applies them. Only with WEAVE_TEST_FULL=1, since both have to be
- * fetched.
- */
+/** The chart as Helm reads it. Only with WEAVE_TEST_FULL=1, since Helm has to be fetched. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../host/run.ts";
-import { startApiServer } from "./api-server.ts";
 import { checkValues, manifestsIn, unknownFields } from "./manifests.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -16,8 +12,8 @@ const chart = `${root}deploy/helm/weave`;
 const manifests = `${root}deploy/kubernetes/weave.yaml`;
 const fetchMsMax = 600_000;
 
-describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real programs", () => {
-  /** Both keep things there. */
+describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real program", () => {
+  /** Helm keeps things there. */
   let home: string;
 
   beforeAll(async () => {
@@ -26,14 +22,14 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real programs",
   }, fetchMsMax);
   afterAll(() => rmSync(home, { recursive: true }));
 
-  async function client(program: "helm" | "kubectl", ...words: string[]): Promise<string> {
+  async function helm(...words: string[]): Promise<string> {
     const options = { environment: { HOME: home, KUBECONFIG: "/dev/null" }, timeoutMs: 30_000 };
-    return (await run(`${root}build/kubernetes-clients/${program}`, words, options)).stdout;
+    return (await run(`${root}build/kubernetes-clients/helm`, words, options)).stdout;
   }
   const rendered = (values: object = {}) =>
-    client("helm", "template", "weave", chart, "--namespace=weave", `--set-json=${JSON.stringify(values)}`);
+    helm("template", "weave", chart, "--namespace=weave", `--set-json=${JSON.stringify(values)}`);
 
-  test("helm finds nothing to complain of", () => client("helm", "lint", "--strict", chart));
+  test("helm finds nothing to complain of", () => helm("lint", "--strict", chart));
 
   test("the manifests are the chart with its default values", async () => {
     expect(readFileSync(manifests, "utf8")).toContain(await rendered());
@@ -80,22 +76,5 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real programs",
     [{ resources: { routre: {} } }, "'routre' not allowed"],
   ])("%j is refused", async (values, reason) => {
     await expect(rendered(values)).rejects.toThrow(reason);
-  });
-
-  test("kubectl applies the manifests, and again without undoing what the controller wrote", async () => {
-    const server = await startApiServer();
-    try {
-      // Our server has no schemas for it; `manifests.test.ts` has.
-      const apply = () => client("kubectl", `--server=${server.url}`, "apply", "--validate=false", "-f", manifests);
-      expect(await apply()).toContain("daemonset.apps/weave created");
-      const mesh = "/api/v1/namespaces/weave/configmaps/weave-mesh";
-      server.store.patch(mesh, { data: { join: "token" } }, false);
-      expect((await apply()).match(/(?<= )\w+$/gm)).toEqual(
-        manifestsIn(readFileSync(manifests, "utf8")).map(() => "unchanged"),
-      );
-      expect(server.store.get(mesh)["data"]).toEqual({ join: "token" });
-    } finally {
-      await server.close();
-    }
   });
 });

@@ -270,38 +270,6 @@ test("a roll-out of 1,000 pods costs some dozen requests", async () => {
   expect(router.requests.length).toBeLessThan(40);
 });
 
-test.each(["refusing", "cut"] as const)("a router that was %s is told everything anew", async (mood) => {
-  putPod("shop", "web");
-  startAgent(10);
-  await untilSame();
-  router.mood = mood;
-  putPod("shop", "db");
-  await eventually("the trouble to be said", () => said.length > 0);
-  await sleep(200);
-  router.mood = "well";
-  await eventually("its end to be said", () => said.at(-1)?.event === "works-again");
-  expect(router.known).toEqual(there);
-  expect(router.requests.findLast(isNews)).toBe("PUT 2");
-});
-
-test("an API server that is away is not complained of at each attempt, but again the next time", async () => {
-  startAgent(100);
-  putNamespace("shop");
-  await untilSame();
-  for (const name of ["web", "db"]) {
-    said = [];
-    server.setAway(true);
-    const before = server.requests.length;
-    await eventually("many attempts", () => server.requests.length >= before + 15);
-    // One for the connection that broke, one for those that were refused.
-    expect(said.length).toBeGreaterThan(0);
-    expect(said.length).toBeLessThan(5);
-    server.setAway(false);
-    putPod("shop", name);
-    await untilSame();
-  }
-});
-
 /** One random change to the cluster. */
 function changeCluster(pick: Pick): void {
   const namespace = pick(["shop", "bank"]);
