@@ -68,7 +68,7 @@ function splitLabel(text: string): readonly [string, string] {
  * The addresses come first, the container last.
  * @throws ADDRESS_INVALID
  */
-export function splitWords(words: readonly string[]): {
+function splitWords(words: readonly string[]): {
   readonly addresses: readonly string[];
   readonly container: string;
 } {

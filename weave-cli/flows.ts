@@ -37,7 +37,7 @@ function withEnds(view: FlowsView, ends: readonly string[]): FlowsView {
  * FROM             TO              SERVICE   SENT  RETURNED  LAST  POLICY
  * web   db  tcp/5432  1.2M  34.5M     3s    allowed by default/db
  */
-export function flowsText({ flows: all, missed, countedMs }: FlowsView): string {
+function flowsText({ flows: all, missed, countedMs }: FlowsView): string {
   const isJudged = all.some(({ verdict }) => verdict !== "unjudged");
   const rows = all.map((flow) => [
     endText(flow.from),

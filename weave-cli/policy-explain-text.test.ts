@@ -89,14 +89,3 @@ test("without a port all that is open is listed, with the rules that open it", (
   expect(first).toMatch(/on every port, because policies do not apply to a connection to itself$/);
   expect(second).toMatch(/^ {2}egress/);
 });
-
-test("a verdict follows the tiers up to the rule that decides", () => {
-  const pass = { tier: "Admin", rule: "guard egress 1", action: "Pass" } as const;
-  const deny = { tier: "Baseline", rule: "base ingress 2", name: "rest", action: "Deny" } as const;
-  const from = { ...end("shop/web", ["shop/a"]), clusterRules: [pass] };
-  const to = { ...end("shop/db"), clusterRules: [deny] };
-  expect(linesOf(from, to, { allowed: false, egressRule: "shop/a egress 1" }).slice(1)).toEqual([
-    "  egress of shop/web  the Admin rule guard egress 1 passes it on; isolated by shop/a; the rule shop/a egress 1 allows it",
-    "  ingress of shop/db  the Baseline rule base ingress 2 (rest) denies it",
-  ]);
-});

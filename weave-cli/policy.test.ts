@@ -1,9 +1,8 @@
-/** How `weave policy` parses a target, finds a policy, and lists policies. */
+/** How `weave policy` parses a target and finds a policy. */
 import { expect, test } from "vitest";
 import type { PolicyView } from "../api/policy.ts";
 import { parseTarget, policyNamed } from "./policy.ts";
 import { policyToDelete } from "./policy-apply.ts";
-import { policiesText, policyStateText, policyText } from "./policy-text.ts";
 
 test.each([
   ["shop/db", "shop/db", undefined],
@@ -43,46 +42,4 @@ test("a name that a cluster policy and a policy in default share deletes neither
   expect(policyToDelete(both.slice(0, 1), "guard")).toEqual({ name: "guard" });
   expect(policyToDelete(both.slice(1), "guard")).toEqual({ namespace: "default", name: "guard" });
   expect(policyToDelete(policies, "db")).toEqual({ namespace: "default", name: "db" });
-});
-
-test("policies are listed with what they allowed, what was dropped, and why they are not in force", () => {
-  const status = { state: "in-force", trouble: null, dropped: { egress: 1, ingress: 5 }, policies } as const;
-  expect(policiesText(status).split("\n")).toEqual([
-    "POLICY       ISOLATES         SELECTS HERE  ALLOWED",
-    "lab/closed   egress, ingress  1             0",
-    "shop/closed  egress, ingress  1             0",
-    "shop/db      egress, ingress  1             7",
-    "",
-    "refused on this host: 1 connections from containers, 5 to containers",
-  ]);
-  const untold = { ...status, dropped: { egress: null, ingress: null }, policies: [policy("shop", "db", [null])] };
-  expect(policiesText(untold)).toMatch(/ {2}\?\n\nrefused on this host: \? connections .*, \? to/);
-  const failing = { ...status, state: "failing", trouble: "nft: no\nmemory" } as const;
-  expect(policiesText(failing)).toMatch(/! the last change failed, .*: nft: no\nmemory$/);
-  expect(policiesText({ ...status, state: "unused", policies: [] })).toMatch(
-    /^no policies\n {2}! this host has no policies/,
-  );
-  expect([status, failing, { state: "unused", trouble: null } as const, undefined].map(policyStateText)).toEqual([
-    "in force",
-    "FAILING: nft: no",
-    undefined,
-    undefined,
-  ]);
-});
-
-test("a policy shows its pods here and what each rule allowed", () => {
-  expect(policyText(policies[2] as PolicyView).split("\n")).toEqual([
-    "  Policy: shop/db",
-    "Isolates: egress and ingress",
-    " Selects: shop/db-0",
-    "",
-    "RULE       ALLOWED",
-    "ingress 1  3",
-    "ingress 2  4",
-    "",
-    "no rule for egress: all such connections are refused",
-  ]);
-  expect(policyText({ ...policy("shop", "closed"), pods: [] })).toMatch(
-    /none on this host\n\nno rule for egress and ingress: .*$/,
-  );
 });

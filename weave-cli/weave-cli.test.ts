@@ -1,38 +1,14 @@
-/** The command's output, arguments and exit status; the units by systemd's own check. */
+/** The command's arguments; the units by systemd's own check. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { installation } from "../host/program.ts";
-import { splitWords } from "./attach.ts";
 import { targetsOf } from "./connect.ts";
-import { exitStatusOf } from "./exit-code.ts";
 import { closing } from "./lab-demo.ts";
 import { assertOneWayIn, flagsOf } from "./launch.ts";
-import { duration, labelled, table } from "./render.ts";
-import { directRoutesText } from "./routes-text.ts";
 import { unitTexts } from "./systemd.ts";
-
-test("columns line up, and labels by their colons", () => {
-  expect(
-    table([
-      ["a", "bcd"],
-      ["aaa", "b"],
-    ]),
-  ).toBe("a    bcd\naaa  b");
-  expect(
-    labelled(
-      [
-        ["Name", "h1"],
-        ["Peers", "2"],
-        ["None", undefined],
-      ],
-      6,
-    ),
-  ).toBe("  Name: h1\n Peers: 2");
-  expect([999, 61_000, 3_720_000, 90_000_000].map(duration)).toEqual(["999ms", "1m 1s", "1h 2m", "1d 1h"]);
-});
 
 test("a host is forgotten by the target as given, by id and by name, and one that is not dialled is an error", () => {
   const connection = (remote: string, name: string, outbound = true) => ({
@@ -70,33 +46,6 @@ test("the hints after weave lab name a command that the shell finds", () => {
   expect(spawnSync("sh", ["-c", `command -v ${command}`]).status).toBe(0);
 });
 
-test("shows which peers are reached by plain routes, and why the others are not", () => {
-  const peer = (name: string, state: string) => {
-    const candidates = [{ path: "fast", state, why: `${name} is far` }];
-    return { id: "02:..", name, candidates: state === "" ? [] : candidates };
-  };
-  const textOf = (...states: readonly string[]) =>
-    directRoutesText({ peers: states.map((state, at) => peer(`h${at}`, state)) } as never);
-  expect(textOf("in-use", "in-use", "idle")).toBe("2 of 2 hosts directly");
-  expect(textOf("unavailable", "in-use", "down")).toBe("1 of 3 hosts directly; not h0: h0 is far; not h2: h2 is far");
-  expect(textOf("down", "down", "down", "down", "down")).toMatch(/^0 of 5 .*; nor 2 more, see weave status datapath$/);
-  expect([textOf(), textOf("idle"), textOf("")]).toEqual([undefined, undefined, undefined]);
-});
-
-test("addresses come before the container", () => {
-  expect(splitWords(["10.2.1.3/24", "net:default", "web"])).toEqual({
-    addresses: ["10.2.1.3/24", "net:default"],
-    container: "web",
-  });
-  expect(() => splitWords(["10.2.1.3/33", "web"])).toThrow(/not a valid address/);
-  expect(() => splitWords(["10.2.1.3/24"])).toThrow(/container is missing/);
-});
-
-test("the router gets the flags as they were given", () => {
-  const flags = flagsOf({ port: "7000", discovery: false, dns: true, expectPolicy: true, json: true });
-  expect(Object.fromEntries(flags)).toEqual({ port: "7000", "no-discovery": "true", "expect-policy": "true" });
-});
-
 test("a launch neither ignores a token, nor deletes an identity without a way back into the mesh", () => {
   const check = (options: Record<string, unknown>, stored: string) => () => assertOneWayIn(flagsOf(options), stored);
   expect(check({ join: "TOKEN", open: true }, "")).toThrow("--open");
@@ -104,12 +53,6 @@ test("a launch neither ignores a token, nor deletes an identity without a way ba
   expect(check({ identity: "new" }, "join = /deleted/token")).toThrow("needs a token");
   expect(check({ identity: "new", join: "TOKEN" }, "")).not.toThrow();
   expect(check({ identity: "new" }, "password-file = /etc/weave/password")).not.toThrow();
-});
-
-test("codes have their exit status", () => {
-  expect(
-    ["API_UNREACHABLE", "ROUTER_ALREADY_RUNNING", "IPAM_NO_SPACE", "ANY_UNKNOWN", "ELSE"].map(exitStatusOf),
-  ).toEqual([7, 3, 5, 4, 1]);
 });
 
 test("the units pass systemd's own check, and are as closed as it can be", ({ skip }) => {

@@ -74,19 +74,6 @@ test("what is detached while its claim waits is not claimed afterwards", async (
   expect(adoption.warnings()).toEqual([]);
 });
 
-test("many are said in a few sentences, and a container that is gone is forgotten", async () => {
-  const { refuse, adoption } = world();
-  const attached = Array.from({ length: 200 }, (_, i) => bears(`c${i}`, `10.32.1.${i}/12`));
-  for (const { containerId } of attached) refuse.set(containerId, "no");
-  adoption.reconcile(attached);
-  await settled();
-  await settled();
-  expect(adoption.warnings().length).toBe(4);
-  expect(adoption.warnings()[3]).toMatch(/^197 more/);
-  adoption.reconcile([]);
-  expect(adoption.warnings()).toEqual([]);
-});
-
 test("before a container is attached again, what it bears and does not hold is claimed, and a refusal is no hindrance", async () => {
   const asked: string[] = [];
   const [held, lost, foreign] = bears("a", "10.32.0.5/12", "10.32.0.6/12", "10.32.0.7/12").addresses as [

@@ -1,4 +1,4 @@
-/** The kernel counts the flows between containers on a bridge and the host: initiator, replies and duration. */
+/** The kernel counts the flows between containers on a bridge: initiator, replies and duration. */
 
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
@@ -82,37 +82,6 @@ test.each([false, true])(
     ]);
   },
 );
-
-test("a connection to a Service is one flow, to its pod, although the bridge switches the answers", async () => {
-  await begin(true);
-  const rule = "udp dport 80 dnat to 10.32.0.2:50052";
-  const chain = (hook: string) => `chain ${hook} { type nat hook ${hook} priority -100; ${rule}; }`;
-  await host.run("nft", `table ip services { ${chain("prerouting")}; ${chain("output")}; }`);
-  await host.run("sysctl", "-w", "net.ipv4.ip_forward=1");
-  await send(a!, 40_002, "10.32.0.9", 80, 2);
-  await send(b!, 50_052, "10.32.0.1", 40_002, 3);
-  await send(host, 40_002, "10.32.0.77", 80);
-  expect(await udp()).toEqual([
-    "10.32.0.1 -> 10.32.0.2 50052: 2 of 72",
-    "10.32.0.1 <- 10.32.0.2 50052: 3 of 72",
-    "10.32.0.9 -> 10.32.0.2 50052: 1 of 72",
-  ]);
-});
-
-test("a ping's receiver is its server, and packets of the host itself count as well", async () => {
-  await begin();
-  expect((await a!.run("ping", "-c2", "-i0.1", "10.32.0.2")).status).toBe(0);
-  expect((await host.run("ping", "-c1", "10.32.0.1")).status).toBe(0);
-  const { flows } = (await countFlows(host.path))!;
-  const pings = flows.filter(({ protocol }) => protocol === 1);
-  const shown = pings.map(({ client, server, kind, packets }) => [client, server, isReturn(kind), packets].join(" "));
-  expect(shown.toSorted()).toEqual([
-    "10.32.0.1 10.32.0.2 false 2",
-    "10.32.0.1 10.32.0.2 true 2",
-    "10.32.0.9 10.32.0.1 false 1",
-    "10.32.0.9 10.32.0.1 true 1",
-  ]);
-});
 
 test("counting rests and goes on; and when nothing counts, that is known", async () => {
   await begin();

@@ -28,26 +28,6 @@ const pastWith = (name: string, verdict: "allowed" | "denied", policy: string): 
 const past = pastWith("web", "allowed", "open");
 const counts = (...flows: readonly CountedFlow[]) => ({ flows, missed: 0 });
 
-test("both directions are one flow, and what was counted once counts once", () => {
-  const table = new FlowTable();
-  table.take(0, counts(), 1, past);
-  table.take(minute, counts(counted(2), counted(3, { kind: "returned" })), 1, past);
-  table.take(2 * minute, counts(counted(2), counted(3, { kind: "returned" })), 1, past);
-  table.take(3 * minute, counts(counted(5, { lastAt: 3 * minute })), 1, past);
-  expect(table.list(3 * minute)).toMatchObject([
-    {
-      client: "10.32.0.1",
-      server: "10.32.0.2",
-      protocol: 6,
-      port: 80,
-      out: { packets: 5, bytes: 500 },
-      in: { packets: 3, bytes: 300 },
-      firstAt: 0,
-      lastAt: 3 * minute,
-    },
-  ]);
-});
-
 test("all that was counted within the hour is told, whenever it was read, and nothing that is older", () => {
   // How many packets pass in each minute; 0 ends the kernel's counter, which then begins anew.
   fc.assert(

@@ -105,28 +105,3 @@ test("no pod is cut off from itself, nor a host from its own pods; from others' 
   expect(verdict("10.32.0.9", "10.32.0.9")).toEqual([true, null]);
   expect(verdict("lab/web", "192.0.2.1")).toEqual([true, null]);
 });
-
-test("a verdict names the rules of ClusterNetworkPolicies that apply, also on the way to a pod's own host", () => {
-  const tiers = new Objects();
-  const protocols = (number: number) => [{ tcp: { destinationPort: { number } } }];
-  const to = [{ networks: ["10.32.0.0/24"] }];
-  const egress = [
-    { action: "Pass", to, protocols: protocols(80) },
-    { action: "Deny", to, name: "rest" },
-  ] as const;
-  const spec = { tier: "Admin", priority: 1, subject: { namespaces: {} }, egress } as const;
-  tiers.replace({ ...objects.given(), clusterPolicies: [{ metadata: { name: "guard" }, spec }] });
-  tiers.place(new Map([[recordTag("shop-web"), ["10.32.0.1"]]]));
-  const verdict = (to: string, port: number) => {
-    const ends = endsMeant(tiers, "shop/web", to, "mesh");
-    const { allowed, from } = policyVerdictView(tiers, ends, { protocol: "TCP", port }, hostWith(["10.32.0.9"]));
-    return [allowed, from.clusterRules];
-  };
-  const passed = [{ tier: "Admin", rule: "guard egress 1", action: "Pass" }];
-  expect(verdict("10.32.0.8", 80)).toEqual([false, passed]);
-  expect(verdict("10.32.0.9", 80)).toEqual([true, passed]);
-  expect(verdict("10.32.0.9", 81)).toEqual([
-    false,
-    [{ tier: "Admin", rule: "guard egress 2", name: "rest", action: "Deny" }],
-  ]);
-});

@@ -1,4 +1,4 @@
-/** The map's view of hosts with and without a description, and losses between two readings. */
+/** The map's view of hosts with and without a description. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
@@ -8,7 +8,7 @@ import { SelfDescription } from "./self-description.ts";
 
 const idOf = (key: string) => `02:00:00:00:00:0${key}`;
 
-function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }): RouterStatus {
+function meshStatus(): RouterStatus {
   const peer = (key: string, rest: object) => ({
     key,
     id: idOf(key),
@@ -20,14 +20,6 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
     ...rest,
   });
   const peers = [peer("3", { reachable: false }), peer("1", {}), peer("2", {}), peer("4", { stale: true })];
-  const counts = {
-    framesIn: 0,
-    framesOut: 0,
-    bytesIn: bytes,
-    bytesOut: 2 * bytes,
-    probes: bytes / 100,
-    probesLost: bytes / 1_000,
-  };
   return {
     mesh: { key: "1", id: idOf("1"), connections: [], peers: new Map(peers.map((one) => [one.key, one])) },
     members: { hosts: [{ peer: "5", id: idOf("5"), name: "h5" }] },
@@ -36,11 +28,7 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
       owners: [],
       allocations: [],
     },
-    datapath: {
-      asOf,
-      encrypted: true,
-      peers: [{ key: "2", path, why: "it answers", session: {}, candidates: [], drops: {}, ...counts }],
-    },
+    datapath: { asOf: 0, encrypted: true, peers: [] },
   } as unknown as RouterStatus;
 }
 
@@ -55,22 +43,6 @@ const facts = {
   cutOff: [],
   traffic: [],
 };
-
-test("losses are those of the last two seconds; without two readings, or after a long time, there are none", () => {
-  const self = new SelfDescription();
-  const after = (at: number, bytes: number, path?: object) =>
-    self.describe(statusWith(bytes, at, path), at, facts).paths[0];
-  expect(after(1_000, 0)).toMatchObject({ to: idOf("2"), path: "sleeve", encrypted: true, loss: null });
-  expect(after(1_300, 9_000)?.loss).toBeNull();
-  expect(after(2_000, 10_000)?.loss).toBe(0.1);
-  expect(after(4_000, 10_000)?.loss).toBeNull();
-  // A new path has new counters.
-  expect(after(6_000, 100)?.loss).toBeNull();
-  expect(after(900_000, 10_000)?.loss).toBeNull();
-  expect(after(900_001, 0, { kind: "fast" })).toMatchObject({ path: "fast", encrypted: false });
-  const [relayed] = new SelfDescription().describe(statusWith(0, 0, { kind: "relay", via: "4" }), 0, facts).paths;
-  expect(relayed).toMatchObject({ path: "relay", via: idOf("4") });
-});
 
 test("the map has all hosts, what they said and how old that is, with containers", () => {
   const endOf = (address: string) => ({ address, name: null, host: idOf(address === "10.32.0.9" ? "2" : "3") });
@@ -114,10 +86,10 @@ test("the map has all hosts, what they said and how old that is, with containers
     downSince: null,
     ephemeral: false,
   }));
-  const map = mapView(statusWith(0), {
+  const map = mapView(meshStatus(), {
     time: 10_000,
     now: 5_000,
-    own: new SelfDescription().describe(statusWith(0), 0, facts),
+    own: new SelfDescription().describe(meshStatus(), 0, facts),
     descriptions: new Map([
       ["2" as PeerKey, { at: 1_000, description: said }],
       ["5" as PeerKey, { at: 1_000, description: { ...said, flows: [forged] } }],

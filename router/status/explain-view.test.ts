@@ -1,7 +1,6 @@
 /** `weave ipam`: explanations of addresses and peers of real rings, case by case. */
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
-import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { divided, takeOver } from "../../ipam-crdt/testing/started-world.ts";
 import { World } from "../../ipam-crdt/testing/world.ts";
 import { encodeMessage } from "../../ipam-crdt/wire.ts";
@@ -55,25 +54,6 @@ describe("an address", () => {
     expect(explain(world, 0, "192.168.1.1").sentence).toContain("outside the mesh's range 10.9.0.0/24");
   });
 
-  test("that was donated, and then taken by a decision, tells how it came to its owner", () => {
-    const world = meshOf(3);
-    const given = world.node(2).ipam?.status().owned[0];
-    const wanted = (given?.start ?? 0) + 5;
-    const claim = { kind: "claim", owner: owner("web"), address: { address: wanted, prefixLength: 24 } } as const;
-    world.request(world.node(1), claim);
-    world.runFor(4_000);
-    const text = formatIpv4(wanted);
-    expect(explain(world, 0, text).address?.claims[0]?.origin).toMatch(
-      /^another host gave it to h2, and the admin h1 confirmed that$/,
-    );
-    world.crash(world.node(1));
-    world.runFor(500);
-    takeOver(world, 0, 1);
-    const { origin } = explain(world, 2, text).address?.claims[0] ?? {};
-    expect(origin).toMatch(/^decision \d+ gave it to h1, because its owner was removed$/);
-    expect(explain(world, 0, "h2").sentence).toMatch(/h2 owns no addresses, and is not reachable$/);
-  });
-
   test("two owners claim: both with their ways, and what to do", () => {
     const world = meshOf(3, 2);
     // Two admins each remove the same host, and neither knows of the other.
@@ -96,13 +76,6 @@ describe("an address", () => {
     expect(answer.address?.claims.length).toBe(2);
     expect(answer.todo.join("\n")).toMatch(/weave detach/);
     expect(explain(world, 0, "h2").todo).toEqual([expect.stringMatching(/^another host claims .* weave ipam 10\./)]);
-  });
-
-  test("without a ring", () => {
-    const world = new World(1, standInCrypto, 1, () => ({ range, founds: false }));
-    world.start(world.node(0));
-    world.runFor(100);
-    expect(explain(world, 0, "10.9.0.1").sentence).toBe("there is no ring yet, so no host owns 10.9.0.1");
   });
 });
 

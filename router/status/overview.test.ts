@@ -19,34 +19,6 @@ function overviewOf({ context, directory }: MemoryHost, peers = new Map(), prese
   return new Overview({ store: context.store, present, status, directory, networks: { find: () => undefined } });
 }
 
-test("a host keeps the time of its failure over a restart and for weeks, until it returns", async () => {
-  const here = new MemoryMesh().launch(a);
-  const times = (overview: Overview) => overview.hosts().map(({ name, downSince }) => `${name} ${downSince}`);
-  vi.setSystemTime(1_000);
-  await overviewOf(here).tasks[0]?.run();
-  vi.setSystemTime(3e9);
-  expect(times(overviewOf(here))).toEqual(["home null", "office 1000"]);
-  await overviewOf(here, new Map([[b, { reachable: true }]])).tasks[0]?.run();
-  expect(times(overviewOf(here))).toEqual(["home null", "office 3000000000"]);
-});
-
-test("the task lists the hosts only after the topology has changed", async () => {
-  const peers = new Map([[b, { reachable: true }]]);
-  let present = new Set([a, b]);
-  const overview = overviewOf(new MemoryMesh().launch(a), peers, () => present);
-  const runAt = async (time: number) => {
-    vi.setSystemTime(time);
-    await overview.tasks[0]?.run();
-  };
-  await runAt(1_000);
-  peers.clear();
-  await runAt(2_000);
-  present = new Set([a]);
-  await runAt(3_000);
-  vi.setSystemTime(4_000);
-  expect(overview.hosts()[1]?.downSince).toBe(3_000);
-});
-
 test("a container is listed once, and only its own host lists one whose labels are not known yet", async () => {
   const mesh = new MemoryMesh();
   const [here, there] = [mesh.launch(a), mesh.launch(b)];

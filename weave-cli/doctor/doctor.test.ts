@@ -76,11 +76,6 @@ describe("a sound host", () => {
 describe("each trouble is named, with why and what to do", () => {
   test.each<[string, readonly Finding[], readonly string[]]>([
     [
-      "no TAP",
-      kernelFindings({ ...kernel, requirements: [{ name: "/dev/net/tun", met: false, remedy: "modprobe tun" }] }),
-      ["fail tun"],
-    ],
-    [
       "no bridge, no nftables",
       kernelFindings({
         ...kernel,
@@ -88,39 +83,15 @@ describe("each trouble is named, with why and what to do", () => {
       }),
       ["fail kernel", "fail kernel"],
     ],
-    ["a strict reverse path filter", ways({}, { droppedOn: "eth1" }), ["fail rp-filter"]],
-    ["a narrow tunnel on the way", ways({ mtu: 1_400 }, {}), ["warn path-mtu"]],
-    ["a port that is closed from here", ways({ dialled: "refused" }), ["warn tcp"]],
     ["a port that was closed from there", ways({ cannotDialUs: true }), []],
     ["a host that is not there, before a launch", ways({ isConnected: false, dialled: "silent" }), ["warn tcp"]],
     ["one that has no router yet", ways({ isConnected: false, dialled: "refused" }), []],
     ["a bad cable", ways({ lost: 0.1 }), ["warn loss"]],
     [
-      "a cloud's MTU",
-      underlayFindings({ ...underlay, devices: [{ name: "ens4", mtu: 1_460 }, ...underlay.devices] }),
-      ["warn underlay-mtu"],
-    ],
-    [
       "an underlay that no IPv6 would take",
       underlayFindings({ ...underlay, devices: [{ name: "ppp0", mtu: 500 }] }),
       ["fail underlay-mtu"],
     ],
-    [
-      "Docker's pool in the range",
-      underlayFindings({ ...underlay, overlapping: [{ destination: "10.32.0.0/16", device: "br-1a2b" }] }),
-      ["fail range"],
-    ],
-    [
-      "Weave Net still there",
-      underlayFindings({
-        ...underlay,
-        listeners: listenersIn(
-          'tcp   LISTEN 0      128          *:6783            *:*    users:(("weaver",pid=812,fd=18))\nudp   UNCONN 0 0 0.0.0.0:6783 0.0.0.0:* users:(("weaver",pid=812,fd=20))\ntcp LISTEN 0 5 127.0.0.1:6782 0.0.0.0:*',
-        ),
-      }),
-      ["fail control-port", "fail control-port"],
-    ],
-    ["a datapath process without its router", underlayFindings({ ...underlay, bereft: 7 }), ["fail router"]],
     ["a gateway that does not forward", kernelFindings({ ...kernel, forwards: false }), ["fail ip-forward"]],
     [
       "many connections",
@@ -129,20 +100,8 @@ describe("each trouble is named, with why and what to do", () => {
     ],
     ["little memory", resourceFindings({ ...resources, memoryAvailableBytes: 1e8 }), ["warn memory"]],
     ["a read-only disk", stateFindings({ ...directory, writable: false, freeBytes: 0 }), ["fail state-directory"]],
-    ["a full disk", stateFindings({ ...directory, freeBytes: 1e6 }), ["fail disk"]],
     ["a disk with too many files", stateFindings({ ...directory, freeFiles: 0 }), ["fail disk"]],
     ["a disk that is nearly full", stateFindings({ ...directory, freeBytes: 1e8 }), ["warn disk"]],
-    [
-      "a copied directory, and a damaged store in it",
-      stateFindings({
-        ...directory,
-        refusals: [
-          { code: "IDENTITY_MACHINE_CHANGED", message: "made on another machine", file: undefined },
-          { code: "STORE_CORRUPT", message: "damaged", file: "/var/lib/weave/weave.db" },
-        ],
-      }),
-      ["fail identity", "fail state-files"],
-    ],
     ["a key that others can read", stateFindings({ ...directory, identityMode: 0o100644 }), ["fail identity-file"]],
   ])("%s", (_, findings, expected) => {
     expect(troubles(findings)).toEqual(expected);

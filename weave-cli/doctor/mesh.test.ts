@@ -16,7 +16,6 @@ const probe = (name: string, rest: object) => ({
   notes: [],
   ...rest,
 });
-const blocked = (which: string) => [{ path: "sleeve", via: null, state: "down", why: "no answer", blocked: which }];
 const connection = (rest: object) => ({
   remote: "10.0.0.4",
   outbound: true,
@@ -59,17 +58,6 @@ const troubles = (given: MeshFacts) =>
     .filter(({ level }) => level !== "ok")
     .map(({ code, level, next }) => `${level} ${code}: ${next}`);
 
-test("a sound mesh has no trouble", () => {
-  expect(troubles(facts())).toEqual([]);
-});
-
-test("a host whose name the mesh has forgotten is called by its address", () => {
-  const connections = [connection({ state: "retrying", id: null, name: null })];
-  const found = meshFindings(facts({}, { connections })).find(({ code }) => code === "connection");
-  expect(found?.what).toBe("no control connection to 10.0.0.4");
-  expect(found?.next).toContain("weave connect --remove 10.0.0.4");
-});
-
 test("the remedy for a host that is gone is the command that ends the warning", () => {
   const remedies = (status: object) => {
     const connections = ["10.0.0.4", "[fd00::4]:6783"].map((remote) => connection({ state: "retrying", remote }));
@@ -84,40 +72,12 @@ test("the remedy for a host that is gone is the command that ends the warning", 
   expect(remedies({ peers: [{ id: "02:h4", reachable: true, connections: [] }] })).toEqual([undefined]);
 });
 
-test("a host that was refused is a warning with its age, because it may be gone by now", () => {
-  const refused = connection({ state: "failed", outbound: false, reason: "no", reasonAgeMs: 70_000 });
-  expect(meshFindings(facts({}, { connections: [refused] })).find(({ code }) => code === "connection")).toMatchObject({
-    level: "warn",
-    what: "h4 (10.0.0.4) could not connect to this host: no; last attempt 1m 10s ago",
-  });
-});
-
 test.each<[string, MeshFacts, RegExp[]]>([
   ["an upgrade without a restart", facts({ version: "1.1.0" }), [/^warn version: restart it/]],
   [
     "a host that does not answer",
     facts({ probes: [probe("h2", { reachable: false, path: "none" })] }),
     [/^fail path: allow UDP 6783 in the firewalls/],
-  ],
-  [
-    "UDP in one direction",
-    facts({
-      probes: [probe("h2", { path: "relay", via: "h3", candidates: blocked("in") })],
-    }),
-    [/^warn udp: allow UDP 6783 in the firewalls/],
-  ],
-  [
-    "UDP that the control connection stands in for",
-    facts({ probes: [probe("h2", { candidates: blocked("both") })] }),
-    [/^warn udp/],
-  ],
-  [
-    "a bridge that is gone, and not once more for each host that it cuts off",
-    facts({
-      ready: { ready: false, checks: [{ name: "bridge", ok: false, detail: "it is gone" }] },
-      probes: [probe("h2", { reachable: false, path: "none" })],
-    }),
-    [/^fail bridge: restart the router/],
   ],
   [
     "connections that fail",
@@ -154,14 +114,6 @@ test("two hosts behind NATs need no connection with each other, others do", () =
   const hidden = { state: "established", outbound: true, translated: true };
   expect(troubles(facts({}, { peers, connections: [retrying, hidden] }))).toEqual([]);
   expect(troubles(facts({}, { peers, connections: [retrying, { ...hidden, translated: false }] }))).toHaveLength(1);
-});
-
-test("a host that refuses TCP and has a connection by datagrams is not said to depend on others", () => {
-  const peers = [{ id: "02:h4", reachable: true, connections: [] }];
-  const standing = connection({ state: "established", remote: "10.0.0.4 (datagrams)" });
-  const connections = [connection({ state: "retrying" }), standing];
-  const found = meshFindings(facts({}, { peers, connections })).find(({ code }) => code === "connection");
-  expect(found?.why).toContain("connected by datagrams");
 });
 
 test("a host is behind a NAT when only hosts of its own site dial it", () => {

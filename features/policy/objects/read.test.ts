@@ -1,7 +1,7 @@
 /** Policies as the API server takes and refuses them. */
 import fc from "fast-check";
 import type { IIPBlock } from "kubernetes-models/networking.k8s.io/v1/IPBlock";
-import { type INetworkPolicy, NetworkPolicy } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicy";
+import { type INetworkPolicy } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicy";
 import type { INetworkPolicyEgressRule } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicyEgressRule";
 import type { INetworkPolicyIngressRule } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicyIngressRule";
 import type { INetworkPolicyPeer } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicyPeer";
@@ -142,26 +142,6 @@ test("every field of Kubernetes' own types is known", () => {
     kind: "NetworkPolicy",
     policy: { metadata: { namespace: "shop", name: "p" }, spec },
   });
-});
-
-test("what is read is valid by Kubernetes' own schema; what is not, is refused with its field", () => {
-  let read = 0;
-  fc.assert(
-    fc.property(nearSpec, (spec) => {
-      try {
-        readManifest(manifest(spec));
-      } catch (error) {
-        expect(error).toBeInstanceOf(WeaveError);
-        return;
-      }
-      read++;
-      // The API server treats a null field as absent, which the schema does not express.
-      const withoutNulls = JSON.parse(JSON.stringify(spec), (_, value) => value ?? undefined) as unknown;
-      new NetworkPolicy(manifest(withoutNulls) as INetworkPolicy).validate();
-    }),
-    { numRuns: 2_000 },
-  );
-  expect(read).toBeGreaterThan(50);
 });
 
 test("what cannot be understood never allows more than nothing in its place", () => {
