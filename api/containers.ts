@@ -1,8 +1,6 @@
 /** Containers and their addresses in the API: attach, detach, expose, address management, and the CNI plugins' requests. */
 import * as v from "valibot";
-import { about, integer, ipv4, type Json, listOf, wholeNumber, word } from "./schema.ts";
-
-const labels = v.record(v.string(), v.string());
+import { about, integer, ipv4, type Json, labels, listOf, wholeNumber, word } from "./schema.ts";
 
 /** Checked by `address-notation.ts`. */
 const addresses = about(

@@ -12,6 +12,7 @@ import { NetworkView } from "./networks.ts";
 import * as policy from "./policy.ts";
 import * as report from "./report.ts";
 import { type Route, routes } from "./routes.ts";
+import { labels } from "./schema.ts";
 import * as status from "./status.ts";
 
 interface Fields {
@@ -26,7 +27,12 @@ const definitions: Readonly<Record<string, GenericSchema>> = Object.fromEntries(
     .toSorted(([a], [b]) => (a < b ? -1 : 1)),
 );
 
-const options: ConversionConfig = { ignoreActions: ["raw_transform"], typeMode: "input" };
+const options: ConversionConfig = {
+  ignoreActions: ["raw_transform"],
+  typeMode: "input",
+  overrideSchema: ({ valibotSchema }) =>
+    valibotSchema === labels ? { type: "object", additionalProperties: { type: "string" } } : undefined,
+};
 
 const problem = {
   type: "object",

@@ -2031,7 +2031,6 @@ components:
           description: "The namespace for policies. Absent: no change, or `default`."
         labels:
           type: object
-          propertyNames: {type: string}
           additionalProperties: {type: string}
           description: "Labels for policies, beside those in Docker or podman. Policies ignore other containers that have none.
             Absent: no change."

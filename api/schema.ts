@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import { parseCidr, parseIpv4 } from "../base/address.ts";
-import type { Frozen } from "../base/fields.ts";
+import { type Frozen, isFields } from "../base/fields.ts";
 
 /** The JSON type that a schema accepts. */
 export type Json<S extends v.GenericSchema> = Frozen<v.InferInput<S>>;
@@ -41,6 +41,12 @@ export function listOf<const S extends v.GenericSchema>(item: S) {
   const list = `a list of at most ${listLengthMax} items`;
   return v.pipe(v.array(item, list), v.maxLength(listLengthMax, list));
 }
+
+/** Valibot's `record` would drop the labels `constructor` and `prototype`, and a rule that denies by them would miss. */
+export const labels = v.custom<Record<string, string>>(
+  (given) => isFields(given) && Object.values(given).every((value) => typeof value === "string"),
+  "an object whose values are strings",
+);
 
 export function wholeNumber(least: number, most: number) {
   const range = `a whole number from ${least} to ${most}`;

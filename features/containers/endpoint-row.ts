@@ -1,7 +1,7 @@
 /** A row of the endpoint table: one interface of a container, and all that this host knows about the container. */
 import * as v from "valibot";
 import type { Labels, NamedPort } from "../../api/policy-types.ts";
-import type { Parsed } from "../../api/schema.ts";
+import { labels, type Parsed } from "../../api/schema.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
@@ -12,7 +12,7 @@ import { checkedAddress } from "./dns-name.ts";
 const texts = v.array(v.string());
 
 export type Labelled = Parsed<typeof LabelledSchema>;
-const LabelledSchema = v.object({ namespace: v.string(), labels: v.record(v.string(), v.string()) });
+const LabelledSchema = v.object({ namespace: v.string(), labels });
 
 /** The rows of one container agree in these. */
 export type ContainerFacts = Parsed<typeof FactsSchema>;

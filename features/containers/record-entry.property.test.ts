@@ -14,7 +14,7 @@ const good: RecordEntry = {
   network: 7,
   addresses: ["10.0.0.1"],
   names: [{ name: "a.w", services: { "_http._tcp": 80 } }],
-  labelled: { namespace: "shop", labels: { app: "web" } },
+  labelled: { namespace: "shop", labels: { app: "web", constructor: "a", prototype: "b" } },
 };
 
 test("whatever a page has, reading it gives entries with known fields, and never throws", () => {

@@ -8,6 +8,7 @@ import type { Labels } from "../../api/policy-types.ts";
 import { type Parsed, wholeNumber } from "../../api/schema.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { parseIp } from "../../base/ip.ts";
+import { mapOf } from "../../base/json-schema.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPrintable } from "../../base/printable.ts";
@@ -39,7 +40,7 @@ const Name = v.object({
   services: v.optional(v.pipe(v.record(textThat(isService), wholeNumber(1, 65_535)), v.maxEntries(servicesMax))),
 });
 const LabelsSchema: v.GenericSchema<unknown, Labels> = v.pipe(
-  v.record(textThat(isLabelKey), textThat(isLabelValue)),
+  mapOf(textThat(isLabelKey), textThat(isLabelValue)),
   v.maxEntries(itemsMax),
 );
 const Address = textThat((text) => parseIp(text) === text);

@@ -45,7 +45,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     throw invalid("weave.allow-address", "addresses, networks without host bits, or MAC addresses");
   const routes = listAt("weave.route");
   routes?.forEach(destinationsOf);
-  const ignored = Object.entries(all).filter(([key, value]) => !(key in labels) && isLabelValue(value));
+  const ignored = Object.entries(all).filter(([key, value]) => !Object.hasOwn(labels, key) && isLabelValue(value));
   const selectable = entries.filter(
     ([key, value]) => !key.startsWith(weavePrefix) && isLabelKey(key) && isLabelValue(value),
   );

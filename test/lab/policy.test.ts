@@ -35,7 +35,7 @@ beforeAll(async () => {
   [db, web, other, free] = await Promise.all([
     inShop("h1", "db"),
     inShop("h2", "web"),
-    inShop("h2", "web2"),
+    inShop("h2", "web2 --label constructor=x"),
     lab.attach("h3"),
   ]);
 });
@@ -43,6 +43,9 @@ beforeAll(async () => {
 test("only an admin applies a policy, and it holds on all hosts, also after a restart", async () => {
   expect(await applyFile(JSON.stringify(onlyWeb), "h2")).toContain("not an admin");
   await soon(welcome).toBe("web,other,free");
+  // Every object of JavaScript has a property of this name.
+  await lab.apply(admitting({ from: [{ podSelector: { matchLabels: { constructor: "x" } } }] }));
+  await soon(welcome).toBe("other");
   expect(await applyFile(JSON.stringify(onlyWeb))).toBe("applied shop/db\n");
   await soon(welcome).toBe("web");
   expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db", pods: [`shop/${db.name}`] }] });
