@@ -19,7 +19,7 @@ interface OurRow {
   readonly path: "sleeve" | "fast";
   /** As `weave status connections` calls it; none: the mesh is not encrypted. */
   readonly cipher?: string;
-  /** The `weave` that launches the routers and attaches; this tree's by default. */
+  /** The `weave` that runs all commands; this tree's by default. */
   readonly program?: string;
 }
 
@@ -44,7 +44,7 @@ export function ours(row: OurRow): Row {
       const address = await attach(ground, 1, program);
       // A path is made when traffic comes.
       await run("ping", ["-c", "1", "-W", "1", address], { netns: one.container, acceptStatus: [0, 1] });
-      const { router, datapath } = await established(ground, path, cipher);
+      const { router, datapath } = await established(ground, program, path, cipher);
       await launch(ground, 2, program, [...common, one.address]);
       return {
         hasRelay: true,
@@ -69,7 +69,7 @@ async function launch(ground: Ground, index: number, program: string, words: rea
     ["launch", "--foreground", ...own, ...quiet, ...words],
     environmentOf(ground, index),
   );
-  const { datapath } = await status(ground, index, ({ datapath }) => datapath.pid !== null);
+  const { datapath } = await status(ground, index, program, ({ datapath }) => datapath.pid !== null);
   if (datapath.pid !== null) ground.adopt(datapath.pid);
 }
 
@@ -85,18 +85,23 @@ async function attach(ground: Ground, index: number, program: string): Promise<s
 }
 
 /** Waits until exactly the path under test is established. */
-function established(ground: Ground, path: string, cipher: string | undefined): Promise<StatusView> {
+function established(ground: Ground, program: string, path: string, cipher: string | undefined): Promise<StatusView> {
   const isEnough = ({ connections, datapath }: StatusView) =>
     connections.some(({ state }) => state === "established") &&
     datapath.peers.some((peer) => peer.path === path && (cipher === undefined || peer.suite === cipher));
-  return status(ground, 0, isEnough);
+  return status(ground, 0, program, isEnough);
 }
 
-async function status(ground: Ground, index: number, isEnough: (view: StatusView) => boolean): Promise<StatusView> {
+async function status(
+  ground: Ground,
+  index: number,
+  program: string,
+  isEnough: (view: StatusView) => boolean,
+): Promise<StatusView> {
   const { host } = ground.hosts[index] as Host;
   for (const deadline = performance.now() + readyMsMax; ; await sleep(200)) {
     const options = { netns: host, environment: environmentOf(ground, index), acceptStatus: [0, 1, 4, 5, 6, 7, 8, 9] };
-    const { stdout } = await run(weave, ["status", "--json"], options);
+    const { stdout } = await run(program, ["status", "--json"], options);
     const view = stdout === "" ? undefined : (JSON.parse(stdout) as StatusView);
     if (view?.router !== undefined && isEnough(view)) return view;
     if (performance.now() > deadline) throw new Error(`the router of host ${index + 1} is not ready: ${stdout}`);
