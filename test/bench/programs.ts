@@ -16,27 +16,17 @@ export interface GoProgram {
   readonly module: string;
   /** The binary's name. */
   readonly name: string;
-  /** The folder of tests that it is made of, which `go install` leaves out: then `module` is no package, but the whole. */
-  readonly tests?: string;
 }
 
-export async function goProgram({ variable, module, name, tests }: GoProgram): Promise<string> {
+export async function goProgram({ variable, module, name }: GoProgram): Promise<string> {
   const target = `${folder}/${module.slice(module.lastIndexOf("@") + 1)}`;
   const path = process.env[variable] || `${target}/${name}`;
   if (existsSync(path)) return path;
   if (process.env[variable]) throw new Error(`${variable} names ${path}, which does not exist`);
   mkdirSync(target, { recursive: true });
   process.stderr.write(`installing ${module}\n`);
-  if (tests !== undefined) await compileTests(module, tests, path);
-  else await run("go", ["install", module], { environment: { GOBIN: target, GOFLAGS: "" }, timeoutMs: installMsMax });
+  await run("go", ["install", module], { environment: { GOBIN: target, GOFLAGS: "" }, timeoutMs: installMsMax });
   return path;
-}
-
-async function compileTests(module: string, folder: string, path: string): Promise<void> {
-  const options = { environment: { GOFLAGS: "" }, timeoutMs: installMsMax };
-  const { stdout } = await run("go", ["mod", "download", "-json", module], options);
-  const { Dir: source } = JSON.parse(stdout) as { readonly Dir: string };
-  await run("go", ["-C", source, "test", "-c", "-o", path, `./${folder}`], options);
 }
 
 /** The folder of the programs that a script beside this file builds. */

@@ -16,7 +16,7 @@ interface Holder {
   readonly container: string;
 }
 
-export const interfaceName = "eth0";
+const interfaceName = "eth0";
 /** A freed address rests for 60 s; some less, for clocks that start at different moments. */
 const restMs = 55_000;
 /** The errors of a call to a router that was killed or is stopping. */
@@ -104,7 +104,7 @@ export class AllocationLoad {
 }
 
 /** Repeats a call until a router answers it. Another error than "no answer" is an answer. */
-export async function answered<Answer>(call: () => Promise<Answer>, timeoutMs = 60_000): Promise<Answer> {
+async function answered<Answer>(call: () => Promise<Answer>, timeoutMs = 60_000): Promise<Answer> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     try {

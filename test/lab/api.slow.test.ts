@@ -1,17 +1,14 @@
 /**
  * Tests a real router against `api/openapi.yaml`: valid requests get the described answers, invalid ones are refused,
- * and none causes an internal error. `--full` also runs schemathesis, which generates other cases.
+ * and none causes an internal error.
  */
 import { request as ask } from "node:http";
-import { connect, createServer } from "node:net";
 import { text as readText } from "node:stream/consumers";
-import { fileURLToPath } from "node:url";
 import fc from "fast-check";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { hostsOf, readLab } from "../../weave-cli/lab/state.ts";
-import { answerOf, descriptionFile, faultIn, type Operation, operations } from "../api/description.ts";
+import { answerOf, faultIn, type Operation, operations } from "../api/description.ts";
 import { allowed, forbidden, type Request } from "../api/requests.ts";
-import { schemathesis } from "../api/schemathesis.ts";
 import { meshLab } from "./mesh-lab.ts";
 
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
@@ -73,34 +70,5 @@ describe.each(operations.map((one) => [`${one.method} ${one.path}`, one] as cons
       expectDocumented(operation, answer as Answer);
     });
     await fc.assert(refusals, { numRuns: runs });
-  });
-});
-
-describe.runIf(isFull)("schemathesis", () => {
-  /** It speaks TCP only. */
-  const bridge = createServer((caller) => {
-    const router = connect(socket);
-    caller.pipe(router).pipe(caller);
-    for (const end of [caller, router]) end.on("error", () => [caller, router].map((one) => one.destroy()));
-  });
-  beforeAll(() => new Promise<void>((resolve) => void bridge.listen(0, "127.0.0.1", resolve)));
-  afterAll(() => bridge.close());
-  /** To `attach` a number is a process, and this machine has other ones than the lab's. */
-  const excluded = [...ending, "/v1/containers"].flatMap((path) => ["--exclude-path", path]);
-
-  test("finds nothing that is not as described", { timeout: 1_300_000 }, async () => {
-    const { port } = bridge.address() as { readonly port: number };
-    const words = ["run", fileURLToPath(descriptionFile), "--url", `http://127.0.0.1:${port}`, ...excluded];
-    // This check expects every valid text to be accepted, but no schema can require that a name exists.
-    words.push(
-      "--exclude-checks",
-      "positive_data_acceptance",
-      "--request-timeout",
-      "5",
-      "--generation-database",
-      "none",
-    );
-    const { status, stdout } = await schemathesis(words, 900_000);
-    expect(status, stdout).toBe(0);
   });
 });

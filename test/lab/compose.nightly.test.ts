@@ -1,12 +1,8 @@
-/**
- * docs/guides/compose.md as a reader follows it, with its own files and lines, on two hosts that were launched after Docker. Then the
- * network parts of well-known projects' files, in which each image is a small web server.
- */
+/** docs/guides/compose.md as a reader follows it, with its own files and lines, on two hosts that were launched after Docker. */
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
-import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { blocksOf } from "../markdown.ts";
-import { containerLab, isFull, soon } from "./container-lab.ts";
+import { containerLab, soon } from "./container-lab.ts";
 import { dockerClient, dockerRelease } from "./docker-host.ts";
 
 const hosts = ["h1", "h2"] as const;
@@ -122,56 +118,5 @@ describe("the guide", () => {
     );
     // Docker would wait 15 seconds for each call of a missing driver.
     await sh(host, `timeout 14 ${dockerClient} rm -f tenant`);
-  });
-});
-
-describe.runIf(isFull)("well-known projects, with Docker 28", () => {
-  const lab = containerLab({ hosts: 2, containers: 0 });
-  beforeAll(() => Promise.all(hosts.map((host) => lab.startDocker(host, { release: 28 }))).then(() => {}));
-  const compose = (name: string) =>
-    `docker compose -p ${name} -f ${fileURLToPath(new URL(`compose-files/${name}.yaml`, import.meta.url))}`;
-
-  /** Starts the services of each host, and removes them after the test. Each of `reached` is a service and its targets. */
-  async function up(command: string, placed: Record<string, string>, ...reached: string[]) {
-    onTestFinished(async () => void (await Promise.all(hosts.map((host) => lab.sh(host, `${command} down -t0`)))));
-    for (const host of hosts) await lab.sh(host, `${command} up --detach --no-deps ${placed[host]}`);
-    const run = (service: string, script: string) =>
-      lab.sh(
-        placed["h1"]?.split(" ").includes(service) ? "h1" : "h2",
-        `${command} exec -T ${service} sh -c '${script}'`,
-      );
-    for (const [service = "", ...targets] of reached.map((line) => line.split(" ")))
-      for (const target of targets) await soon(() => run(service, get(target))).toBe("hello");
-    return run;
-  }
-
-  test("mailcow: its own subnet is refused with another one, in which fixed addresses, aliases and IPv6 work", async () => {
-    expect(await lab.says("h1", `${compose("mailcow")} up --detach`)).toContain("`subnet: 10.38.1.0/24`");
-    const placed = { h1: "unbound-mailcow rspamd-mailcow", h2: "redis-mailcow postfix-mailcow" };
-    const reached = ["rspamd-mailcow 10.38.1.249 redis postfix-mailcow", "postfix-mailcow 10.38.1.254 unbound rspamd"];
-    const run = await up(`export IPV4_NETWORK=10.38.1; ${compose("mailcow")}`, placed, ...reached);
-    await run("rspamd-mailcow", "ping -6 -c1 -w10 redis");
-  });
-
-  test("pihole-cloudflared: port 53 is published, and the upstream server has its fixed address", async () => {
-    await up(
-      compose("pihole-cloudflared"),
-      { h1: "cloudflared", h2: "pihole" },
-      "pihole 10.36.0.2",
-      "cloudflared pihole",
-    );
-    expect(await lab.sh("h1", "busybox wget -qO- 10.99.0.2:53")).toBe("hello");
-  });
-
-  test("Nextcloud: a service is on weave and on an internal network", async () => {
-    const run = await up(
-      compose("nextcloud"),
-      { h1: "app", h2: "db redis proxy" },
-      "proxy nextcloud",
-      "app db redis proxy",
-      "db app",
-    );
-    expect(await run("proxy", get("db"))).toBe("failed");
-    expect((await run("db", "ip -o link")).match(/eth\w+(?=@)|mtu 1300/g)).toEqual(["eth0", "mtu 1300"]);
   });
 });

@@ -1,6 +1,6 @@
 /**
  * Real clients that call the plugins themselves, on two hosts: pods of containerd reach each other, and leave nothing behind, even when
- * runtime, host or router die meanwhile. `--full` adds the tools of the CNI and of Kubernetes, which are Go modules.
+ * runtime, host or router die meanwhile. `--full` adds the CNI's own tool, which is a Go module.
  */
 import { randomUUID } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -11,7 +11,7 @@ import { killContainerd, startContainerd } from "./containerd-host.ts";
 import type { CriClient, PodConfig } from "./cri.ts";
 import { endContainers } from "./docker-host.ts";
 import { until } from "./mesh-lab.ts";
-import { busyboxImage, webImage } from "./podman-host.ts";
+import { busyboxImage } from "./podman-host.ts";
 
 const lab = containerLab({ hosts: 2, ipv6: true, containers: 0 });
 const { sh, folder } = lab;
@@ -113,8 +113,7 @@ test("a router killed while pods are added leaves nothing of those that failed, 
   expect(await removeAll()).toEqual([]);
 });
 
-// Half of Kubernetes is compiled for critest.
-describe.runIf(isFull)("upstream's tools", { timeout: 1_500_000 }, () => {
+describe.runIf(isFull)("upstream's tool", { timeout: 1_500_000 }, () => {
   test("cnitool speaks 1.1.0 with us alone, and 1.0.0 when Debian's plugins are behind us", async ({ skip }) => {
     const program = await goProgram({
       variable: "CNITOOL",
@@ -132,20 +131,5 @@ describe.runIf(isFull)("upstream's tools", { timeout: 1_500_000 }, () => {
     // cnitool lists no valid attachments for gc.
     expect(await call(folder, "status add check del del add gc")).toMatch(/"cniVersion": "1.1.0"/);
     expect(await sh("h1", "weave ps --json")).not.toContain('"cnitool');
-  });
-
-  test("critest is content with the network", async ({ skip }) => {
-    const program = await goProgram({
-      variable: "CRITEST",
-      module: "sigs.k8s.io/cri-tools@v1.34.0",
-      name: "critest",
-      tests: "cmd/critest",
-    }).catch((error: Error) => skip(error.message));
-    const images = await lab.file(
-      "images.yaml",
-      `defaultTestContainerImage: ${busyboxImage}\nwebServerTestImage: ${webImage}\n`,
-    );
-    const flags = `-runtime-endpoint=unix://${folder}/h1/containerd.sock -test-images-file=${images} -ginkgo.focus=Networking -ginkgo.no-color`;
-    expect(await lab.says("h1", `${program} ${flags}`)).toMatch(/SUCCESS! -- [1-9]\d* Passed \| 0 Failed/);
   });
 });

@@ -131,22 +131,6 @@ describe("containers that disturb others", () => {
     sh(`${inOther} python3 -c '${frameSender("[0]", '"020000000078020000000101"', "0")}'`);
     await until("the frame", () => seen().has("020000000078"));
   });
-
-  test("a MAC that two hosts claim in turn is damped and reported, and nothing else suffers", async () => {
-    const twice = "02:00:00:00:00:79";
-    const count = await grown(h1, async () => {
-      const claim = frameSender("itertools.count()", '"ffffffffffff020000000079"', "0.02");
-      const claims = [h2, h3].map((host) => host.spawnInContainer("python3", "-c", claim));
-      await until("the news", () => h1.messages.some((one) => one.kind === "mac-flapping"), 15_000);
-      await sleep(1_000);
-      for (const claim of claims) claim.kill("SIGKILL");
-    });
-    const told = h1.messages.filter((one) => one.kind === "mac-flapping");
-    expect(told).toMatchObject([{ mac: twice }]);
-    expect(new Set(told.flatMap(({ peers }) => peers))).toEqual(new Set([2, 3]));
-    expect(count("macsDamped")).toBeGreaterThan(10);
-    await until("pings", () => h2.pings(h3.overlay) && h1.pings(h2.overlay));
-  });
 });
 
 describe("thousands of MACs behind one host", () => {

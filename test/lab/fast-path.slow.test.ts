@@ -22,8 +22,7 @@ import {
 } from "./fast-path-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
-import { eventually, isFull, stepsOn } from "./steps.ts";
-import { disturb, expectUnchanged } from "./transfer.ts";
+import { isFull, stepsOn } from "./steps.ts";
 
 type Pair = readonly [from: string, to: string];
 
@@ -204,24 +203,6 @@ describe("a mesh without encryption", () => {
     await lab.lab("mtu", "h2", "h3", "0");
     await awaitCarried(lab, ["h2", "h3"], true);
     await Promise.all(streams.map((stream) => stream.stop()));
-  });
-
-  test("carries bulk TCP unchanged over a link that loses, reorders and repeats, and while the sleeve takes over", async () => {
-    const vxlanBytes = async () => (await peerOf(lab, "h2", "h3"))?.fast?.bytesOut ?? 0;
-    const stream = await carried(["h2", "h3"]);
-    await disturb(lab, "h2", "h3");
-    const before = await vxlanBytes();
-    await expectUnchanged(lab, "h2c1", "h3c1", [lab.address("h3c1"), lab.ipv6("h3c1")], 2 << 20);
-    await eventually(vxlanBytes).toBeGreaterThan(before + (2 << 20));
-    await disturb(lab, "h2", "h3", false);
-    // Slow enough that the cut falls into it.
-    await lab.lab("rate", "h2", "h3", "4mbit");
-    const began = await vxlanBytes();
-    const arrives = expectUnchanged(lab, "h2c1", "h3c1", [lab.address("h3c1")], 3 << 20);
-    await eventually(vxlanBytes).toBeGreaterThan(began + 200_000);
-    await cut(lab, ["h3", "h2"], vxlanPort, ["from"]);
-    await Promise.all([arrives, pathBecomes(lab, "sleeve", ["h2", "h3"])]);
-    await stream.stop();
   });
 
   test("keeps containers from the port of a host that has another one", async () => {

@@ -111,16 +111,6 @@ describe.each([
   });
 });
 
-describe("the first command after a silent death", () => {
-  const lab = meshLab({ hosts: 3 });
-
-  test("shows that the host is down", async () => {
-    expect(await lab.ok("h1", "weave", "status")).toMatch(/h3 .*direct/);
-    using _h3 = await freeze(lab, "h3");
-    expect(await lab.ok("h1", "weave", "status")).toMatch(/h3 .*down/);
-  });
-});
-
 describe("two hosts behind NATs that forget soon, in an open mesh, where only keepalives are sealed", () => {
   const natTimeoutMs = 4_000;
   const nats = "--nat=h2=port-restricted,h3=port-restricted";

@@ -1,15 +1,15 @@
-/** Programs that remember addresses, in Docker's containers: nginx looks a name up once, and Redis Cluster stores its members. */
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+/** Docker's containers get their last address again, on which programs such as Redis Cluster rely. reference/ has the case of nginx. */
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
 import { meshLab, until } from "./mesh-lab.ts";
-import { busyboxImage, makeBusyboxImage, webImage } from "./podman-host.ts";
+import { busyboxImage, makeBusyboxImage } from "./podman-host.ts";
 import { unpacked } from "./unpacked.ts";
 
-const releases = { h1: 29, h2: 29, h3: 29, h4: 28, h5: 20 } as const;
+const releases = { h1: 29, h2: 29, h3: 29 } as const;
 type Host = keyof typeof releases;
 const hosts = Object.keys(releases) as Host[];
 const lab = meshLab({ hosts: hosts.length, containers: 0 });
@@ -43,34 +43,6 @@ afterAll(async () => {
   await endContainers(folder);
   await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
 });
-
-test.each(
-  (["h2", "h4", "h5"] as const).flatMap((host) =>
-    ["weave", "back"].map((network) => ({ host, network, release: releases[host] })),
-  ),
-)(
-  "nginx reaches its back end on $network after Docker $release restarts it, and creates it again",
-  async ({ host, network }) => {
-    const [web, proxy] = [`web-${host}-${network}`, `proxy-${host}-${network}`];
-    const folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((one) => `${one}_temp_path /tmp/${one};`);
-    await writeFile(
-      join(folder, proxy),
-      `user root root; daemon off; pid /tmp/pid; events {}
-      http { access_log off; proxy_connect_timeout 2s; ${folders.join(" ")} server { location / { proxy_pass http://${web}; } } }`,
-    );
-    const runWeb = `run -d --network ${network} --name ${web} --label app=web ${webImage}`;
-    await docker(host, runWeb);
-    await prints("h1", `run --rm --network ${network} ${busyboxImage} timeout 2 wget -qO- ${web}`, "hello");
-    const files = `-v ${folder}/${proxy}:/nginx.conf -v /etc/group:/etc/group:ro`;
-    const nginx = "/usr/sbin/nginx -e /dev/stderr -c /nginx.conf";
-    await docker("h1", `run -d --network ${network} --name ${proxy} ${programs} ${files} ${busyboxImage} ${nginx}`);
-    for (const steps of [[], [`restart -t0 ${web}`], [`rm -f ${web}`, runWeb]]) {
-      for (const step of steps) await docker(host, step);
-      await prints("h1", `exec ${proxy} timeout 3 wget -qO- 127.0.0.1`, "hello");
-    }
-    await Promise.all([docker("h1", `rm -f ${proxy}`), docker(host, `rm -f ${web}`)]);
-  },
-);
 
 test("a container that is removed while no router runs leaves at the next launch, and its successor gets its address", async () => {
   const run = `run -d --network weave --name ghost ${busyboxImage}`;
