@@ -1,9 +1,11 @@
 /** A cluster that founded its mesh: the admin's commands, a host outside, and the loss of the Secret. These tests end that installation. */
+
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
 import type { StatusView } from "../../api/status.ts";
+import { networkPolicy } from "../lab/container-lab.ts";
 import { type Cluster, manifests, nodes, outside, secretText } from "./cluster.ts";
 import { root } from "./images.ts";
 
@@ -32,12 +34,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     await onController("host", "confine", "guest", "weave", "robots");
     await onController("host", "confine", "guest", "--undo");
     await onController("host", "rename", "guest", "office");
-    const policy = {
-      apiVersion: "networking.k8s.io/v1",
-      kind: "NetworkPolicy",
-      metadata: { name: "closed" },
-      spec: { podSelector: {} },
-    };
+    const policy = networkPolicy("default/closed", { podSelector: {} });
     await inPod("deployment/weave-controller", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave policy apply -`);
     await expect.poll(() => lab.ok(outside, "weave", "policy", "ls"), patient).toContain("closed");
     await onController("host", "rm", "office");

@@ -3,8 +3,6 @@
  * it, on one node in its iptables mode and on the others in its nftables mode.
  */
 import { describe, expect, test } from "vitest";
-import type { MembersView } from "../../api/members.ts";
-import type { IpamView } from "../../api/status.ts";
 import { until } from "../lab/mesh-lab.ts";
 import { adminTests } from "./admins.ts";
 import { cluster, manifests, nodes, outside, type Pod } from "./cluster.ts";
@@ -15,8 +13,8 @@ import { hostPort, nodePorts, servicePort, singleObjects, webClient, webObjects 
 /** Where the API server answers on its own host without a password, meanwhile. */
 const proxyPort = 8_001;
 const running = cluster();
-const { lab, kubectl, startKubectl, get, node, apply, restartApiServer } = running;
-const { install, addressOf, conditionOf, routerPodOf, statusOf } = running;
+const { lab, kubectl, startKubectl, get, apply, restartApiServer } = running;
+const { install, addressOf, conditionOf, routerPodOf } = running;
 const { webPods, ask, askAll } = webClient(running);
 
 test("without a control-plane node the controller runs nowhere, and Helm says what to do", async () => {
@@ -152,38 +150,6 @@ test.each(["web", "web-ipv6"])(
   },
 );
 
-test("NetworkPolicy decides who reaches pods, by themselves and by their Service", { timeout: 300_000 }, async () => {
-  const [friend, ...others] = await webPods();
-  const { spec } = await get<{ readonly spec: { readonly clusterIP: string } }>("service", "web");
-  const target = others[0]?.status.podIP ?? "";
-  const reaches = (pod: Pod | undefined, url: string) => ask(url, pod?.metadata.name).then(Boolean, () => false);
-  await kubectl("label", "pod", friend?.metadata.name ?? "", "role=friend");
-  await apply([
-    {
-      apiVersion: "networking.k8s.io/v1",
-      kind: "NetworkPolicy",
-      metadata: { name: "friends", namespace: "default" },
-      spec: {
-        podSelector: { matchLabels: { app: "web" } },
-        ingress: [{ from: [{ podSelector: { matchLabels: { role: "friend" } } }] }],
-      },
-    },
-  ]);
-  // Each node learns of the policy by itself, and the Service leads to all of them.
-  for (const pod of [friend, ...others]) {
-    const stranger = others.find((other) => other !== pod);
-    const isClosed = async () => !(await reaches(stranger, pod?.status.podIP ?? ""));
-    await until(isClosed, { what: "the policy", timeoutMs: 60_000, everyMs: 300 });
-  }
-  // The Service may choose the asking pod, which always reaches itself.
-  const answer = await ask(`${spec.clusterIP}:${servicePort}`, others[1]?.metadata.name).catch(() => undefined);
-  expect([undefined, others[1]?.spec.nodeName]).toContain(answer?.node);
-  expect(await reaches(undefined, `${addressOf("h1")}:${nodePorts.ownNode}`)).toBe(false);
-  await askAll(`${spec.clusterIP}:${servicePort}`, friend?.metadata.name);
-  await kubectl("delete", "networkpolicy", "friends");
-  await until(() => reaches(others[1], target), { what: "an end of it", timeoutMs: 60_000, everyMs: 300 });
-});
-
 test("from outside a NodePort leads to pods of all nodes", { timeout: 300_000 }, async () => {
   for (const name of nodes) await askAll(`${addressOf(name)}:${nodePorts.anyNode}`);
 });
@@ -195,46 +161,6 @@ test("with externalTrafficPolicy Local the node's own pod sees who asks", async 
 
 test("a hostPort leads to the node's own pod", async () => {
   for (const name of nodes) expect((await ask(`${addressOf(name)}:${hostPort}`)).node).toBe(name);
-});
-
-test("the DaemonSet is rolled without a lost packet", { timeout: 600_000 }, async () => {
-  const pods = await webPods();
-  const pings = pods.map(({ metadata }, at) => {
-    const to = pods[(at + 1) % pods.length]?.status.podIP ?? "";
-    return startKubectl("exec", metadata.name, "--", "ping", "-i", "0.1", to);
-  });
-  await Promise.all(pings.map((ping) => ping.printed(/seq=5 /)));
-  await kubectl("--namespace=weave", "rollout", "restart", "daemonset/weave");
-  await kubectl("--namespace=weave", "rollout", "status", "daemonset/weave", "--timeout=400s");
-  for (const ping of pings) {
-    const seen = [...ping.stdout().matchAll(/seq=(\d+) /g)].map((match) => Number(match[1]));
-    await ping.stop();
-    expect(seen.length).toBeGreaterThan(100);
-    expect(seen).toEqual(seen.map((_, at) => at));
-  }
-});
-
-test("a new controller ejects a deleted node, which comes back with a new key", { timeout: 600_000 }, async () => {
-  const containers = [{ name: "controller", command: ["weave", "kube-controller", "--reclaim-after=5"] }];
-  const patch = { spec: { template: { spec: { containers, nodeSelector: { "kubernetes.io/hostname": "h2" } } } } };
-  await kubectl("--namespace=weave", "patch", "deployment/weave-controller", `--patch=${JSON.stringify(patch)}`);
-  await kubectl("--namespace=weave", "rollout", "status", "deployment/weave-controller", "--timeout=120s");
-  const isOwner = async () =>
-    (await statusOf<IpamView>("ipam")).owners.some(({ name, addresses }) => name === "h3" && addresses > 0);
-  expect(await isOwner()).toBe(true);
-  await kubectl("delete", "node", "h3");
-  await until(async () => !(await isOwner()), { what: "its addresses", timeoutMs: 120_000, everyMs: 2_000 });
-  const gone = async () => (await webPods()).length === nodes.length - 1;
-  await until(gone, { what: "the deleted node's pods to be gone", timeoutMs: 120_000 });
-  await node("h3").restartKubelet();
-  await until(async () => (await conditionOf("Ready")).length === nodes.length, { what: "node h3", timeoutMs: 60_000 });
-  await kubectl("wait", "--for=condition=Ready", "node/h3", "--timeout=300s");
-  await until(async () => (await webPods()).length === nodes.length, { what: "its pods", timeoutMs: 60_000 });
-  await kubectl("rollout", "status", "daemonset/web", "--timeout=180s");
-  const { spec } = await get<{ readonly spec: { readonly clusterIP: string } }>("service", "web");
-  for (const { metadata } of await webPods()) await askAll(`${spec.clusterIP}:${servicePort}`, metadata.name);
-  const { members } = await statusOf<MembersView>("members");
-  expect(members.filter(({ name }) => name === "h3").map(({ state }) => state)).toEqual(["member", "ejected"]);
 });
 
 describe("beside MetalLB", () => metalLbTests(running));

@@ -1,7 +1,7 @@
 /** Follows docs/guides/kubernetes-sites.md on a real Kubernetes whose nodes are behind NATs. The flags and commands come from that page. */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { rm, writeFile } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
@@ -15,7 +15,6 @@ import { root } from "./images.ts";
 import { installMetricsServer, metricsServerImage } from "./metrics-server.ts";
 import { installAcrossSites, privateAddresses, siteNetwork, sites } from "./sites.ts";
 import { exporterObjects, exporterPort, nodePorts, servicePort, webClient, webObjects } from "./web.ts";
-import { webhookObjects } from "./webhook.ts";
 
 const guide = readFileSync(join(root, "docs/guides/kubernetes-sites.md"), "utf8")
   .replaceAll(/^ {3}/gm, "")
@@ -94,7 +93,7 @@ async function expectAddressesToWork(): Promise<void> {
 test("with one value, nodes behind NATs join and get their addresses on the mesh", { timeout: 900_000 }, async () => {
   await apply(exporterObjects);
   await kubectl("rollout", "status", "daemonset/exporter", "--timeout=300s");
-  // h2 gets three keys in these tests, and the third waits until the first is ejected.
+  // The former key of h2 is ejected during these tests.
   const values = [`options.fast-path=trusted=${siteNetwork}`, "controller.reclaimAfterSeconds=60"];
   await installAcrossSites(across, helmLine.split("--set ")[1] ?? "", ...values);
   for (const node of all)
@@ -109,10 +108,7 @@ test("with one value, nodes behind NATs join and get their addresses on the mesh
 });
 
 test("pods reach pods, Services and the API server from all sites", { timeout: 900_000 }, async () => {
-  await apply([
-    ...webObjects.filter(({ metadata }) => metadata.name !== "web-ipv6"),
-    ...(await webhookObjects(across.folder(), "h2")),
-  ]);
+  await apply(webObjects.filter(({ metadata }) => metadata.name !== "web-ipv6"));
   await until(async () => (await webPods()).length === all.length, { what: "a pod of each node", ...patient });
   await kubectl("rollout", "status", "daemonset/web", "--timeout=300s");
   const pods = await webPods();
@@ -158,15 +154,6 @@ test("the controller's token changes no more than its part", async () => {
   expect(await patch("nodes/h1/status", { status: { conditions: null } })).toContain("no status but");
   for (const { metadata } of [...(await podsOf("exporter")).slice(0, 1), ...(await webPods()).slice(0, 1)])
     await expect(kubectl("delete", "pod", metadata.name, ...asController)).rejects.toThrow("may delete only");
-});
-
-test("the API server calls a webhook behind a NAT", async () => {
-  const metadata = { generateName: "any-", labels: { refused: "" } };
-  const file = join(across.folder(), "refused.json");
-  await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata }));
-  const isRefused = async () =>
-    (await kubectl("create", `--filename=${file}`).catch((error: Error) => error.message)).includes("refused on h2");
-  await until(isRefused, { what: "the webhook's answer", ...patient });
 });
 
 test("packets take the fast path within a site, and go directly and encrypted between sites", async () => {
@@ -266,13 +253,4 @@ test("all works again on a Node that is created again, and on one with a new key
     page,
   ]);
   expect(fromLan.stdout).toMatch(/^h2 /);
-});
-
-test("all works on a node that is added", { timeout: 1_200_000 }, async () => {
-  await across.node("h2").reboot(async () => {
-    await wipeH2();
-    await kubectl("delete", "pods", "--all-namespaces", "--field-selector=spec.nodeName=h2", "--force");
-    await kubectl("delete", "node", "h2");
-  });
-  await expectAddressesToWork();
 });

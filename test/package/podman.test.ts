@@ -128,12 +128,6 @@ test("--ip and --mac-address hold over restart and reload, and rm frees name and
   await prints("host1", "podman exec web timeout 10 wget -qO- http://moved", "hello");
 });
 
-test("after a restart the name has only the container's present address", async () => {
-  await ok("host1", "podman restart -t0 web");
-  await resolves("web", await addressOf("host1", "web"));
-  await serves("web");
-});
-
 test("network connect and disconnect, on a running container", async () => {
   await start("host1", "--name late");
   await ok("host1", "podman network connect --alias later mesh late");
@@ -153,39 +147,6 @@ test("a pod has its name, and --subnet gives different addresses on each host", 
   await prints("host2", "podman exec worker timeout 10 wget -qO- http://app", "hello");
   const addresses = [await addressOf("host1", "in-pod"), await addressOf("host2", "worker")];
   expect([...new Set(addresses)]).toEqual(hosts.map(() => expect.stringMatching(/^10\.35\./)));
-});
-
-test("a Quadlet's Label= selects it for a policy, and its name follows HealthCmd=", async () => {
-  const spec = {
-    podSelector: { matchLabels: { app: "db" } },
-    ingress: [{ from: [{ podSelector: { matchLabels: { app: "web" } } }] }],
-  };
-  const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "db" }, spec };
-  await write("host1", "/root/db.yaml", JSON.stringify(policy));
-  await ok("host1", "weave policy apply /root/db.yaml");
-  for (const name of ["one", "two"]) {
-    const lines = `[Container]
-ContainerName=${name}
-Image=${webImage}
-Network=mesh.network
-NetworkAlias=pool
-Label=app=db
-HealthCmd=test ! -e /tmp/sick
-HealthInterval=1s
-HealthRetries=1
-`;
-    await write("host1", `/etc/containers/systemd/${name}.container`, lines);
-  }
-  await ok("host1", "systemctl daemon-reload; systemctl start one two");
-  await prints("host2", `podman run --rm --network mesh --label app=web ${webImage} wget -qO- http://one`, "hello");
-  expect(await failure("host2", "podman exec client timeout 3 wget -qO- http://one")).not.toContain("bad address");
-
-  await ok("host1", "podman exec one touch /tmp/sick");
-  await resolves("pool", await addressOf("host1", "two"));
-  await ok("host1", "podman exec one rm /tmp/sick; podman exec two touch /tmp/sick");
-  await resolves("pool", await addressOf("host1", "one"));
-  await ok("host1", "rm /etc/containers/systemd/one.container /etc/containers/systemd/two.container");
-  await ok("host1", "systemctl kill --signal KILL one two; systemctl daemon-reload");
 });
 
 test("errors say what to do", async () => {

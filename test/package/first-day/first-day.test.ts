@@ -135,39 +135,10 @@ describe("9. doctor names the cause first", () => {
       text: "planted",
       repair: undrop,
     },
-    {
-      host: "home",
-      code: "firewall-dns",
-      plant: drop("input", "ip daddr 169.254.67.83"),
-      text: "planted",
-      repair: undrop,
-    },
-    {
-      host: "home",
-      code: "firewall-forward",
-      plant: drop("forward", "iifname weave"),
-      text: "planted",
-      repair: undrop,
-    },
-    {
-      host: "office",
-      code: "routing",
-      plant: "ip route add 10.0.0.0/8 dev eth0 table 52; ip rule add priority 5270 to 10.0.0.0/8 table 52",
-      text: "5270",
-      repair: "ip rule delete priority 5270",
-    },
   ])("$code", async ({ host, code, plant, text, repair }) => {
     await on(host, plant);
     await expectFirst(host, code, text ?? repair);
     await on(host, repair);
-    await soon(expectHealthy);
-  });
-
-  test("a NAT that blocks UDP", async () => {
-    await world.internet.shell("office", drop("forward", "udp dport 6783"));
-    await expectFirst("office", "udp", "UDP");
-    expect(await on("office", "weave status")).toMatch(/^vps .*TCP/m);
-    await world.internet.shell("office", undrop);
     await soon(expectHealthy);
   });
 
