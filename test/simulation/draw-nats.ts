@@ -11,13 +11,13 @@ import type { Scenario, Step } from "./scenario.ts";
 const share = 0.28;
 const sizes = { least: 3, most: 8 };
 
-/** Uses its own random stream, so that other scenarios do not change. `wished` overrides the draw. */
-export function withNats(scenario: Scenario, wished: boolean | undefined): Scenario {
+/** Uses its own random stream, so that other scenarios do not change. */
+export function withNats(scenario: Scenario): Scenario {
   const hosts = scenario.launches.filter(({ spare }) => !spare).length;
   const random = seededRandom(Math.imul(scenario.seed, 0x7feb352d) ^ hosts);
   const drawn = chance(random, share) && hosts <= sizes.most;
   const isLimited = scenario.launches.some(({ connectionLimit }) => connectionLimit > 0);
-  if (hosts < sizes.least || isLimited || !(wished ?? drawn)) return scenario;
+  if (hosts < sizes.least || isLimited || !drawn) return scenario;
   const all = Array.from({ length: hosts }, (_, index) => index);
   const publics = all.slice(0, hosts > sizes.least && chance(random, 0.3) ? 2 : 1);
   const homes = all.slice(publics.length);

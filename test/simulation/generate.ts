@@ -52,20 +52,17 @@ const pairsOfKinds = faultKinds.flatMap((kind, at) => faultKinds.slice(at + 1).m
 
 export interface Wished {
   readonly hosts?: number | undefined;
-  /** As `--conn-limit`; 0: none. */
-  readonly connectionLimit?: number | undefined;
   readonly features?: boolean | undefined;
-  readonly nats?: boolean | undefined;
   /** These kinds only, `wishedStrikes` times each. */
   readonly faults?: readonly FaultKind[] | undefined;
 }
 
 /** Draws a scenario; the same one for the same arguments. */
-export function generate(seed: number, { hosts, connectionLimit, faults, features, nats }: Wished = {}): Scenario {
+export function generate(seed: number, { hosts, faults, features }: Wished = {}): Scenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ (hosts ?? 0));
   const size = hosts ?? drawSize(random);
   assert(size >= hostsMin, "a mesh has two hosts at least");
-  const launches = drawLaunches(random, size, connectionLimit ?? drawConnectionLimit(seed, size));
+  const launches = drawLaunches(random, size, drawConnectionLimit(seed, size));
   const steps: Step[] = launches.map((_, launch) => ({ at: randomBelow(random, launchWithinMs), launch }));
   const spares: LaunchOptions[] = [];
   const presence = new Presence(
@@ -98,7 +95,7 @@ export function generate(seed: number, { hosts, connectionLimit, faults, feature
     settledAt: healAtMs + settleMs,
   };
   const scenario = features === true ? drawn : withTightRange(drawn);
-  return withFeatures(withNats(withMembers(scenario), nats), features);
+  return withFeatures(withNats(withMembers(scenario)), features);
 }
 
 function drawSize(random: Random): number {

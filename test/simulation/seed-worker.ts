@@ -12,14 +12,10 @@ export interface SeedJob {
   readonly seed: number;
   /** Undefined: as many as the seed draws. */
   readonly hosts: number | undefined;
-  /** As `--conn-limit` of every host, whatever the seed draws; 0: none. */
-  readonly connectionLimit?: number | undefined;
   /** Only these kinds of fault, whatever the seed draws. */
   readonly faults?: readonly FaultKind[] | undefined;
   /** Whether the routers run their features, whatever the seed draws. */
   readonly features?: boolean | undefined;
-  /** Whether most hosts are behind NATs, whatever the seed draws. */
-  readonly nats?: boolean | undefined;
   readonly crypto: "stand-in" | "real";
   /** Play these steps of the scenario only (`shrink.ts`). */
   readonly keep?: string | undefined;
@@ -85,14 +81,12 @@ function shrunkNow(job: SeedJob): string {
   ].join("\n  ");
 }
 
-export function replayOf({ seed, hosts, connectionLimit, faults, features, nats, crypto, keep }: SeedJob): string {
+export function replayOf({ seed, hosts, faults, features, crypto, keep }: SeedJob): string {
   const size = hosts === undefined ? "" : ` --hosts ${hosts}`;
-  const limit = connectionLimit === undefined ? "" : ` --conn-limit ${connectionLimit}`;
   const only = faults === undefined ? "" : ` --faults ${faults.join()}`;
   const above = features === undefined ? "" : ` --${features ? "" : "no-"}features`;
-  const homes = nats === undefined ? "" : ` --${nats ? "" : "no-"}nats`;
   const kept = keep === undefined ? "" : ` --keep ${keep}`;
-  return `./test/simulate --seed ${seed}${size}${limit}${only}${above}${homes}${kept}${crypto === "real" ? " --real-crypto" : ""}`;
+  return `./test/simulate --seed ${seed}${size}${only}${above}${kept}${crypto === "real" ? " --real-crypto" : ""}`;
 }
 
 parentPort?.on("message", (job: SeedJob) => void playSeed(job).then((report) => parentPort?.postMessage(report)));
