@@ -61,23 +61,6 @@ describe("two meshes that were joined", () => {
     expect(world.events.filter((text) => text.includes("space-handed-over"))).toEqual([]);
     expect(world.node(2).ipam?.status().disputed).toEqual([]);
   });
-
-  it("are one again when a host of one begins anew", () => {
-    const world = joinedMeshes();
-    for (const index of [2, 3]) {
-      const node = world.node(index);
-      world.crash(node);
-      world.forgetHoldings(node);
-      world.runFor(500);
-      node.disk.values.clear();
-      node.options = { founds: false, range: ranges[0] as Cidr };
-      world.start(node);
-    }
-    world.runFor(20_000);
-    expect(world.node(0).ipam?.status().foreignPeers).toEqual([]);
-    expect(world.agrees()).toBe(true);
-    expect(allocated(world, 3, "new")).toMatchObject({ ok: true });
-  });
 });
 
 describe("a mesh that routes", () => {

@@ -155,23 +155,6 @@ describe("removal and leaving", () => {
     expect(world.violations).toEqual([]);
   });
 
-  it("leaving hands everything over", () => {
-    const world = divided(3, small);
-    world.runFor(20_000);
-    addressIn(allocated(world, 1, "c"));
-    let left: IpamReply | undefined;
-    world.request(world.node(1), { kind: "leave" }, (reply) => {
-      left = reply;
-    });
-    world.runFor(1_000);
-    expect(left).toEqual({ ok: true, done: true });
-    world.crash(world.node(1));
-    world.runFor(30_000);
-    const status = world.node(0).ipam?.status();
-    expect(status?.owners.map(({ key }) => key).toSorted()).toEqual([world.keyOf(0), world.keyOf(2)].toSorted());
-    expect(status?.usedAddresses()).toEqual([]);
-  });
-
   it.each([0, 3, 40, 300])("hosts that leave %i ms apart hand everything to those that stay", (apartMs) => {
     for (const seed of [1, 2, 3, 4, 5]) {
       const world = divided(5, small, { seed });

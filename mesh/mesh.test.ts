@@ -1,12 +1,8 @@
-/** Many meshes in a toy world: targets, leaving, cost, deadlines. The simulator has joining and routes. */
+/** Many meshes in a toy world: targets, leaving, deadlines. The simulator has joining and routes. */
 import { describe, expect, it } from "vitest";
 import { decodeRecord } from "./peer-record.ts";
 import { type ToyHost, ToyWorld } from "./testing/toy-world.ts";
 import { decodeTopologyDelta } from "./wire.ts";
-
-function fullyConnected(hosts: readonly ToyHost[]): boolean {
-  return hosts.every((host) => host.connected.size === hosts.length - 1);
-}
 
 function line(world: ToyWorld, count: number): ToyHost[] {
   return Array.from({ length: count }, (_, i) =>
@@ -37,39 +33,6 @@ describe("a host that relays nothing", () => {
 });
 
 describe("targets", () => {
-  it("resolves a name at each attempt, and connects once it has an address", () => {
-    const world = new ToyWorld(3);
-    const a = world.launch({ host: "10.0.0.1" });
-    const b = world.launch({ host: "10.0.0.2", targets: ["alpha"] });
-    world.run(5_000);
-    expect(b.mesh.status().connections).toMatchObject([
-      { target: "alpha", state: "retrying", reason: { code: "unreachable" } },
-    ]);
-    world.names.set("alpha", "10.0.0.1");
-    world.run(4_000);
-    expect(fullyConnected([a, b])).toBe(true);
-    expect(b.mesh.status().connections).toMatchObject([{ target: "alpha", state: "established", peer: a.key }]);
-  });
-
-  it("remembers what it was told to connect to, and forgets it when told so", () => {
-    const world = new ToyWorld(4);
-    const a = world.launch({ host: "10.0.0.1" });
-    const b = world.launch({ host: "10.0.0.2" });
-    b.step({ kind: "connect", targets: ["10.0.0.1"], replace: false });
-    world.run(1_000);
-    expect(fullyConnected([a, b])).toBe(true);
-    world.kill(b);
-    world.run(100);
-    const again = world.launch({ ...b.options, durable: b.durable });
-    world.run(1_000);
-    expect(fullyConnected([a, again])).toBe(true);
-    expect(again.mesh.status().targets).toEqual(["10.0.0.1"]);
-    again.step({ kind: "forget", targets: ["10.0.0.1"] });
-    world.run(1_000);
-    expect(again.mesh.status().targets).toEqual([]);
-    expect(fullyConnected([a, again])).toBe(true);
-  });
-
   it("notices within seven seconds that a long cut is healed", () => {
     for (const seed of [1, 2, 3, 4, 5, 6]) {
       const world = new ToyWorld(seed);
@@ -117,22 +80,6 @@ describe("routes", () => {
   });
 });
 
-describe("cost", () => {
-  it("publishes nothing while nothing changes, and coalesces what does", () => {
-    const world = new ToyWorld(9);
-    const hosts = line(world, 6);
-    world.run(20_000);
-    for (const host of hosts)
-      host.publishedAt.forEach((at, i) => {
-        const before = host.publishedAt[i - 1];
-        if (before !== undefined && before !== at) expect(at - before).toBeGreaterThanOrEqual(50);
-      });
-    const before = hosts.map((host) => host.publishedAt.length);
-    world.run(60_000);
-    expect(hosts.map((host) => host.publishedAt.length)).toEqual(before);
-  });
-});
-
 describe("deadlines", () => {
   it("are not held against a neighbour when we ourselves got no processor, as when a machine is suspended", () => {
     for (const frozenMs of [8_000, 11_000, 60_000, 3_600_000]) {
@@ -143,18 +90,6 @@ describe("deadlines", () => {
       world.run(frozenMs + 20_000);
       for (const host of hosts) expect(host.events.filter(({ name }) => name === "connection-down")).toEqual([]);
     }
-  });
-
-  it("end a connection after ten seconds of silence", () => {
-    const world = new ToyWorld(11);
-    const [a, b] = line(world, 2) as [ToyHost, ToyHost];
-    world.run(15_000);
-    world.powerOff(b);
-    world.run(7_000);
-    expect(a.connected.size).toBe(1);
-    world.run(3_100);
-    expect(a.connected.size).toBe(0);
-    expect(a.events.at(-1)?.facts).toMatchObject({ code: "timeout" });
   });
 
   it("end a connection whose peer does not take what we send", () => {

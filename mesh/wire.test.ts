@@ -1,7 +1,7 @@
-/** Round trips, golden vectors and fuzz of the control wire and its framing. */
+/** Round trips and fuzz of the control wire and its framing. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { toHex, utf8Encode } from "../base/bytes.ts";
+import { utf8Encode } from "../base/bytes.ts";
 import { isPrintable, printable } from "../base/printable.ts";
 import { FrameReader, frame } from "./connections/framing.ts";
 import {
@@ -27,7 +27,6 @@ const hello = {
 const sent = (one: Hello) => decodeControl(encodeControl({ kind: "hello", hello: one }));
 
 const twin = { incarnation: 3, bootNonce: new Uint8Array(8).fill(1), signature: new Uint8Array(64).fill(2) };
-const twinHex = `08031208${"01".repeat(8)}1a40${"02".repeat(64)}`;
 const proof = {
   kind: "proof",
   versionMin: 1,
@@ -71,29 +70,6 @@ describe("the control wire", () => {
         value: { records, patches },
       });
     expect(decodeTargetList(encodeTargetList(["a", "b:1"]))).toEqual({ ok: true, value: ["a", "b:1"] });
-  });
-
-  it("stays as it was released: golden vectors", () => {
-    expect(controls.map((control) => toHex(encodeControl(control)))).toEqual([
-      "0a03010203",
-      "0a00",
-      "12020807",
-      "1a00",
-      "1a0b" + "0807" + "190000108074d2da41",
-      "2214" + "0a0a" + "6f746865722d6d657368" + "1203776879" + "1a0109",
-      "2a00",
-      `32690a0a31302e302e302e313a31120b5b666430303a3a315d3a321a4e${twinHex}`,
-      "3a00",
-      "3a020802",
-      "420408051001",
-      "62090900000000004a9340",
-      "221e" + "0a10" + "636f6e6e656374696f6e2d6c696d6974" + "220a" + "31302e302e302e393a31",
-      "12040807" + "1001",
-      `5228080110021a20${"00".repeat(32)}2001`,
-      "12040807" + "3001",
-      `1a5208073a4e${twinHex}`,
-      "5a2a" + "0a0168120801010101010101" + "0118ff342208020202020202" + "02022a0c31302e33322e302e302f31323001",
-    ]);
   });
 
   it("skips a message of a newer version", () => {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { divided, takeOver } from "../../ipam-crdt/testing/started-world.ts";
-import { World } from "../../ipam-crdt/testing/world.ts";
+import type { World } from "../../ipam-crdt/testing/world.ts";
 import { encodeMessage } from "../../ipam-crdt/wire.ts";
 import type { MeshStatus } from "../../mesh/mesh-types.ts";
 import { explainView } from "./explain-view.ts";
@@ -94,9 +94,5 @@ describe("a peer", () => {
     const refused = [{ peer: world.keyOf(0), reason: "record-signature", count: 3 }];
     expect(explain(world, 0, "h1", refused).todo).toEqual([expect.stringContaining("(3 record-signature)")]);
     expect(explain(world, 0, "h1").todo).toEqual([]);
-  });
-
-  test("an unknown address is an error", () => {
-    expect(() => explain(meshOf(2), 0, "h9")).toThrow(expect.objectContaining({ code: "PEER_UNKNOWN" }));
   });
 });

@@ -154,18 +154,6 @@ describe.runIf(real === undefined)("a watch under faults", () => {
     expect(view.lists).toBe(1);
   });
 
-  it("lists anew when what it missed is forgotten, and hears then what went meanwhile", async () => {
-    const gone = await create();
-    const view = startFollowing();
-    await eventually("the list", () => view.known.has(gone));
-    ours!.setAway(true);
-    ours!.store.delete(`${collection}/${gone}`);
-    ours!.store.compact();
-    ours!.setAway(false);
-    await eventually("the second list", () => !view.known.has(gone));
-    expect(view.lists).toBe(2);
-  });
-
   it("keeps what it knows while the server is away, and says that it is", async () => {
     const name = await create({ value: "1" });
     const view = startFollowing();

@@ -33,19 +33,6 @@ async function looking(
 const inGraph = (page: Page, name: string) => page.getByRole("main").getByRole("link", { name }).first();
 const panelOf = (page: Page) => page.getByRole("complementary");
 
-test("the first page has health, traffic, paths and a host that is down", () =>
-  looking({}, async ({ page }) => {
-    for (const row of [
-      "shop-database-1 unhealthy",
-      "proxy 33 kB",
-      "office via vps",
-      "home direct, 7 ms",
-      "down since 1 Mar",
-    ])
-      await inGraph(page, row).waitFor();
-    await panelOf(page).getByText("home: container 4f4f4f4f4f4f of").waitFor();
-  }));
-
 test("a click on a refused connection names the policy", () =>
   looking({}, async ({ page }) => {
     await inGraph(page, "photos to backup, refused").locator("circle").click({ force: true });

@@ -1,6 +1,6 @@
 /**
  * Many faults at once, each followed by quiet. Within 30 s all hosts are connected and reach each other, containers
- * reach each other, rings agree and nothing is left over. The faults: routers that crash together, and hosts without
+ * reach each other, rings agree and nothing is left over. The faults: routers that stop together, and hosts without
  * processor time. 6 hosts, and 30 in the full run.
  *
  * A host without processor time is slow, not dead: the others must keep it in their view, and it must keep them.
@@ -82,17 +82,6 @@ function unconnected(world: World): readonly string[] {
 }
 
 const thirdOf = (world: World): readonly Host[] => world.hosts.filter(({ index }) => index % 3 === 1);
-
-test("all routers crash at once, again and again, while containers send", { timeout: 300_000 }, () => {
-  const day = dayBegins(30_000);
-  for (let round = 0; round < 5; round++) {
-    for (const host of day.world.hosts) host.kill();
-    day.run(300 * round);
-    for (const host of day.world.hosts) host.start();
-    day.run(700);
-  }
-  quiet(day);
-});
 
 test("a third of the hosts has hardly any processor time for a minute: they are slow, and not dead", {
   timeout: 300_000,

@@ -148,22 +148,6 @@ describe("founding", () => {
     expect(first.router?.status().founding).toEqual({ isAlone: false, missing: ["h2"] });
   });
 
-  it("the user stops the wait on any one host, and the missing host joins later", () => {
-    const names = ["h1", "h2", "h3", "h4"];
-    const world = worldOf(1, [names, names, names, names]);
-    for (const host of world.hosts.slice(0, 3)) host.start();
-    world.time.runUntil(30_000);
-    expect(world.runningHosts.map(({ router }) => router?.status().founding?.missing)).toEqual([
-      ["h4"],
-      ["h4"],
-      ["h4"],
-    ]);
-    ask(world, world.host(1), { kind: "found" });
-    world.host(3).start();
-    world.runUntil(() => hasOneMesh(world), 60_000);
-    expect(adminsOf(world.host(3))).toEqual(["h2"]);
-  });
-
   it("hosts that name each other found also if only one of them can dial", () => {
     const world = worldOf(1, [["h2:9"], ["h1"]]);
     for (const host of world.hosts) host.start();

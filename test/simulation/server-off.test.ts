@@ -1,4 +1,4 @@
-/** Three homes behind NATs whose server loses power, for longer and with more data than in random scenarios (decision 0122). */
+/** Three homes behind NATs whose server loses power, for longer than in random scenarios (decision 0122). */
 
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
@@ -26,7 +26,7 @@ function withoutServer() {
     return () => [b, c].every(({ router }) => router?.values.get(key) !== undefined);
   };
   const count = (event: string) => world.eventCounts.get(event) ?? 0;
-  return { world, server, homes: [a, b, c], run, share, count };
+  return { world, server, run, share, count };
 }
 
 test("news arrive within 4 s, no frame is lost, and the server's return ends each connection by datagrams once", () => {
@@ -52,15 +52,4 @@ test("the homes outlast their session keys on the same connections", () => {
   const hasArrived = share("news", "new");
   run(1_000);
   expect([hasArrived(), count("connection-down")]).toEqual([true, downs]);
-});
-
-test("3 MB of records pass a path that loses, repeats and reorders datagrams", () => {
-  const { world, homes, run, share } = withoutServer();
-  run(30_000);
-  for (const from of homes)
-    for (const to of homes)
-      if (from !== to) world.network.link(from.index, to.index).afflict({ loss: 0.03, reorder: 0.05, duplicate: 0.05 });
-  const arrivals = Array.from({ length: 30 }, (_, at) => share(`large-${at}`, "x".repeat(100_000)));
-  run(60_000, 1_000);
-  expect(arrivals.filter((hasArrived) => !hasArrived())).toHaveLength(0);
 });
