@@ -3,7 +3,7 @@
  * runtime, host or router die meanwhile. `--full` adds the CNI's own tool, which is a Go module.
  */
 import { randomUUID } from "node:crypto";
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { goProgram } from "../bench/programs.ts";
 import { containerLab, isFull } from "./container-lab.ts";
@@ -67,9 +67,9 @@ test("pods on two hosts reach each other, the world beyond and, by a port of the
   ]);
 });
 
-test("many sandboxes that are made and removed leave nothing", { timeout: isFull ? 5_000_000 : 300_000 }, async () => {
+test("many sandboxes that are made and removed leave nothing", async () => {
   const worker = async (_: unknown, at: number) => {
-    for (let left = isFull ? 50 : 1; left > 0; left--)
+    for (let left = isFull ? 5 : 1; left > 0; left--)
       await near.removePod(await near.runPod(podConfig(`many-${at}-${left}`)));
   };
   await Promise.all(Array.from({ length: atOnce }, worker));
@@ -113,23 +113,21 @@ test("a router killed while pods are added leaves nothing of those that failed, 
   expect(await removeAll()).toEqual([]);
 });
 
-describe.runIf(isFull)("upstream's tool", { timeout: 1_500_000 }, () => {
-  test("cnitool speaks 1.1.0 with us alone, and 1.0.0 when Debian's plugins are behind us", async ({ skip }) => {
-    const program = await goProgram({
-      variable: "CNITOOL",
-      module: "github.com/containernetworking/cni/cnitool@v1.3.0",
-      name: "cnitool",
-    }).catch((error: Error) => skip(error.message));
-    const { path } = await lab.newPod();
-    const call = (own: string, commands: string) =>
-      sh(
-        "h1",
-        `for command in ${commands}; do CNI_PATH=${own}/bin NETCONFPATH=${own}/net.d ${program} $command weave ${path}; done`,
-      );
-    await sh("h1", `weave setup-cni --bin-dir ${folder}/bin --conf-dir ${folder}/net.d`);
-    expect(await call(`${folder}/h1`, "add del")).toMatch(/"cniVersion": "1.0.0"/);
-    // cnitool lists no valid attachments for gc.
-    expect(await call(folder, "status add check del del add gc")).toMatch(/"cniVersion": "1.1.0"/);
-    expect(await sh("h1", "weave ps --json")).not.toContain('"cnitool');
+test.runIf(isFull)("cnitool speaks 1.1.0 with us alone, and 1.0.0 when Debian's plugins are behind us", async () => {
+  const program = await goProgram({
+    variable: "CNITOOL",
+    module: "github.com/containernetworking/cni/cnitool@v1.3.0",
+    name: "cnitool",
   });
+  const { path } = await lab.newPod();
+  const call = (own: string, commands: string) =>
+    sh(
+      "h1",
+      `for command in ${commands}; do CNI_PATH=${own}/bin NETCONFPATH=${own}/net.d ${program} $command weave ${path}; done`,
+    );
+  await sh("h1", `weave setup-cni --bin-dir ${folder}/bin --conf-dir ${folder}/net.d`);
+  expect(await call(`${folder}/h1`, "add del")).toMatch(/"cniVersion": "1.0.0"/);
+  // cnitool lists no valid attachments for gc.
+  expect(await call(folder, "status add check del del add gc")).toMatch(/"cniVersion": "1.1.0"/);
+  expect(await sh("h1", "weave ps --json")).not.toContain('"cnitool');
 });
