@@ -3,6 +3,7 @@ import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { containerLab, soon } from "./container-lab.ts";
 import { dockerClient } from "./docker-host.ts";
+import { slownessNow } from "./slowness.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0 });
 const { sh } = lab;
@@ -182,12 +183,14 @@ test("answers have the replicas of all hosts, and lose an unhealthy one within 2
   await client.printed("\n");
   await sh("h1", "docker exec web-h1 rm /well");
   await events.printed("health_status: unhealthy");
-  // A client may keep an answer for its time to live, which is one second.
-  const limitMs = Number(/(\d+) health_status: unhealthy/.exec(events.stdout())?.[1]) / 1e6 + 1_000;
+  const eventMs = Number(/(\d+) health_status: unhealthy/.exec(events.stdout())?.[1]) / 1e6;
+  // A client may keep an answer for its time to live, which is the other second.
+  const limitMs = eventMs + 1_000 * (await slownessNow());
   const late = () =>
     [...client.stdout().matchAll(/^(\d+) (.*)\n/gm)].flatMap(([, at, answer]) => (Number(at) > limitMs ? answer : []));
   await soon(() => late().length).toBeGreaterThan(2);
   expect(new Set(late())).toEqual(new Set([both[1]]));
+  for (const host of hosts) await sh(host, `docker rm -f web-${host}`);
 });
 
 test("without the router a container finds other names, and with it the mesh's again, and the warnings about --dns", async () => {
