@@ -1,12 +1,13 @@
-/** Docker's bridge is the reference: the usual scenarios, with Debian's Docker. */
+/** Docker's bridge is the reference: the usual scenarios with Debian's Docker, and with `--full` all. */
 import { expect, test } from "vitest";
 import { dockerRelease } from "./docker-host.ts";
 import { scenarios } from "./reference/scenarios.ts";
 import { compareWithBridge, listedDifferences } from "./reference/table.ts";
+import { isFull } from "./steps.ts";
 
 test("docs/guides/docker.md lists each difference, and no other", () => {
   const differing = scenarios.filter((one) => one.differs !== undefined).map(({ name }) => name);
   expect(listedDifferences().toSorted()).toEqual(differing.toSorted());
 });
 
-compareWithBridge({ runtime: "docker", release: dockerRelease, flags: [] }, "core");
+compareWithBridge({ runtime: "docker", release: dockerRelease, flags: [] }, isFull ? "all" : "core");

@@ -1,7 +1,6 @@
-/** Docker's bridge is the reference: all scenarios, with the oldest and the newest Docker, and with podman. */
+/** Docker's bridge is the reference: all scenarios, with the newest Docker, and with podman. */
 import { describe } from "vitest";
 import { compareWithBridge } from "./reference/table.ts";
 
-describe("Docker 20.10", () => compareWithBridge({ runtime: "docker", release: 20, flags: [] }, "all"));
 describe("Docker 29", () => compareWithBridge({ runtime: "docker", release: 29, flags: [] }, "all"));
 describe("podman 5", () => compareWithBridge({ runtime: "podman", release: 20, flags: [] }, "all"));

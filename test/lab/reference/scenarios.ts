@@ -505,8 +505,8 @@ const options: readonly Scenario[] = [
 export const scenarios: readonly Scenario[] = [
   ...identity,
   ...names,
-  // podman's resolver always answers in the same order.
-  ...replicas.map((scenario) => ({ ...scenario, needs: isDocker })),
+  // podman's resolver always answers in the same order, and no option of dockerd changes the order.
+  ...replicas.map((scenario) => ({ ...scenario, needs: (one: Engine) => isDocker(one) && one.flags.length === 0 })),
   ...packets,
   ...ports.map((scenario) => ({ ...scenario, needs: isDocker })),
   ...life.map((scenario) => ({ ...scenario, isSerial: true })),
