@@ -18,46 +18,58 @@ const labsNightly = "test/lab/*.nightly.test.ts";
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 /** Only `./test/run --slow`. Each takes many seconds. */
 const unitSlow = [
-  "ipam-crdt/crowded-ring.test.ts",
+  "ipam-crdt/{crowded-ring,history}.test.ts",
   "mesh/connections/mixed-limits.test.ts",
   "mesh/connections/sparse.test.ts",
   "test/map/page.test.ts",
-  "test/simulation/{bad-days,cut-mesh,large-mesh,server-off}.test.ts",
+  "test/simulation/{bad-days,large-mesh,mutants,server-off}.test.ts",
+  "weave-cli/shells.test.ts",
 ];
 /** `./test/run --quick`: the tests of pure modules, and the simulator. They need neither root nor the native parts. */
 const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/**"] }).filter((file) => {
-  if (/^test\/(simulation|fuzz)\//.test(file)) return true;
+  if (/^test\/(simulation|fuzz|policy)\//.test(file)) return file !== "test/policy/enforcement.test.ts";
   const names = Object.keys(modules).filter((name) => file.startsWith(`${name}/`));
   const innermost = names.toSorted().at(-1) ?? "";
   return modules[innermost]?.shells !== undefined;
 });
 // The limits end a test that hangs. A busy machine may take ten times as long as an idle one.
-const unit = { setupFiles: ["test/fast-check.ts"], testTimeout: 120_000, hookTimeout: 120_000, maxWorkers: 2 };
+const unit = { setupFiles: ["test/fast-check.ts"], testTimeout: 120_000, hookTimeout: 120_000 };
 // A process for each file would cost more than most of these tests, and Vite's modules make each call of an import slower.
 const computing = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } };
 // The reports have no diffs, so an assertion's message must have room for what a command printed.
 const lab = { testTimeout: 300_000, hookTimeout: 300_000, chaiConfig: { truncateThreshold: 800 } };
+/** Projects in one call of vitest share their workers if they have as many, and otherwise take turns. */
+const workers = (count: number) => ({ maxWorkers: count, sequence: { groupOrder: count } });
 
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
-      { test: { ...unit, ...computing, name: "pure", include: pure, exclude: unitSlow } },
+      // `./test/run` gives these two projects the same four workers. The tests of the first keep a processor busy, while those
+      // of the second wait for the kernel, a program or a timer. In the full run the first has threads of its own, and runs alone.
+      { test: { ...unit, ...computing, name: "pure", include: pure, exclude: unitSlow, ...workers(isFull ? 2 : 4) } },
       {
         test: {
           ...unit,
           name: "unit",
-          // Most of their time passes in waiting for the kernel, a program or a timer.
-          maxWorkers: 4,
-          sequence: { groupOrder: 1 },
+          ...workers(4),
           include: ["**/*.test.ts"],
           exclude: [...exclude, ...pure, ...unitSlow, allLabs, cluster, conformance, packages],
         },
       },
-      { test: { ...unit, ...computing, name: "unit-slow", include: unitSlow } },
-      // Real namespaces and processes, which mostly wait for each other: three files at a time.
-      { test: { ...lab, name: "lab", include: [allLabs], exclude: [labsSlow, labsAlone, labsNightly], maxWorkers: 3 } },
-      { test: { ...lab, name: "lab-slow", include: isFull ? [labsSlow, labsNightly] : [labsSlow], maxWorkers: 3 } },
+      { test: { ...unit, ...computing, name: "unit-slow", include: unitSlow, ...workers(2) } },
+      // Real namespaces and processes, which mostly wait for each other. More files at a time would only queue for processors.
+      {
+        test: {
+          ...lab,
+          name: "lab",
+          include: [allLabs],
+          exclude: [labsSlow, labsAlone, labsNightly],
+          ...workers(isFull ? 3 : 4),
+        },
+      },
+      // Fewer, because many of these judge how long something takes.
+      { test: { ...lab, name: "lab-slow", include: isFull ? [labsSlow, labsNightly] : [labsSlow], ...workers(3) } },
       { test: { ...lab, name: "lab-alone", include: [labsAlone], fileParallelism: false } },
       // The installed package: `./test/run --package`.
       { test: { ...lab, name: "package", include: [packages], exclude, fileParallelism: false } },

@@ -2,6 +2,7 @@
  * A `meshLab` for journeys about containers: lines of the shell as the guides have them, Docker, namespaces as containers, CNI calls and
  * policies. Its folder, daemons and namespaces go with the lab.
  */
+
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import { afterAll, beforeAll, expect } from "vitest";
 import type { AttachedView } from "../../api/containers.ts";
 import { ipOf } from "../../base/ip.ts";
 import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
+import { labDown } from "../../weave-cli/lab/down.ts";
 import { processesOf } from "../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { type CniRequest, cniCaller } from "./cni-calls.ts";
@@ -66,8 +68,7 @@ export function containerLab(options: MeshLabOptions) {
 
   beforeAll(async () => void (await mkdir(folder, { recursive: true })));
   afterAll(async () => {
-    // A lab that did not come up is gone already.
-    await lab.lab("down").catch(String);
+    await labDown(lab.name);
     await endContainers(folder);
     await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
   });

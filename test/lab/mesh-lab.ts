@@ -10,6 +10,7 @@
  *
  * Programs are started as `weave lab exec` does it, but without the 250 ms of processor time that this command takes.
  */
+
 import assert from "node:assert";
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
@@ -19,6 +20,7 @@ import type { WeaveClient } from "../../api/client.ts";
 import { installation } from "../../host/program.ts";
 import { type RunResult, run } from "../../host/run.ts";
 import { buildLab, type LabRequest } from "../../weave-cli/lab/build.ts";
+import { labDown } from "../../weave-cli/lab/down.ts";
 import { entryInto, type LabExecRequest, labRun } from "../../weave-cli/lab/exec.ts";
 import { clientOf } from "../../weave-cli/lab/host-process.ts";
 import type { LabContainerView, LabView } from "../../weave-cli/lab/list.ts";
@@ -86,7 +88,6 @@ export const weave = join(installation, "weave");
 export const trustedUnderlay = "--flag=--fast-path=trusted=10.99.0.0/16";
 /** Long: another file's lab or a build may be using the processors. */
 const commandMsMax = 110_000;
-const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 let labsMade = 0;
 
 /** The runner of the setup and teardown steps: vitest, or a program that is not a test. */
@@ -155,7 +156,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
 
   hooks.afterAll(async () => {
     for (const program of programs) program.kill("SIGTERM");
-    await run(weave, ["lab", "down", "--name", name], { timeoutMs: commandMsMax, acceptStatus: anyStatus });
+    await labDown(name);
   }, commandMsMax);
 
   return {
