@@ -325,7 +325,9 @@ test("a floating address and MAC pass where they are allowed, and what is refuse
   const source = linkLocalOfMac(mac);
   await b.run("sysctl", "-w", "net.ipv6.conf.ethwe.accept_ra=1");
   await send(a, `[ipv6("${allNodes}", "${source}", "ff02::1", 58, router("${source}"))]`);
-  await until(async () => (await b.run("ip", "-6", "route", "show", "default")).stdout.includes(source));
+  await expect
+    .poll(async () => (await b.run("ip", "-6", "route", "show", "default")).stdout, { timeout: 5_000 })
+    .toContain(source);
   await attach(a, host, 1, { allowed: [] });
   await takeThem();
   expect(await reach()).toEqual([1, 1]);
@@ -372,11 +374,3 @@ test("a port whose record is damaged sends nothing, and the others' entries are 
   expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).toContain("vethwepl-good");
   expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).not.toContain("vethwepl-bad");
 });
-
-async function until(isSo: () => Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + 5_000;
-  while (!(await isSo())) {
-    expect(Date.now()).toBeLessThan(deadline);
-    await sleep(50);
-  }
-}

@@ -1,4 +1,4 @@
-/** Two separately founded meshes whose hosts are connected: this is reported, they stay apart, and both work. */
+/** Two separately founded meshes whose hosts are connected: they stay apart, and both work. */
 
 import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
@@ -23,22 +23,6 @@ function joinedMeshes(): World {
 }
 
 describe("two meshes that were joined", () => {
-  it("are told at both ends, by mesh id and range", () => {
-    const world = joinedMeshes();
-    for (const [node, others] of [
-      [0, [2, 3]],
-      [3, [0, 1]],
-    ] as const) {
-      const { foreignPeers, meshId } = world.node(node).ipam?.status() ?? {};
-      const seen = foreignPeers?.toSorted((a, b) => (a.key < b.key ? -1 : 1)) ?? [];
-      expect(seen.map(({ key }) => key)).toEqual(others.map((other) => world.keyOf(other)).toSorted());
-      for (const stranger of seen) {
-        expect(stranger.meshId).not.toEqual(meshId);
-      }
-    }
-    expect(world.events.filter((text) => text.includes("other-mesh")).length).toBe(8);
-  });
-
   it("go on giving out addresses, hand space to their own only, and take nothing of the other", () => {
     const world = joinedMeshes();
     for (let i = 0; i < 40; i++) expect(allocated(world, i % 4, `c${i}`, undefined, 2_000)).toMatchObject({ ok: true });

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from "node:tls";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { realCrypto } from "../crypto/primitives.ts";
 import { defaultHandshakeLimits, HandshakeLimit } from "./connections/handshake-limit.ts";
 import type { TransportInput } from "./mesh-types.ts";
@@ -38,13 +38,7 @@ async function transport(
   return { inputs, tcp };
 }
 
-async function until(condition: () => boolean, withinMs = 5_000): Promise<void> {
-  const end = Date.now() + withinMs;
-  while (!condition()) {
-    if (Date.now() > end) throw new Error("not in time");
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
+const until = (condition: () => boolean, timeout = 5_000) => vi.waitUntil(condition, { timeout, interval: 5 });
 
 function bytesOf(inputs: readonly TransportInput[]): string {
   return inputs.flatMap((input) => (input.kind === "bytes" ? [Buffer.from(input.bytes).toString()] : [])).join("");

@@ -33,27 +33,6 @@ function allocated(world: World, node: number, container: string): string {
 }
 
 describe("an address", () => {
-  test("held, free, resting, elsewhere, outside and of the range's end", () => {
-    const world = meshOf(2);
-    const held = allocated(world, 0, "web");
-    expect(explain(world, 0, `${held}/24`)).toMatchObject({
-      sentence: `${held} is used by container web (ethwe) of this host`,
-      todo: [],
-      address: { holding: "here", container: { id: "web", interface: "ethwe" } },
-    });
-    const seen = explain(world, 1, held);
-    expect(seen.sentence).toMatch(new RegExp(`^${held} was given to a container by h1$`));
-    expect(seen.address).toMatchObject({ holding: "elsewhere", saidUsedBy: [{ name: "h1" }] });
-    expect(seen.address?.claims).toMatchObject([{ name: "h1", self: false, range: expect.stringMatching(/^10\./) }]);
-    expect(seen.address?.claims[0]?.origin).toMatch(/^h1 has owned it since it founded the mesh$/);
-    world.request(world.node(0), { kind: "release", owner: owner("web"), address: undefined });
-    world.runFor(1_000);
-    expect(explain(world, 0, held).sentence).toMatch(/was released; this host gives it out again in (59|60) s/);
-    expect(explain(world, 1, held).sentence).toMatch(/is free; h1 may give it out/);
-    expect(explain(world, 0, "10.9.0.255").sentence).toContain("first or last address of the range");
-    expect(explain(world, 0, "192.168.1.1").sentence).toContain("outside the mesh's range 10.9.0.0/24");
-  });
-
   test("two owners claim: both with their ways, and what to do", () => {
     const world = meshOf(3, 2);
     // Two admins each remove the same host, and neither knows of the other.

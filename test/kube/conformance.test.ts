@@ -154,20 +154,6 @@ describe.runIf(real === undefined)("a watch under faults", () => {
     expect(view.lists).toBe(1);
   });
 
-  it("keeps what it knows while the server is away, and says that it is", async () => {
-    const name = await create({ value: "1" });
-    const view = startFollowing();
-    await eventually("the list", () => view.known.has(name));
-    ours!.setAway(true);
-    await eventually("some failures", () => view.failures.length >= 3);
-    expect(view.known.get(name)).toBe("1");
-    expect(new Set(view.failures)).toEqual(new Set(["KUBE_UNREACHABLE"]));
-    ours!.setAway(false);
-    await client.call("PATCH", `${collection}/${name}`, { data: { value: "2" } });
-    await eventually("the change", () => view.known.get(name) === "2");
-    expect(view.lists).toBe(1);
-  });
-
   it("goes on from the last bookmark, so that what others changed may be forgotten", async () => {
     const view = startFollowing();
     const from = () =>

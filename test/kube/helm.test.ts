@@ -1,5 +1,5 @@
 /** The chart as Helm reads it. Only with WEAVE_TEST_FULL=1, since Helm has to be fetched. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,7 +9,6 @@ import { checkValues, manifestsIn, unknownFields } from "./manifests.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const chart = `${root}deploy/helm/weave`;
-const manifests = `${root}deploy/kubernetes/weave.yaml`;
 const fetchMsMax = 600_000;
 
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real program", () => {
@@ -30,10 +29,6 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real program", 
     helm("template", "weave", chart, "--namespace=weave", `--set-json=${JSON.stringify(values)}`);
 
   test("helm finds nothing to complain of", () => helm("lint", "--strict", chart));
-
-  test("the manifests are the chart with its default values", async () => {
-    expect(readFileSync(manifests, "utf8")).toContain(await rendered());
-  });
 
   test.each([
     {

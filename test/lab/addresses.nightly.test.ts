@@ -28,6 +28,7 @@ describe("a mesh of 4 hosts and 4,096 addresses", () => {
 
   test("the admin takes over the addresses of a dead host", async () => {
     expect(await tries("h1", "host", "rm", "unknown")).toMatchObject(failure(4, "PEER_UNKNOWN"));
+    for (const host of ["h2", "h3", "h4"]) await lab.hostAddress(host);
     const [own, before] = [await ownedBy("h1", "h1"), await ownedBy("h1", "h4")];
     expect(before).toBeGreaterThan(0);
     await labKill(lab.name, "h4", "host");

@@ -4,11 +4,6 @@ import { recoveryPhraseFile } from "../../api/paths.ts";
 import { labFolder } from "../../weave-cli/lab/state.ts";
 import { type MeshLab, until } from "./mesh-lab.ts";
 
-/** A token for one host. */
-export async function invite(lab: MeshLab, admin = "h1"): Promise<string> {
-  return (await lab.client(admin).call("POST /v1/members/invitations", {})).token;
-}
-
 /** Makes the host a second admin, with the recovery phrase that h1 stored. */
 export async function makeAdmin(lab: MeshLab, host: string): Promise<void> {
   await lab.ok(host, "weave", "recover", `--phrase-file=${recoveryPhraseFile(join(labFolder(lab.name), "h1/state"))}`);

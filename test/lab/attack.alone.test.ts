@@ -1,7 +1,7 @@
 /**
- * Attacks on a running mesh from h3's address to h1's ports, without a key: garbage, half-open connections, oversized frames and 10,000
- * attempts on the control port; random, replayed and corrupted datagrams on the sleeve's. No process crashes, no connection ends,
- * containers' pings arrive, memory does not grow, and the counters show the drops.
+ * Attacks on a running mesh from h3's address to h1's control port, without a key: garbage, half-open connections, oversized frames and
+ * 10,000 attempts. No process crashes, no connection ends, containers' pings arrive, memory does not grow, and the counters show the
+ * refusals. datapath-hostile.test.ts attacks the sleeve's port.
  */
 
 import { readFile } from "node:fs/promises";
@@ -37,18 +37,13 @@ async function residentOf({ router, datapath }: { router: { pid: number }; datap
   return { router: await residentBytes(router.pid), datapath: await residentBytes(datapath.pid ?? 0) };
 }
 
-test("strangers on both ports do not disturb the mesh, and cost no memory", async () => {
+test("strangers at the control port do not disturb the mesh, and cost no memory", async () => {
   const pings = await pingAllPairs(lab);
-  const capture = "/var/log/weave/datagrams.pcap";
-  const filter = `udp and src host 10.99.0.3 and dst host ${victim}`;
-  await lab.ok("h3", "tcpdump", "-i", "eth0", "-Z", "root", "-c", "300", "-w", capture, ...filter.split(" "));
   const before = await report();
   const residentBefore = await residentOf(before.status);
 
-  const attack = (...words: string[]) => lab.ok("h3", execPath, program, ...words).then((text) => JSON.parse(text));
-  const [tcp, udp] = await Promise.all([attack("tcp", victim), attack("udp", victim, capture)]);
+  const tcp = JSON.parse(await lab.ok("h3", execPath, program, victim));
   expect(tcp.connected).toBeGreaterThan(10_000);
-  expect(udp.replayed).toBeGreaterThan(100);
   await sleep(afterwardsMs);
 
   const counts = await stopPings(pings);
@@ -70,11 +65,6 @@ test("strangers on both ports do not disturb the mesh, and cost no memory", asyn
   expect(grown.router).toBeLessThan(growthBytesMax);
   expect(grown.datapath).toBeLessThan(growthBytesMax);
 
-  const dropped = (what: string) =>
-    (after.status.datapath.totals[what] ?? 0) - (before.status.datapath.totals[what] ?? 0);
-  expect(dropped("dropReplayed")).toBeGreaterThanOrEqual(udp.replayed / 2);
-  expect(dropped("dropBadTag")).toBeGreaterThanOrEqual(udp.corrupted / 2);
-  expect(dropped("dropUnknownSession") + dropped("dropVersion") + dropped("dropMalformed")).toBeGreaterThan(1_000);
   const [meshBefore, meshAfter] = [countersOf(before), countersOf(after)];
   const refused = (what: string) => (meshAfter[what] ?? 0) - (meshBefore[what] ?? 0);
   expect(refused("ended malformed")).toBeGreaterThanOrEqual(10);

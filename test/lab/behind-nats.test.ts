@@ -7,10 +7,10 @@ import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { execPath } from "node:process";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { labFolder } from "../../weave-cli/lab/state.ts";
 import { makeAdmin } from "./admin.ts";
+import { networkPolicy } from "./container-lab.ts";
 import { pathBecomes, peerOf } from "./fast-path-lab.ts";
 import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { awaitListeners, listen, startStream } from "./multicast-programs.ts";
@@ -18,8 +18,9 @@ import { startPing, stopPings } from "./ping-stream.ts";
 import { foundInMemory } from "./process-memory.ts";
 import { scratchPods } from "./scratch-pods.ts";
 import { machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
-import { eventually, isFull, networkPolicy, stepsOn } from "./steps.ts";
+import { eventually, isFull, stepsOn } from "./steps.ts";
 import { macOf } from "./tap-capture.ts";
+import { fileSender, hashReceiver } from "./transfer.ts";
 import { type Capture, UnderlayCapture } from "./underlay-capture.ts";
 
 const [server, hub, left, right] = ["h1", "h2", "h3", "h4"] as const;
@@ -109,19 +110,23 @@ describe("three homes and a server", () => {
     const atReceiver = new UnderlayCapture(lab.name, lab.view().hosts[3]?.netns);
     onTestFinished(() => atReceiver.remove());
     await atReceiver.begun();
-    const marker = randomBytes(32);
-    const program = fileURLToPath(new URL("marker-program.ts", import.meta.url));
-    const receiver = lab.start(to, execPath, program, "receive", "7100");
-    await receiver.printed("listening");
-    const sender = lab.start(from, execPath, program, "send", lab.address(to), "7100", marker.toString("hex"));
-    for (const protocol of ["udp", "tcp"]) await receiver.printed(protocol);
+    const marker = randomBytes(16);
+    // In packets of one piece and of several, and in a TCP stream.
+    const pattern = `-p${marker.toString("hex")}`;
+    const pings = [300, 4_000].map((size) => lab.start(from, "ping", "-i0.01", `-s${size}`, pattern, lab.address(to)));
+    for (const ping of pings) await ping.printed("bytes from");
+    const receiver = lab.start(to, execPath, "-e", hashReceiver);
+    await receiver.printed("ready");
+    const file = join(labFolder(lab.name), "markers");
+    await writeFile(file, Buffer.alloc(200_000, marker));
+    await lab.ok(from, execPath, "-e", fileSender(file, lab.address(to)));
 
-    const windows = [0, 8, 16, 24].map((at) => marker.subarray(at, at + 8));
+    const windows = [0, 8].map((at) => marker.subarray(at, at + 8));
     const isInMemoryOf = async (host: string) =>
       (await foundInMemory((await statusOf(host)).datapath.pid ?? 0, windows)).length > 0;
     // The search works: an end has the marker until its buffers are used again.
     await until(() => isInMemoryOf(right), { what: "the marker in the receiver's datapath process" });
-    await Promise.all([sender.stop(), receiver.stop()]);
+    await Promise.all(pings.map((ping) => ping.stop()));
     expect([await isInMemoryOf(server), await isInMemoryOf(hub)]).toEqual([false, false]);
 
     const macs = await Promise.all(
@@ -182,7 +187,7 @@ describe("three homes and a server", () => {
     const spec = { podSelector: { matchExpressions: [{ key: "app", operator: "In", values }] } };
     const names = Array.from({ length: 12 }, (_, at) => `large-${at}`);
     const file = join(labFolder(lab.name), "policies.yaml");
-    await writeFile(file, names.map((name) => JSON.stringify(networkPolicy(name, spec))).join("\n---\n"));
+    await writeFile(file, names.map((name) => JSON.stringify(networkPolicy(`default/${name}`, spec))).join("\n---\n"));
     await weave(left, "policy", "apply", file);
     const arrived = async () => (await weave(right, "policy", "ls")).match(/large-\d+/g)?.length;
     await until(async () => (await arrived()) === names.length, { what: "all policies" });

@@ -1,4 +1,4 @@
-/** Unmodified software in containers on different hosts: iperf3, nginx with curl, tcpdump and podman. Speed is measured elsewhere. */
+/** Unmodified software in containers on different hosts: nginx with curl, tcpdump and podman. Speed is measured elsewhere. */
 
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdtempSync, readFileSync } from "node:fs";
@@ -14,23 +14,6 @@ const lab = meshLab({ hosts: 2, ipv6: true });
 const folder = mkdtempSync(join(tmpdir(), "weave-clients-"));
 // A container's storage may still be busy for a moment, and a failure here would leave the lab behind.
 afterAll(() => rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 }));
-
-async function iperf3(...words: string[]) {
-  const server = lab.start("h2c1", "iperf3", "--server", "--one-off", "--forceflush");
-  await server.printed("listening");
-  const { end } = JSON.parse(await lab.ok("h1c1", "iperf3", `--client=${lab.address("h2c1")}`, "--json", ...words));
-  await server.stop();
-  return end as Record<"sum" | "sum_received", Record<"bytes" | "packets" | "lost_packets", number>>;
-}
-
-test("iperf3 sends TCP in four streams, and UDP at 10 Mbit/s", async () => {
-  // Data in flight when the sender finishes is not counted.
-  expect((await iperf3("--bytes=50000000", "--parallel=4", "--reverse")).sum_received.bytes).toBeGreaterThan(40e6);
-  const { sum } = await iperf3("--udp", "--bitrate=10M", "--length=1200", "--bytes=2500000");
-  expect(sum.packets).toBeGreaterThan(2_000);
-  // The receiver's socket buffers 150 ms of traffic. More is lost if the receiver does not run for longer.
-  expect(sum.lost_packets / sum.packets).toBeLessThan(0.2);
-});
 
 test("nginx serves a file of 50 MB to curl, in both families", async () => {
   const content = randomBytes(50e6);

@@ -4,7 +4,7 @@ import { labRun } from "../../weave-cli/lab/exec.ts";
 /** Debian's standard plugins; ours are put beside them by the test. */
 export const standardPlugins = "/usr/lib/cni";
 
-export interface CniOutcome {
+interface CniOutcome {
   readonly status: number;
   /** Standard output, parsed; undefined when there was none. */
   readonly output: CniOutput | undefined;

@@ -2,6 +2,7 @@
  * Every command of `weave` on a lab of 2 hosts, as users type it: its effect, its output as text and as JSON, and its
  * exit status. h1's router is launched by the command itself, so it has the supervisor that a host without systemd has.
  */
+
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -19,9 +20,10 @@ import { recordOf } from "../../weave-cli/lab/process.ts";
 import { hostNamed, type LabHost, readLab } from "../../weave-cli/lab/state.ts";
 import { isAlive } from "../../weave-cli/processes.ts";
 import { othersRemembered } from "../package/remembered.ts";
-import { invite, makeAdmin } from "./admin.ts";
+import { makeAdmin } from "./admin.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 import { startPing, stopPings } from "./ping-stream.ts";
+import { stepsOn } from "./steps.ts";
 
 const mesh = meshLab({ hosts: 2, containers: 1 });
 const blue = `t${process.pid}-blue`;
@@ -429,7 +431,7 @@ describe("stop, launch and reset", () => {
     expect(heir).toMatchObject({ self: true, share: 1 });
     expect(await json("reset", "--force")).toMatchObject({ wasRunning: false });
     // As new: another identity, and the mesh's ring.
-    const launched = await mesh.json<StatusView>("h1", "join", await invite(mesh, "h2"));
+    const launched = await mesh.json<StatusView>("h1", "join", await stepsOn(mesh).invite("h2"));
     expect(launched.router).toMatchObject({ name: "h1", mtu: 1376 });
     expect((await done("attach", blue)).trim()).toMatch(/^10\.\d+\.\d+\.\d+$/);
   });

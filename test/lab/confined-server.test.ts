@@ -2,11 +2,13 @@
  * The server of docs/guides/first-day.md: h1 is `vps`, h2 `home` and h3 `office`. The founder h1 has containers on all networks and a kernel
  * path when it is confined. Later its disk is put back, so that it has the keys, the records and the addresses of the admin again.
  */
+
 import { cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { anyStatus, run } from "../../host/run.ts";
 import { labFolder } from "../../weave-cli/lab/state.ts";
+import { networkPolicy, selecting } from "./container-lab.ts";
 import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 import { scratchPods } from "./scratch-pods.ts";
@@ -19,15 +21,10 @@ const newPod = scratchPods();
 const [vps, home, office] = ["h1", "h2", "h3"] as const;
 const stateOfVps = () => join(labFolder(lab.name), vps, "state");
 const weave = (host: string, ...words: string[]) => lab.ok(host, "weave", ...words);
-const policy = {
-  apiVersion: "networking.k8s.io/v1",
-  kind: "NetworkPolicy",
-  metadata: { name: "db", namespace: "shop" },
-  spec: {
-    podSelector: { matchLabels: { app: "db" } },
-    ingress: [{ from: [{ podSelector: { matchLabels: { app: "site", "weave.host": home } } }] }],
-  },
-};
+const policy = networkPolicy("shop/db", {
+  ...selecting("db"),
+  ingress: [{ from: [{ podSelector: { matchLabels: { app: "site", "weave.host": home } } }] }],
+});
 
 async function attach(host: string, network: string, name: string, ...words: string[]) {
   const pod = await newPod();

@@ -9,11 +9,10 @@ import { buildLab } from "../../weave-cli/lab/build.ts";
 import { labDown } from "../../weave-cli/lab/down.ts";
 import { labExec, labRun } from "../../weave-cli/lab/exec.ts";
 import { labCut, labSetLine } from "../../weave-cli/lab/link.ts";
-import { natKinds } from "../../weave-cli/lab/nat.ts";
 import { commandLineOf, isAlive, recordOf } from "../../weave-cli/lab/process.ts";
-import { hostNamed, hostsOf, isNetnsOf, labFolder, labNames, readHolder } from "../../weave-cli/lab/state.ts";
+import { hostNamed, isNetnsOf, labFolder, labNames, readHolder } from "../../weave-cli/lab/state.ts";
+import { labUp } from "../../weave-cli/lab/up.ts";
 import { programOf, until, weave } from "./mesh-lab.ts";
-import { behaviourOf, probeNats } from "./nat-probe.ts";
 import { isFull, underlayOf } from "./steps.ts";
 
 const name = `wt${process.pid}`;
@@ -21,11 +20,11 @@ const request = { name, hosts: 2, containers: 1, topology: "full", encrypt: true
 const inside = (member: string, command: string, ...args: string[]) =>
   labRun({ lab: name, member, command, args }, { timeoutMs: 60_000 });
 
-afterEach(async () => {
-  await labDown(name);
+function expectNothingLeft(): void {
   expect(readdirSync("/run/netns").filter((netns) => isNetnsOf(name, netns))).toEqual([]);
   expect(existsSync(labFolder(name))).toBe(false);
-});
+}
+afterEach(() => labDown(name).then(expectNothingLeft));
 
 test("a host has a name, a machine id and places of its own, and none of them shows outside", async () => {
   await buildLab(request);
@@ -74,13 +73,6 @@ test("a link is cut in one direction, and a missing one cannot be cut", async ()
   });
 });
 
-test.runIf(isFull)("each kind of NAT behaves as it claims", async () => {
-  const nats = Object.fromEntries(natKinds.map((kind, at) => [`h${at + 1}`, kind]));
-  const lab = await buildLab({ ...request, hosts: natKinds.length, containers: 0, nats });
-  const found = await probeNats(lab, hostsOf(lab));
-  expect(Object.fromEntries([...found].map(([host, behaviour]) => [host.nat, behaviour]))).toEqual(behaviourOf);
-});
-
 test("down ends all processes, also when files and holders were lost before, and a second down finds nothing", async () => {
   const built = await buildLab(request);
   await expect(buildLab(request)).rejects.toMatchObject({ code: "LAB_EXISTS" });
@@ -93,6 +85,19 @@ test("down ends all processes, also when files and holders were lost before, and
   const pids = readdirSync("/proc").filter((pid) => /^\d+$/.test(pid));
   const commandLines = await Promise.all(pids.map((pid) => commandLineOf(Number(pid))));
   expect(commandLines.filter((words) => words.join().includes(`${labFolder(name)}/`))).toEqual([]);
+});
+
+test.each([50, 200])("a lab that is given up after %i ms leaves nothing", async (afterMs) => {
+  await expect(labUp({ ...request, signal: AbortSignal.timeout(afterMs) })).rejects.toMatchObject({
+    name: "TimeoutError",
+  });
+  expectNothingLeft();
+});
+
+test("a lab that does not come up says why, and is taken down again", async () => {
+  const failing = labUp({ ...request, launchFlags: ["--mtu=1"] });
+  await expect(failing).rejects.toMatchObject({ code: "LAB_NOT_READY", message: expect.stringContaining("mtu") });
+  expectNothingLeft();
 });
 
 test("a lab replaces the namespaces that an earlier one left", async () => {

@@ -2,7 +2,8 @@
  * The README's commands with Docker, on a server and two homes behind NATs that forget after 30 s. The server loses its power for good.
  * The homes go on, also through power cuts of their own, until a new server takes its place as in docs/guides/first-day.md.
  */
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -90,22 +91,6 @@ test("idle homes find a container that starts after the server's end", async () 
   await Promise.all(homes.map((host) => start(host, `web-${host}`)));
   await start(office, "db");
   await finds(home, "db");
-  await talk();
-});
-
-test("a policy of the admin at home takes effect in the office", async () => {
-  const policy = {
-    apiVersion: "networking.k8s.io/v1",
-    kind: "NetworkPolicy",
-    metadata: { name: "db", namespace: "default" },
-    spec: { podSelector: { matchLabels: { app: "db" } }, ingress: [] },
-  };
-  await finds(office, "db");
-  await writeFile(join(folder, "db.json"), JSON.stringify(policy));
-  await sh(home, `weave policy apply ${folder}/db.json`);
-  await finds(office, "db", false);
-  expect(await sh(office, "weave policy ls")).toContain("db");
-  expect(await fetches(home, "db")).toBe(false);
   await talk();
 });
 

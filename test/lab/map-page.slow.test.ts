@@ -1,11 +1,13 @@
 /**
  * The map of a real mesh in a real browser, used as an operator would: reads, clicks, breaks the mesh, and sees it on the page.
  */
+
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { MapLinkView } from "../../api/mesh-map.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
 import { openBrowser, type Visit, visit } from "../map/browser.ts";
+import { networkPolicy, selecting } from "./container-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 3, words: ["--nat=h2=port-restricted"] });
@@ -49,9 +51,10 @@ test("the graph has every host with its containers, their traffic and network, i
 });
 
 test("a connection between two other hosts that a policy refuses shows, and a click names the policy", async () => {
-  const spec = { podSelector: {}, ingress: [{ from: [{ podSelector: { matchLabels: { "weave.host": "h1" } } }] }] };
-  const metadata = { name: "only-h1", namespace: "default" };
-  const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata, spec };
+  const policy = networkPolicy("default/only-h1", {
+    podSelector: {},
+    ingress: [{ from: [selecting("h1", "weave.host")] }],
+  });
   await lab.client("h1").call("POST /v1/policy/objects", { manifests: [policy] });
   await until(async () => (await lab.exec("h2c1", "ping", "-c1", "-w1", lab.address("h3c1"))).status !== 0, {
     what: "the policy to refuse h2c1",

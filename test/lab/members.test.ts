@@ -1,4 +1,4 @@
-/** docs/guides/members.md: an admin approves names, invites hosts, ejects one, and confines another to a network. */
+/** docs/guides/members.md: an admin approves names, invites hosts, and confines one to a network. ejection.test.ts ejects one. */
 
 import { expect, test } from "vitest";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
@@ -8,7 +8,7 @@ import { eventually, failure, stepsOn } from "./steps.ts";
 import { capture, captured, macOf } from "./tap-capture.ts";
 
 const lab = meshLab({ hosts: 4 });
-const { weave, tries, invite, pings, reaches, loses, restart, membersOn } = stepsOn(lab);
+const { weave, tries, invite, membersOn } = stepsOn(lab);
 const membersOf = (host: string) => lab.client(host).call("GET /v1/members");
 const stateOf = async (host: string, about: string) =>
   (await membersOf(host)).members.find(({ name }) => name === about)?.state;
@@ -45,25 +45,6 @@ test("only an admin invites; a token for one host admits one host, through a mem
   await until(async () => (await stateOf("h3", "h4")) === "member", { what: "h4 to be a member again" });
   expect(await stateOf("h4", "h1")).toBe("admin");
   expect((await membersOf("h1")).invitations.filter(({ uses }) => uses === 1)).toEqual([]);
-});
-
-test("an ejected host is refused within seconds, also after a restart, and other hosts do not notice", async () => {
-  await weave("h1", "host", "rm", "h3");
-  await until(async () => !(await lab.client("h2").call("GET /v1/status")).peers.some(({ name }) => name === "h3"), {
-    what: "h2 to forget h3",
-    everyMs: 50,
-  });
-  await loses("h1c1", "h3c1");
-  await reaches("h1c1", "h2c1");
-  await restart("h3");
-  await until(async () => (await stateOf("h3", "h3")) === "ejected", { what: "h3 to know that it was ejected" });
-  expect(await pings("h3c1", "h2c1")).toBe(false);
-  expect(await stateOf("h2", "h3")).toBe("ejected");
-});
-
-test("the ejection can be taken back", async () => {
-  await weave("h1", "host", "rm", "--undo", "h3");
-  await reaches("h3c1", "h2c1");
 });
 
 const hasFile = async (host: string, file: string) => (await lab.exec(host, "test", "-e", file)).status === 0;
@@ -152,5 +133,5 @@ test("a confined host can send no frame into another network, and gets none from
 test("an ejection that keeps the token warns of it", async () => {
   const { stderr } = await lab.exec("h1", "weave", "host", "rm", "--keep-token", "robot");
   expect(stderr).toContain("admits anyone who has it");
-  expect((await membersOf("h1")).invitations).toMatchObject([{ uses: 2, used: 0 }]);
+  expect((await membersOf("h1")).invitations.filter(({ uses }) => uses === 2)).toMatchObject([{ used: 0 }]);
 });

@@ -1,17 +1,15 @@
 /**
  * Pods on both hosts of a lab, made by the CNI plugin as kubelet has it done, and policy objects for them. To be called at the
- * top of a test file, behind `meshLab`.
+ * top of a test file, behind `containerLab`.
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeAll } from "vitest";
+
+import { beforeAll } from "vitest";
 import type { PolicyObjects } from "../../api/policy-types.ts";
-import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
+import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { isSameAddress } from "../policy/digits.ts";
 import type { Place } from "../policy/draw.ts";
-import { type CniOutcome, cniCaller, network } from "./cni-calls.ts";
-import type { MeshLab } from "./mesh-lab.ts";
+import { network } from "./cni-calls.ts";
+import type { ContainerLab } from "./container-lab.ts";
 
 export interface LabPod {
   readonly uid: string;
@@ -20,43 +18,20 @@ export interface LabPod {
   readonly place: Place;
 }
 
-export interface PolicyGround {
-  readonly pods: readonly LabPod[];
-  /** Hands objects to both routers, whose pods are those that have the objects' addresses. */
-  handIn(objects: PolicyObjects): Promise<void>;
-  /** The objects, with the pods' uids and all of their addresses. */
-  ofLab(objects: PolicyObjects): PolicyObjects;
-  add(host: string, uid: string, namespace: ScratchNamespace): Promise<CniOutcome>;
-  remove(pod: LabPod): Promise<CniOutcome>;
-}
-
-export function policyGround(lab: MeshLab, podsOnEach: number, hosts = ["h1", "h2"]): PolicyGround {
+export function policyGround(lab: ContainerLab, podsOnEach: number) {
+  const hosts = ["h1", "h2"];
   const pods: LabPod[] = [];
-  const made: ScratchNamespace[] = [];
-  let folder = "";
 
-  const call = (host: string, command: string, uid: string, netns: string) =>
-    cniCaller(
-      () => lab.name,
-      host,
-      folder,
-    )({
-      command,
-      container: `sandbox-${uid}`,
-      netns,
-      environment: { CNI_ARGS: `IgnoreUnknown=1;K8S_POD_UID=${uid}` },
-      config: network(),
-    });
+  const call = (host: string, command: string, uid: string, netns: string) => {
+    const environment = { CNI_ARGS: `IgnoreUnknown=1;K8S_POD_UID=${uid}` };
+    return lab.cni(host, { command, container: `sandbox-${uid}`, netns, environment, config: network() });
+  };
   const add = (host: string, uid: string, namespace: ScratchNamespace) => call(host, "ADD", uid, namespace.path);
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), "weave-policy-"));
-    await lab.ok("h1", "weave", "setup-cni", "--bin-dir", folder, "--conf-dir", folder);
     for (const host of hosts)
       for (let at = 0; at < podsOnEach; at++) {
-        const namespace = await scratchNamespace("pod");
-        made.push(namespace);
-        const uid = uidOf(pods.length);
+        const [uid, namespace] = [uidOf(pods.length), await lab.newPod()];
         const { output } = await add(host, uid, namespace);
         const [ipv4 = "", ipv6 = ""] = output?.ips?.map(({ address }) => address.split("/")[0] ?? "") ?? [];
         if (ipv6 === "") throw new Error(`${host} gave ${JSON.stringify(output)}`);
@@ -64,11 +39,7 @@ export function policyGround(lab: MeshLab, podsOnEach: number, hosts = ["h1", "h
       }
   });
 
-  afterAll(async () => {
-    for (const one of made) await one[Symbol.asyncDispose]();
-    await rm(folder, { recursive: true, force: true });
-  });
-
+  /** The objects, with the pods' uids and all of their addresses. */
   const ofLab = (objects: PolicyObjects): PolicyObjects => ({
     ...objects,
     pods: objects.pods.map((pod) => {
@@ -81,11 +52,12 @@ export function policyGround(lab: MeshLab, podsOnEach: number, hosts = ["h1", "h
   return {
     pods,
     ofLab,
-    async handIn(objects) {
+    /** Hands objects to both routers, whose pods are those that have the objects' addresses. */
+    async handIn(objects: PolicyObjects) {
       for (const host of hosts) await lab.client(host).call("PUT /v1/policy/kubernetes", objects);
     },
     add,
-    remove: ({ host, uid }) => call(host, "DEL", uid, ""),
+    remove: ({ host, uid }: LabPod) => call(host, "DEL", uid, ""),
   };
 }
 

@@ -2,10 +2,11 @@
  * New connections without pause between two pods: a datagram every millisecond, each from a port of its own, and which of them
  * arrived. Python starts in a tenth of Node's time.
  */
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+
+import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
+import { type LabProgram, programOf } from "./mesh-lab.ts";
 
 const receiver = (port: number) => `
 import socket, signal, sys
@@ -92,19 +93,13 @@ export async function startConnections(
   };
 }
 
-async function started(where: ScratchNamespace, program: string): Promise<ChildProcess> {
-  const child = spawn("nsenter", [`--net=${where.path}`, "--", "python3", "-c", program], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  await once(child.stdout as NonNullable<typeof child.stdout>, "data");
-  return child;
+async function started(where: ScratchNamespace, script: string): Promise<LabProgram> {
+  const program = programOf(spawn("nsenter", [`--net=${where.path}`, "--", "python3", "-c", script]), "a stream's end");
+  await program.printed("\n");
+  return program;
 }
 
-async function countOf(child: ChildProcess): Promise<number> {
-  let text = "";
-  child.stdout?.on("data", (chunk: Buffer) => (text += chunk.toString()));
-  const ended = once(child, "close");
-  child.kill("SIGTERM");
-  await ended;
-  return Number(text.trim().split("\n").at(-1));
+async function countOf(program: LabProgram): Promise<number> {
+  await program.stop();
+  return Number(program.stdout().trim().split("\n").at(-1));
 }

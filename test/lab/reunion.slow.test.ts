@@ -4,7 +4,6 @@ import { describe, expect, test } from "vitest";
 import { parsePeerKey } from "../../base/host-id.ts";
 import { realCrypto } from "../../crypto/primitives.ts";
 import { probeKeyOf } from "../../datapath/probe-wire.ts";
-import { clientOf } from "../../weave-cli/lab/host-process.ts";
 import { labRoam } from "../../weave-cli/lab/roam.ts";
 import { type HomesLab, homesLab } from "./homes-lab.ts";
 import { isFull } from "./steps.ts";
@@ -87,30 +86,3 @@ for _ in range(20000): s.sendto(struct.pack("!4BI36x", 1, 3, 1, 0, ${to}), ("${l
     await expect.poll(known, { timeout: 240_000, interval: 1_000 }).toEqual([lab.host("h1").address]);
   });
 });
-
-describe.runIf(isFull)(
-  "the pairs that depend on the server, by weave status, are those whose packets stop without it",
-  () => {
-    async function dependentPairs(lab: HomesLab, asked: string): Promise<readonly string[]> {
-      const hosts = await clientOf(lab.host(asked)).call("GET /v1/hosts");
-      const nameOf = (id: string) => hosts.find((host) => host.id === id)?.name;
-      return hosts.flatMap(({ name, dependents }) =>
-        dependents.pairs.map((pair) => `${pair.map(nameOf).join()} on ${name}`),
-      );
-    }
-
-    test.for([
-      { homes: ["symmetric", "symmetric"], pairs: ["h2,h3 on h1"], survives: false },
-      { homes: ["port-restricted", "port-restricted"], pairs: [], survives: true },
-      // Only h4 has direct paths to both.
-      { homes: ["symmetric", "symmetric", "full-cone"], pairs: [], survives: true },
-    ] as const)("homes $homes", async ({ homes, pairs, survives }) => {
-      await using lab = await homesLab(homes);
-      // The server is asked, because the probes of a home would make paths that an idle home lacks.
-      await expect.poll(() => dependentPairs(lab, "h1"), { timeout: 120_000, interval: 1_000 }).toEqual(pairs);
-      await lab.off("h1");
-      expect(await lab.talk("h2", "h3", survives ? undefined : 40_000)).toBe(survives);
-      if (homes.length > 2) expect(await dependentPairs(lab, "h2")).toEqual(["h2,h3 on h4"]);
-    });
-  },
-);

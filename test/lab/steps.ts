@@ -6,6 +6,7 @@ import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { labFolder } from "../../weave-cli/lab/state.ts";
 import { type MeshLab, until } from "./mesh-lab.ts";
 
+/** `./test/run --full` adds the rare and long steps. */
 export const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 
 /** `expect.poll` with time for a busy machine. */
@@ -19,13 +20,6 @@ export const failure = (status: number, message: string | RegExp) => ({
 
 /** The address of a host in the underlay, until it moves. */
 export const underlayOf = (host: string) => `10.99.0.${host.slice(1)}`;
-
-export const networkPolicy = (name: string, spec: object, namespace = "default") => ({
-  apiVersion: "networking.k8s.io/v1",
-  kind: "NetworkPolicy",
-  metadata: { name, namespace },
-  spec,
-});
 
 export function stepsOn(lab: MeshLab) {
   const statusOf = (host: string) => lab.client(host).call("GET /v1/status");

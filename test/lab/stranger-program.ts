@@ -1,14 +1,9 @@
 /**
- * Runs in a host: attacks another host's ports without the password. Prints a line of JSON at its end.
- *
- *   tcp ADDRESS      10,000 connection attempts, and beside them garbage, TLS with frames longer than any may be, and connections
- *                    that send nothing, or only the beginning of a TLS record, and stay for as long as they may
- *   udp ADDRESS PCAP random datagrams, some with a header that looks right; those of the capture (Ethernet) again, whole,
- *                    with a byte changed, and cut short
+ * Runs in a host, and attacks the control port at the address in its argument without the password: 10,000 connection attempts, and
+ * beside them garbage, TLS with frames longer than any may be, and connections that send nothing, or only the beginning of a TLS record,
+ * and stay for as long as they may. Prints a line of JSON at its end.
  */
 import { randomBytes, randomInt } from "node:crypto";
-import { createSocket } from "node:dgram";
-import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { argv, stdout } from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -21,24 +16,19 @@ const halfOpenMax = 400;
 const garbageMax = 12;
 const oversizedMax = 12;
 const oversizedBytes = 4_194_304;
-const randomDatagrams = 10_000;
 
-const [mode = "", address = "", file = ""] = argv.slice(2);
-const counts: Record<string, number> = {};
-const count = (what: string, by = 1) => {
-  counts[what] = (counts[what] ?? 0) + by;
-};
+const [address = ""] = argv.slice(2);
+let connections = 0;
 
 /** One connection, from dial to its end, which comes after `keptMs` at the latest. */
 function connection(keptMs: number, connected: (socket: Socket) => void): Promise<void> {
   return new Promise((resolve) => {
     const socket = connect(port, address, () => {
-      count("connected");
+      connections++;
       connected(socket);
     });
     const timer = setTimeout(() => socket.destroy(), keptMs);
     socket.on("error", () => {});
-    socket.on("end", () => count("closed by the other end"));
     socket.resume();
     socket.on("close", () => {
       clearTimeout(timer);
@@ -77,52 +67,5 @@ async function tcp(): Promise<void> {
   await Promise.all(halfOpen);
 }
 
-async function udp(): Promise<void> {
-  const socket = createSocket("udp4");
-  const send = (bytes: Uint8Array, what: string) =>
-    new Promise<void>((resolve) => {
-      socket.send(bytes, port, address, () => {
-        count(what);
-        resolve();
-      });
-    });
-  const captured = datagramsIn(readFileSync(file));
-  for (let i = 0; i < randomDatagrams; i++) {
-    const bytes = randomBytes(randomInt(0, 1_400));
-    const like = captured[i % captured.length];
-    // As far as the end of the header, or of the session's index.
-    if (i % 2 === 0) like?.copy(bytes, 0, 0, i % 4 === 0 ? 16 : 4);
-    await send(bytes, "random");
-    // Slower than the containers' own traffic may be: this tests invalid datagrams, not a full socket.
-    if (i % 20 === 0) await sleep(5);
-  }
-  for (const bytes of captured) {
-    await send(bytes, "replayed");
-    // Under a counter that was not seen yet, or it would be a repeat whatever it contains.
-    const changed = Buffer.from(bytes);
-    const at = randomInt(16, changed.length);
-    changed.writeUInt32BE(1, 8);
-    changed[at] = (changed[at] as number) ^ (1 << randomInt(8));
-    await send(changed, "corrupted");
-    await send(bytes.subarray(0, randomInt(bytes.length)), "cut");
-    await sleep(2);
-  }
-  socket.close();
-}
-
-/** The payloads of UDP over IPv4 over Ethernet in a capture; long ones, which are several in one for the kernel, are left out. */
-function datagramsIn(pcap: Buffer): readonly Buffer[] {
-  const found: Buffer[] = [];
-  const fileHeader = 24;
-  const recordHeader = 16;
-  for (let at = fileHeader; at + recordHeader <= pcap.length; ) {
-    const length = pcap.readUInt32LE(at + 8);
-    const payload = pcap.subarray(at + recordHeader + 14 + 20 + 8, at + recordHeader + length);
-    if (payload.length > 16 && payload.length < 1_400) found.push(payload);
-    at += recordHeader + length;
-  }
-  return found;
-}
-
-await (mode === "tcp" ? tcp() : udp());
-stdout.write(`${JSON.stringify(counts)}\n`);
+await tcp();
+stdout.write(`${JSON.stringify({ connected: connections })}\n`);

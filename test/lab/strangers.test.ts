@@ -21,9 +21,10 @@ import { passwordFile } from "../../weave-cli/lab/host-process.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { Member } from "../fuzz/member.ts";
+import { networkPolicy } from "./container-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { nestedName, nestedValue } from "./nested-value.ts";
-import { eventually, networkPolicy, stepsOn, underlayOf } from "./steps.ts";
+import { eventually, stepsOn, underlayOf } from "./steps.ts";
 
 describe("a default mesh", () => {
   const lab = meshLab({ hosts: 2 });
@@ -286,7 +287,7 @@ describe("a mesh with a password", () => {
     await label("h1", "db");
     await label("h2", "other");
     const policy = (name: string, spec: object) =>
-      lab.client("h1").call("POST /v1/policy/objects", { manifests: [networkPolicy(name, spec, "shop")] });
+      lab.client("h1").call("POST /v1/policy/objects", { manifests: [networkPolicy(`shop/${name}`, spec)] });
     const ofApp = (app: string) => ({ podSelector: { matchLabels: { app } } });
     await policy("db", { ...ofApp("db"), ingress: [{ from: [ofApp("web")] }] });
     const dig = async (...words: string[]) =>

@@ -39,10 +39,8 @@ export async function expectUnchanged(
   }
 }
 
-/** The link loses, reorders and repeats single datagrams, or stops that. */
-export async function disturb(lab: MeshLab, from: string, to: string, isOn = true): Promise<void> {
-  const faults = isOn
-    ? { lossPpm: 5_000, reorderPpm: 10_000, duplicatePpm: 5_000 }
-    : { lossPpm: 0, reorderPpm: 0, duplicatePpm: 0 };
+/** The link loses, reorders and repeats single datagrams. */
+export async function disturb(lab: MeshLab, from: string, to: string): Promise<void> {
+  const faults = { lossPpm: 5_000, reorderPpm: 10_000, duplicatePpm: 5_000 };
   await labSetLine({ lab: lab.name, from, to, oneWay: false }, faults);
 }

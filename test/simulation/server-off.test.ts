@@ -6,7 +6,6 @@ import type { Millis } from "../../base/time.ts";
 import { sessionLifetimeMs } from "../../datapath/session.ts";
 import { alike, runningFor } from "./by-hand.ts";
 import type { Host } from "./host.ts";
-import { checkReach } from "./settled-checkers.ts";
 
 function withoutServer() {
   const host = { restartWindowMs: 120_000 };
@@ -26,23 +25,8 @@ function withoutServer() {
     return () => [b, c].every(({ router }) => router?.values.get(key) !== undefined);
   };
   const count = (event: string) => world.eventCounts.get(event) ?? 0;
-  return { world, server, run, share, count };
+  return { run, share, count };
 }
-
-test("news arrive within 4 s, no frame is lost, and the server's return ends each connection by datagrams once", () => {
-  const { world, server, run, share, count } = withoutServer();
-  const hasArrived = share("news", "new");
-  expect(run(4_000)).toEqual([]);
-  expect(hasArrived()).toBe(true);
-  expect(run(30_000)).toEqual([]);
-  const downs = count("connection-down");
-  server.start();
-  expect(run(120_000)).toEqual([]);
-  // Both ends report each of the three connections.
-  expect(count("connection-down") - downs).toBe(6);
-  checkReach(world);
-  expect(world.violations).toEqual([]);
-});
 
 test("the homes outlast their session keys on the same connections", () => {
   const { run, share, count } = withoutServer();

@@ -35,7 +35,7 @@ export const switchBridge = "sw";
 export const underlayInterface = "eth0";
 export const underlayMtu = 1500;
 /** IPv4: 10.99.0.1 is h1, and 10.99.1.1 is h1 after its first move. */
-export const underlayPrefixLength = 16;
+const underlayPrefixLength = 16;
 
 type NamePair = readonly [string, string];
 const pairSet = (name: PairSet) => ({ name, key: ["ifname", "ifname"] }) as const satisfies NamedSet;
