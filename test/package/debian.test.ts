@@ -155,9 +155,9 @@ describe("the Debian package", () => {
       expect(await second.ok("weave", "stop")).toContain("starts again at boot");
       await second.ok("sh", "-c", "rm -r /run/weave && systemctl start multi-user.target");
       await second.ok("weave", "status", "--ready", "--wait", "60");
-      expect(JSON.parse(await second.ok("weave", "status", "--json"))).toMatchObject({
-        router: { name: "office" },
-      });
+      expect(JSON.parse(await second.ok("weave", "status", "--json"))).toMatchObject({ router: { name: "office" } });
+      // Containers end with /run/weave.
+      await second.ok("weave", "attach", "guest");
       await second.ok("ip", "netns", "exec", "guest", "ping", "-c1", "-w30", mesh.address(names[0]));
     });
 
