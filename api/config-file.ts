@@ -41,7 +41,7 @@ export function splitLine(
 ): Record<"content" | "comment", string> & Record<"name" | "value", string | undefined> {
   const comment = /(^|\s+)#.*$/s.exec(line)?.[0] ?? "";
   const content = line.slice(0, line.length - comment.length).trim();
-  const [, name, value] = /^([a-z][a-z-]*)\s*=\s*(.*)$/.exec(content) ?? [];
+  const [, name, value] = /^([a-z][a-z0-9-]*)\s*=\s*(.*)$/.exec(content) ?? [];
   return { content, comment, name, value };
 }
 

@@ -1,5 +1,7 @@
 /** Changes of weave.conf keep what the user wrote. */
 import { expect, test } from "vitest";
+import { parseConfigFile } from "../api/config-file.ts";
+import { launchOptions } from "../api/launch-options.ts";
 import { withChanges, withoutSettings } from "./stored-settings.ts";
 
 const text = "# our mesh\nmtu=1200  # PPPoE\n\n#port = 1\nrelay = off # metered\nmtu = 1300\nflows=off";
@@ -10,6 +12,11 @@ test("a setting is changed in its place, removed or added, and all comments stay
     "# our mesh\nmtu = 1280  # PPPoE\n\n#port = 1\n# metered\nflows=off\nport = 7000\n",
   );
   expect(withoutSettings(text)).toBe("# our mesh\n# PPPoE\n\n#port = 1\n# metered\n");
+});
+
+test("each option can be stored and read back", () => {
+  const stored = withChanges("", new Map(launchOptions.map(({ name }) => [name, "x"])));
+  expect([...parseConfigFile(stored, "").settings.keys()]).toEqual(launchOptions.map(({ name }) => name));
 });
 
 test.for(["a\nopen = true", "/var/my #1", "a "])(
