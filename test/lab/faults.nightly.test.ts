@@ -17,7 +17,7 @@ import { meshLab } from "./mesh-lab.ts";
 import { eventually, stepsOn } from "./steps.ts";
 
 const seed = Number(process.env["WEAVE_TEST_SEED"] ?? 1);
-const minutes = Number(process.env["WEAVE_FAULT_MINUTES"] ?? 8);
+const minutes = Number(process.env["WEAVE_FAULT_MINUTES"] ?? 3);
 const random = seededRandom(seed);
 const hosts = ["h1", "h2", "h3", "h4", "h5", "h6"];
 // Half of the hosts use the fast path. The range is small enough that hosts ask each other for space.

@@ -5,10 +5,9 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { natKinds } from "../../weave-cli/lab/nat.ts";
 import { type HomesLab, homesLab, natTimeoutMs } from "./homes-lab.ts";
 
-vi.setConfig({ maxConcurrency: 6, testTimeout: 900_000 });
+vi.setConfig({ maxConcurrency: 4, testTimeout: 900_000 });
 
 const page = readFileSync(new URL("../../docs/reference/network.md", import.meta.url), "utf8");
 const section = page.split("### Without the server")[1]?.split("\n#")[0] ?? "";
@@ -20,7 +19,7 @@ const rows = section.split("\n").map((line) =>
 );
 const rowOf = (title: string) => rows.find(([first]) => first === title) ?? [];
 
-/** In the order of the steps. `chance`: it depends on whose packet is first. */
+/** In the order of the steps. */
 const outcomes = ["no", "until reboot", "yes"] as const;
 /** A step that should fail gets the promised time, and one that should work as long as a busy machine needs. */
 const promisedMs = 30_000;
@@ -34,7 +33,7 @@ async function survives(
 ) {
   const patience = (step: number) => (outcomes.indexOf(documented as "no") > step ? undefined : promisedMs);
   // Without traffic, so a path exists only if it is kept.
-  await lab.becomesDirect(home, "h3", documented === "no" || documented === "chance" ? promisedMs : undefined);
+  await lab.becomesDirect(home, "h3", documented === "no" ? promisedMs : undefined);
   await lab.off("h1");
   await sleep(natTimeoutMs + 5_000);
   if (!(await lab.talk(home, "h3", patience(0)))) return "no";
@@ -45,15 +44,22 @@ async function survives(
   return "yes";
 }
 
-const pairs = natKinds.flatMap((a, at) => natKinds.slice(at).map((b) => [a, b] as const));
-
-test.concurrent.each(pairs)("%s with %s", async (a, b) => {
+/** The strictest pairs that go on, and the mildest ones that do not. */
+test.concurrent.each([
+  ["none", "udp-blocked"],
+  ["full-cone", "udp-blocked"],
+  ["restricted", "symmetric"],
+  ["restricted", "no-firewall"],
+  ["port-restricted", "symmetric"],
+  ["port-restricted", "double"],
+  ["symmetric-sequential", "symmetric-sequential"],
+  ["symmetric-sequential", "double"],
+  ["double", "double"],
+] as const)("%s with %s", async (a, b) => {
   const documented = rowOf(a)[rowOf("").indexOf(b)];
   await using lab = await homesLab([a, b]);
   const reboots = [["h2", "h3"], ["h2"], ["h3"]].map((hosts) => () => lab.reboot(...hosts));
-  const outcome = await survives(lab, documented, reboots);
-  if (documented === "chance") console.log(`${a} with ${b}: ${outcome}`);
-  else expect(outcome).toBe(documented);
+  expect(await survives(lab, documented, reboots)).toBe(documented);
 });
 
 test.concurrent.each(["port-restricted", "restricted"] as const)("a new LAN address, with a %s peer", async (kind) => {

@@ -1,4 +1,4 @@
-/** Homes keep direct paths without traffic, and find each other again without their server. nat-survival.nightly.test.ts has all NATs. */
+/** Homes keep direct paths without traffic, and find each other again without their server. nat-survival.nightly.test.ts has more NATs. */
 
 import { describe, expect, test } from "vitest";
 import { parsePeerKey } from "../../base/host-id.ts";
