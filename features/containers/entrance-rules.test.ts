@@ -1,7 +1,8 @@
-/** The edges of the rules that accept packets early (decision 0136), with real packets from a neighbour of the host. Needs root. */
+/** The edges of the rules that accept packets early (decision 0136) or for one network, with real packets. Needs root. */
 import { expect, test } from "vitest";
 import { writeTable } from "../../host/kernel/tables.ts";
 import { droppedFor } from "../../host/testing/dropped.ts";
+import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { entranceRules } from "./entrance-rules.ts";
 
@@ -47,4 +48,69 @@ test("a neighbour reaches the host, but not at its addresses on the mesh, and no
     await other.run("ping", "-c1", "-W0.1", "-I", from, to);
     await expect.poll(drops, { timeout: 10_000, message: `${from} to ${to}` }).toEqual(expected);
   }
+});
+
+test("origins, routes and the host's addresses each belong to one network", async () => {
+  await using host = await scratchNamespace("h");
+  await using other = await scratchNamespace("o");
+  // The rules know a bridge only by its name. The host has the address 1 on each link.
+  const links = { eth0: "192.0.2", wg0: "198.51.100", weave: "10.32.0", weavenet0007: "10.40.0" };
+  const machines = {
+    stranger: "192.0.2.2",
+    origin: "192.0.2.3",
+    site: "192.0.2.4",
+    dbOrigin: "198.51.100.2",
+    web: "10.32.0.2",
+    db: "10.40.0.2",
+  };
+  const targets = { ...machines, host: "10.32.0.1", dbHost: "10.40.0.1" };
+  const mac = "02:00:00:00:00:01";
+  const ofHost = Object.entries(links).map(
+    ([name, net]) => `ip link add ${name} up address ${mac} type veth peer ${name} netns ${other.name}
+      ip addr add ${net}.1/24 dev ${name}; ip -n ${other.name} link set ${name} up`,
+  );
+  const record = (hook: string) =>
+    `chain ${hook} { type filter hook ${hook} priority 0; udp dport 9 add @seen { ip saddr . ip daddr }; }`;
+  ofHost.push(`sysctl -qw net.ipv4.ip_forward=1
+    nft 'table ip t { set seen { type ipv4_addr . ipv4_addr; flags dynamic; }; ${record("input")}; ${record("forward")}; }'`);
+  expect((await host.run("sh", "-ec", ofHost.join("\n"))).stderr).toBe("");
+  const site = { from: machines.site, to: machines.site };
+  const tables = entranceRules({
+    ...guard,
+    ranges: [...guard.ranges, "fd00::/96"],
+    exposed: [
+      { bridge: "weave", address: targets.host },
+      { bridge: "weave", address: "fd00::a20:1" },
+      { bridge: "weavenet0007", address: targets.dbHost },
+    ],
+    origins: { weave: [`${machines.origin}/32`, "2001:db8::/64"], weavenet0007: ["wg0"] },
+    opened: ["eth0", "wg0"],
+    announced: [site],
+    twoWay: [site],
+  });
+  for (const table of tables) await writeTable(table, undefined, host.path);
+
+  const pairs = Object.entries(machines).flatMap(([from, source]) =>
+    Object.entries(targets).flatMap(([to, target]) => (from === to ? [] : { name: `${from} > ${to}`, source, target })),
+  );
+  const sends = pairs.map(({ source, target }) => {
+    const [link] = Object.entries(links).find(([, net]) => source.startsWith(net)) ?? [];
+    return `raw.sendto(ipv4("${mac}", "${source}", "${target}", 17, udp(999, 9)), ("${link}", 0x800))`;
+  });
+  expect((await other.run("python3", "-c", [frameMaker.replace("ethwe", "eth0"), ...sends].join("\n"))).stderr).toBe(
+    "",
+  );
+  const passed = async () => {
+    const { stdout } = await host.run("nft", "list set ip t seen");
+    const names = pairs
+      .filter(({ source, target }) => stdout.includes(`${source} . ${target}`))
+      .map(({ name }) => name);
+    // Another table keeps the containers of two networks apart.
+    return names.filter((name) => name !== "web > db" && name !== "db > web").join(", ");
+  };
+  await expect
+    .poll(passed, { timeout: 10_000 })
+    .toBe(
+      "origin > web, origin > host, site > web, site > host, dbOrigin > db, dbOrigin > dbHost, web > site, web > host, db > dbHost",
+    );
 });

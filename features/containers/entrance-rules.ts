@@ -229,6 +229,22 @@ function leavingRules(guard: EntranceGuard): readonly Rule[] {
   ];
 }
 
+/** Machines that may connect to the containers of one network do not reach the host's addresses on the others. */
+function originRules({ origins, twoWay, exposed, gateways }: EntranceGuard, range: string): readonly Rule[] {
+  const isOfFamily = (network: string) => protocolOf(network) === protocolOf(range);
+  const admitting = (bridge: string, source: Rule): Rule => {
+    const others = [...exposed, ...gateways].filter((one) => one.bridge !== bridge && isOfFamily(one.address));
+    return [isOutside, ...source, isTo(range), ...others.map(({ address }) => isNot("daddr", address)), accept];
+  };
+  const sites = protocolOf(range) === "ip" ? twoWay : [];
+  return [
+    ...Object.entries(origins).flatMap(([bridge, named]) =>
+      named.filter((one) => !isNetwork(one) || isOfFamily(one)).map((one) => admitting(bridge, [isFromOrigin(one)])),
+    ),
+    ...sites.map((network) => admitting(overlayBridge, [match("ip saddr", "==", network)])),
+  ];
+}
+
 /** Linux accepts a packet for any of its addresses on any interface (RFC 1122, 3.3.4.2). */
 function deliveredRules(guard: EntranceGuard): readonly Rule[] {
   const isNotToMesh = (range: string) =>
@@ -246,11 +262,7 @@ function deliveredRules(guard: EntranceGuard): readonly Rule[] {
     ...guard.hidden.map((address) => [isTo(address), notExposed]),
     [isTranslated, accept],
     [match("fib daddr . iif type", "==", ["local", "broadcast", "multicast"]), accept],
-    ...Object.values(guard.origins)
-      .flat()
-      .map((origin) => [isOutside, isFromOrigin(origin), accept]),
-    ...guard.twoWay.map((network) => [isOutside, match("ip saddr", "==", network), accept]),
-    ...guard.ranges.map((range) => [isTo(range), notExposed]),
+    ...guard.ranges.flatMap((range) => [...originRules(guard, range), [isTo(range), notExposed]]),
     [isOutside, accept],
     ...gatewayClientRules(guard, guard.isNode ? [] : [isOwnContainer]),
     [notExposed],
