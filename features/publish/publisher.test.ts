@@ -1,11 +1,13 @@
-/** The choice of a target, from the store and from the entries of other hosts. */
+/** The choice of a target, from the store and from the entries of other hosts; and the reach of an approval. */
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
-import { a, b, domain, MemoryMesh } from "../containers/testing/memory-mesh.ts";
+import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { NameIndex } from "../dns/name-index.ts";
-import { parsePorts } from "./ports.ts";
+import { numberOf } from "../networks/network.ts";
+import { covers, parsePorts } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
+import { serves } from "./ways-back.ts";
 
 const web = { network: "weave", name: "web", ...parsePorts("80"), masquerade: true };
 
@@ -47,4 +49,14 @@ test("a member that lists an IPv6 address first does not get it into the IPv4 ru
   const publisher = await publisherWith([web], ["fd00::a28:1", "10.40.0.1"]);
   publisher.replace(publisher.all);
   expect(publisher.all).toMatchObject([{ target: "10.40.0.1" }]);
+});
+
+test("an approval is for one name on one network, at the publishing host and at the container's", () => {
+  const names = ["we", "web", "web2", "web.db", "db.web"];
+  const services = ["weave", "back", "back2"].flatMap((network) => names.map((name) => ({ ...web, network, name })));
+  const containerOf = ({ network, name }: typeof web) => rowOf(name, "10.40.0.1", { network: numberOf(network) });
+  for (const approved of services) {
+    expect(services.filter((one) => covers(approved, one))).toEqual([approved]);
+    expect(services.filter((one) => serves(containerOf(one), approved, domain))).toEqual([approved]);
+  }
 });

@@ -7,17 +7,19 @@ import { ownNetworks } from "../../host/route.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { numberOf } from "../networks/network.ts";
-import { type Approval, wayBackId } from "./ports.ts";
+import { type Approval, type Service, wayBackId } from "./ports.ts";
 import { hostEntryIn, notClients, ownAddresses, type PublishDeps } from "./publisher.ts";
 import { type WayBack, waysBackState } from "./way-back-rules.ts";
+
+/** Whether the container has the service's name on the service's network. */
+export function serves({ network, names }: EndpointRow, service: Service, domain: string): boolean {
+  return numberOf(service.network) === network && names.some(({ name }) => name === nameFor(service.name, domain));
+}
 
 /** Returns a warning for each container that lacks its rules. */
 export async function keepWaysBack(deps: PublishDeps, approvals: readonly Approval[]) {
   const { table, self, directory, domain } = deps;
-  const approvalsOf = ({ network, names }: EndpointRow) =>
-    approvals.filter(
-      (one) => numberOf(one.network) === network && names.some(({ name }) => name === nameFor(one.name, domain)),
-    );
+  const approvalsOf = (row: EndpointRow) => approvals.filter((one) => serves(row, one, domain));
   const isPublished = table.all().some((row) => approvalsOf(row).length > 0);
   const foreign = isPublished ? notClients(deps) : [];
   const local = isPublished ? [...(await ownAddresses()), ...(await ownNetworks()).map(formatCidr)] : [];
