@@ -7,6 +7,7 @@ import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { type RecordChanges, type RecordKind, RecordSet } from "./record-set.ts";
+import { encodeRecords, signRecord } from "./signed-record.ts";
 
 const identities = [1, 2, 3].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32)));
 const founder = identities[0]!.key;
@@ -143,3 +144,41 @@ test("a record that is written twice is in the set once", () => {
   for (const host of [once, twice, twice]) host.write(`${founder}/1/1`, content, { version: 1 });
   expect(twice.set.channelState.digest()).toEqual(once.set.channelState.digest());
 });
+
+test.each(["before", "in the same payload", "in a later payload", "by a write", "by a review"])(
+  "a record counts only with its author's signature and an order of at most tomorrow, if the right comes %s",
+  (when) => {
+    const [unixMs, tomorrowMs] = [1_800_000_000_000, 1_800_086_400_000];
+    const [domain, author] = [{ kind: claims.name, context: new Uint8Array(0) }, identities[1]!];
+    const claim = { epoch: tomorrowMs / 1_000, version: tomorrowMs, content: Uint8Array.of(1, 1, 0) };
+    const seat = signRecord(crypto, identities[0]!, domain, { epoch: 0, version: 1, content: Uint8Array.of(0, 1, 2) });
+    const counts = (record: { bytes: Uint8Array }) => {
+      let isAppointed = false;
+      const kind: typeof claims = { ...claims, mayWrite: (one, all) => isAppointed || claims.mayWrite!(one, all) };
+      const set = new RecordSet(kind, {
+        crypto,
+        identity: identities[0]!,
+        durable: { get: () => undefined, keys: () => [] },
+      });
+      set.setTime(unixMs);
+      if (when === "before") set.merge(encodeRecords([seat]));
+      set.merge(encodeRecords(when === "in the same payload" ? [record, seat] : [record]));
+      if (when === "in a later payload") set.merge(encodeRecords([seat]));
+      if (when === "by a write") set.write(`seat/${author.key}`, seat.content);
+      isAppointed = when === "by a review";
+      if (isAppointed) set.reviewAuthors();
+      return [...set.records()].some((one) => one.author !== founder);
+    };
+    const honest = signRecord(crypto, author, domain, claim);
+    const wrong = [
+      ...Array.from(honest.bytes, (byte, at) => ({ bytes: honest.bytes.with(at, byte ^ 1) })),
+      signRecord(crypto, { ...author, seed: identities[2]!.seed }, domain, claim),
+      signRecord(crypto, author, { ...domain, kind: "other" }, claim),
+      signRecord(crypto, author, { ...domain, context: Uint8Array.of(1) }, claim),
+      signRecord(crypto, author, domain, { ...claim, epoch: claim.epoch + 1 }),
+      signRecord(crypto, author, domain, { ...claim, version: claim.version + 1 }),
+    ];
+    expect(counts(honest)).toBe(true);
+    expect(wrong.findIndex(counts)).toBe(-1);
+  },
+);

@@ -1,4 +1,5 @@
 /** The API over a real socket: requests are parsed by the schemas, errors are problems, and events arrive. */
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { type IncomingMessage, request, type Server } from "node:http";
 import { connect } from "node:net";
@@ -180,4 +181,25 @@ test("only its owner can open the socket, and a second router is refused", async
   expect(statSync(socket).mode & 0o777).toBe(0o600);
   const second = createApiServer({}, () => {});
   await expect(listenOn(second, socket)).rejects.toMatchObject({ code: "ROUTER_ALREADY_RUNNING" });
+});
+
+test("only the group with the exact name weave gets the socket", () => {
+  const others =
+    "weavers:x:1:\nweave-metrics:x:2:\nweav:x:3:\nunweave:x:4:\nWeave:x:5:\n#weave:x:6:\nusers:x:7:weave\n";
+  const script = `
+    import { statSync, writeFileSync } from "node:fs";
+    import { createApiServer, listenOn } from "${import.meta.dirname}/http.ts";
+    for (const groups of process.argv.slice(1)) {
+      writeFileSync("${folder}/group", groups);
+      const server = createApiServer({}, () => {});
+      await listenOn(server, "${folder}/shared.sock");
+      const { gid, mode } = statSync("${folder}/shared.sock");
+      console.log(gid, (mode & 0o777).toString(8));
+      await new Promise((resolve) => server.close(resolve));
+    }`;
+  const bind = `touch ${folder}/group && mount --bind ${folder}/group /etc/group && exec "$@"`;
+  const node = [process.execPath, "--input-type=module", "--eval", script, others, `${others}weave:x:8:\n${others}`];
+  expect(execFileSync("unshare", ["--mount", "sh", "-c", bind, "sh", ...node], { encoding: "utf8" })).toBe(
+    "0 600\n8 660\n",
+  );
 });

@@ -189,3 +189,28 @@ test("a guest's name counts only if the client's other networks do not have it",
   index.add({ ...db, host: a, network: 0, addresses: ["10.32.0.1"] });
   expect(found()).toEqual(["10.32.0.1"]);
 });
+
+test("after each change of a host's role or reachability its names count as they do after a restart", async () => {
+  const { home, office } = twoHosts();
+  await office.add(`*.apps.${domain}`, "10.40.0.1");
+  await office.put(rowOf("web", "10.40.0.3"));
+  await office.put(rowOf("db", "10.40.0.2", { network: 7, names: [{ name: "db.example.com", source: "user" }] }));
+  const states = ["", "admin", "guest", "away", "admin away", "guest away"];
+  let state = "";
+  const deps = {
+    ...home.context,
+    directory: home.directory,
+    networks: { usedHere: () => [], find: () => undefined },
+    isAdmin: () => state.includes("admin"),
+    mayUseNetwork: () => !state.includes("guest"),
+    host: (key: PeerKey) => ({ ...home.context.host(key)!, isAway: state.includes("away") }),
+  };
+  const open = () => new MeshNames({ domain, ttl: 1, listenAt: [] }, deps);
+  const [running, seen] = [open(), new Set<string>()];
+  for (state of states.flatMap((from) => states.flatMap((to) => [from, to]))) {
+    running.hostsChanged();
+    expect(running.status().names, state).toEqual(open().status().names);
+    seen.add(JSON.stringify(running.status().names));
+  }
+  expect(seen.size).toBe(states.length);
+});

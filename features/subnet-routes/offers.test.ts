@@ -130,3 +130,19 @@ test("offered ranges are closed to confined hosts before an admin has seen them"
     clients: [],
   });
 });
+
+test("a range of any size needs an approval, unless it is within a usual one or has exactly that approval", () => {
+  const granted = new Map([["a", { order: 1, ranges: [cidr("172.20.0.0/16")] }]]);
+  const endOf = ({ address, prefixLength }: Cidr) => address + 2 ** (32 - prefixLength);
+  const usual = ["10.96.0.0/12", "10.43.0.0/16"].map(cidr);
+  const edges = [...usual, cidr("172.20.0.0/16")].flatMap((one) => [one.address, endOf(one)]);
+  for (const around of edges.flatMap((edge) => [edge - 1, edge]))
+    for (let prefixLength = 0; prefixLength <= 32; prefixLength++)
+      for (const cluster of ["a", "ab"]) {
+        const network = { address: around - (around % 2 ** (32 - prefixLength)), prefixLength };
+        const offer = `${cluster} ${formatCidr(network)}`;
+        const isWithin = usual.some((one) => one.address <= network.address && endOf(network) <= endOf(one));
+        const [judged] = judgeOffers([{ cluster, network, domain: "cluster.local" }], granted, []);
+        expect(judged?.needsApproval, offer).toBe(!isWithin && offer !== "a 172.20.0.0/16");
+      }
+});

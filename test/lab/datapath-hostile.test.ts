@@ -5,6 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
+import type { OwnershipMessage } from "../../datapath/ownership-table.ts";
 import { stopProcess } from "../../datapath/process-client.ts";
 import type { PeerEntry } from "../../datapath/process-messages.ts";
 import { encodeBatch } from "../../datapath/process-stream.ts";
@@ -304,18 +305,6 @@ describe("a hostile neighbour", () => {
     expect(h1.messages.filter((one) => one.kind === "mac" && one.mac === "02:00:00:00:09:ff")).toEqual([]);
   });
 
-  test("a super-frame with a missing fragment is checked too", async () => {
-    await giveSourceTo(linked);
-    const pieces = directPieces(
-      udpFrame("02:00:00:00:09:00", "02:00:00:00:00:01", h1.overlay, port, Buffer.alloc(3_000)),
-      99,
-      1_000,
-    );
-    // UDP in segments of 100 bytes, whose checksums are not calculated yet.
-    pieces[0]?.set([1, 3, 0, 100], 12);
-    await dropped("dropForged", 1, () => neighbour.send(neighbour.datagram(typeData, pieces[0] as Buffer)));
-  });
-
   test("a frame that arrives before the record of its address waits for it, and for a second at most", async () => {
     await giveSourceTo(linked);
     await dropped("dropForged", 1, () => send("02:00:00:00:00:01", h1.overlay));
@@ -356,6 +345,84 @@ describe("a hostile neighbour", () => {
       send("02:00:00:00:00:01", outside);
       send("02:00:00:00:00:01", "192.168.9.9");
     });
+  });
+
+  /** Sends a frame in each of the forms that have their own way through the process. Returns their MACs. */
+  async function sendInAllForms(fromMac?: string): Promise<readonly string[]> {
+    const forms: [stride: number, (pieces: Buffer[]) => Buffer[]][] = [
+      [1_300, (whole) => whole],
+      [500, (run) => run],
+      [500, (pieces) => pieces.toReversed()],
+      // The first part of UDP in segments of 100 bytes, whose checksums are not calculated yet.
+      [500, (pieces) => pieces.slice(0, 1).map((first) => first.fill(Buffer.of(1, 3, 0, 100), 12, 16))],
+    ];
+    // Pieces are a run only if the process reads them at once.
+    process.kill(h1.pid(), "SIGSTOP");
+    const macs = forms.map(([stride, arrange]) => {
+      const mac = `02:00:00:00:09:${(++frames).toString(16).padStart(2, "0")}`;
+      const frame = udpFrame(fromMac ?? mac, "02:00:00:00:00:01", "10.48.0.1", port, Buffer.alloc(1_200));
+      for (const piece of arrange(directPieces(frame, frames, stride)))
+        neighbour.send(neighbour.datagram(typeData, piece));
+      return mac;
+    });
+    const { socket } = neighbour;
+    socket.received.length = 0;
+    socket.send(h2.underlay, port, Buffer.alloc(8));
+    await until("the end of the datagrams", () => socket.received.some((one) => one.port === port));
+    process.kill(h1.pid(), "SIGCONT");
+    return macs;
+  }
+
+  const [target, bridgeMac] = [0x0a300001, "02:00:00:00:00:03"];
+  const just = (address: number, ...hosts: number[]) => [[address, address, ...hosts]];
+  const beside = (address: number, ...hosts: number[]) => [
+    ...just(address - 1, ...hosts),
+    ...just(address + 1, ...hosts),
+  ];
+  const inMesh = { first: 0x0a200000, size: 2 ** 21 };
+  const closed = { behindRoutes: just(source) };
+
+  test.each<[string, boolean, Partial<OwnershipMessage>, string?]>([
+    ["from its block", true, { ...inMesh, blocks: just(source, 0) }],
+    ["from beside its blocks", false, { ...inMesh, blocks: beside(source, 0) }],
+    ["from the MAC of another host's container", false, { ...inMesh, blocks: just(source, 0) }, "02:57:0a:20:00:0a"],
+    ["from the MAC of another host's bridge", false, { ...inMesh, blocks: just(source, 0) }, bridgeMac],
+    ["from its subnet", true, { ...inMesh, routed: just(source, 0) }],
+    ["from beside its subnets", false, { ...inMesh, routed: [...beside(source, 0), ...just(source, 1)] }],
+    ["from beside routes", true, { behindRoutes: beside(source) }],
+    ["from a route that it may use", true, { ...closed, permitted: just(source, 0) }],
+    [
+      "from beside the routes that it may use",
+      false,
+      { ...closed, permitted: [...beside(source, 0), ...just(source, 1)] },
+    ],
+    ["from its client", true, { ...closed, clients: just(source, 0) }],
+    ["from beside its clients", false, { ...closed, clients: [...beside(source, 0), ...just(source, 1)] }],
+    ["to a route that it may not use", false, { first: 0x0a400000, behindRoutes: just(target) }],
+  ])("a confined host's frame %s passes in all forms, or in none: %s", async (_, passes, rows, fromMac) => {
+    const mesh = {
+      first: 0x0a300000,
+      size: 256,
+      ipv6Prefix: `fd${"00".repeat(11)}`,
+      macPrefix: "0257",
+      self: keyOf(1),
+    };
+    const none = { blocks: [], routed: [], behindRoutes: [], permitted: [], clients: [] };
+    h1.send({
+      kind: "peers",
+      set: [
+        { ...entryOf(hostile), networks: [0] },
+        { ...entryOf(linked), name: bridgeMac },
+      ],
+      remove: [],
+    });
+    h1.send({ kind: "ownership", ...mesh, hosts: [keyOf(hostile), keyOf(linked)], ...none, ...rows });
+    const drops = () => h1.counters().then(({ dropForged = 0, dropConfined = 0 }) => dropForged + dropConfined);
+    const before = await drops();
+    const macs = await sendInAllForms(fromMac);
+    const isDelivered = (mac: string) => h1.messages.some((one) => one.kind === "mac" && one.mac === mac);
+    await until("all frames", async () => (await drops()) - before + macs.filter(isDelivered).length >= macs.length);
+    expect(macs.map(isDelivered)).toEqual(macs.map(() => passes));
   });
 
   test("a host that takes over a short id does not get the sessions of the one before", async () => {
