@@ -97,9 +97,13 @@ test("no hostile frame passes, and the way out works", async () => {
   expect(await lab.says("h1", "weave status")).not.toMatch(/Restart Docker|deletes weave's rules/);
 });
 
-test("a way out that Docker adds to a running container is guarded too", async () => {
-  await sh(`docker run -d --name late -l weave.namespace=docker -l app=docker-jailed ${webImage}`);
-  await sh("docker network connect weave late; docker network disconnect bridge late");
+test.each([
+  ["that Docker adds later", "bridge", "docker network disconnect bridge late"],
+  ["that was foreign before", wayOutBridge, "true"],
+])("the way out of a running container that joins is guarded too: one %s", async (_, network, afterwards) => {
+  await sh(`docker run -d --name late --network ${network} -l weave.namespace=docker -l app=docker-jailed ${webImage}`);
+  await soon(() => pings("late", gateway)).toBe(true);
+  await sh(`docker network connect weave late; ${afterwards}`);
   const address = /172\.[\d.]+/.exec(await sh("docker exec late ip -4 address"))?.[0];
   await soon(() => sh("cat /run/weave/endpoints/*")).toContain(`"${address}"`);
   expect(await pings("late", gateway)).toBe(false);
