@@ -8,7 +8,7 @@ import type { WeaveError } from "../base/error.ts";
 import { containersOn, listDockerNetworks } from "../host/docker-network.ts";
 import { assertRoot } from "./error.ts";
 import { note, print, reportError } from "./output.ts";
-import { endRouterProcesses, routerPid } from "./processes.ts";
+import { endRouterProcesses, routerPid, supervisorPid } from "./processes.ts";
 import { offline } from "./router-service.ts";
 import { isRouterUnit, isSystemd, stopUnits } from "./systemd.ts";
 
@@ -45,7 +45,8 @@ async function leaveDocker(): Promise<void> {
 
 /** Ends router and datapath process. Returns false if no router was running. */
 export async function stopRouter(): Promise<boolean> {
-  const hasProcess = routerPid(runPaths(process.env)) !== undefined;
+  const paths = runPaths(process.env);
+  const hasProcess = (routerPid(paths) ?? supervisorPid(paths)) !== undefined;
   const answered = await endRunning((client) => client.call("POST /v1/stop", {}, stopMsMax));
   if (!answered) await offline(["stop"]);
   return answered || hasProcess;
