@@ -2,7 +2,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
-import { parseAllDocuments } from "yaml";
+import { isDeepStrictEqual } from "node:util";
+import { parseAllDocuments, type Tags } from "yaml";
 import { WeaveClient } from "../api/client.ts";
 import type { PolicyAppliedView } from "../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../api/policy-types.ts";
@@ -17,6 +18,13 @@ interface Manifest {
 }
 
 const manifestNames = /\.(ya?ml|json)$/;
+/** YAML 1.1, where 0120 is 80 and `<<` merges. Dates and times of day stay text. */
+const asKubectl = {
+  version: "1.1",
+  stringKeys: true,
+  customTags: (tags: Tags) =>
+    tags.filter((one) => typeof one === "string" || (one.format !== "TIME" && !one.tag.endsWith(":timestamp"))),
+} as const;
 
 /** A folder means the manifests in it, and `-` standard input. Nothing is applied unless all can be read. */
 export async function apply(paths: readonly string[], { json = false }: { readonly json?: boolean }): Promise<void> {
@@ -101,16 +109,27 @@ async function filesAt(path: string): Promise<readonly (readonly [file: string, 
   }
 }
 
-/** Includes the manifests in lists, as `kubectl get -o yaml` prints them. */
-function manifestsIn(file: string, text: string): readonly Manifest[] {
-  return parseAllDocuments(text).flatMap((document) => {
-    const [error] = document.errors;
+/** Includes the manifests in lists, as `kubectl get -o yaml` prints them. @throws POLICY_INVALID */
+export function manifestsIn(file: string, text: string): readonly Manifest[] {
+  return parseAllDocuments(text, asKubectl).flatMap((document) => {
+    const [error] = [...document.errors, ...document.warnings];
     if (error !== undefined) throw unusable(file, error.message);
     const value = document.toJS() as { readonly kind?: unknown; readonly items?: unknown } | null;
+    // On its way to the router, `.inf` would become null and a set `{}`. Both admit everything.
+    if (!survivesJson(value))
+      throw unusable(file, "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor");
     if (value === null) return [];
     const isList = String(value.kind).endsWith("List") && Array.isArray(value.items);
     return (isList ? (value.items as readonly unknown[]) : [value]).map((one) => ({ file, value: one }));
   });
+}
+
+function survivesJson(value: unknown): boolean {
+  try {
+    return isDeepStrictEqual(value, JSON.parse(JSON.stringify(value)));
+  } catch {
+    return false;
+  }
 }
 
 function unusable(file: string, reason: string): WeaveError {

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { PolicyView } from "../api/policy.ts";
 import { parseTarget, policyNamed } from "./policy.ts";
-import { policyToDelete } from "./policy-apply.ts";
+import { manifestsIn, policyToDelete } from "./policy-apply.ts";
 
 test.each([
   ["shop/db", "shop/db", undefined],
@@ -18,6 +18,25 @@ test.each([
 test.each(["shop/db:http", "shop/db:", "", "[fd00::1"])("%j is no target", (text) => {
   expect(() => parseTarget(text)).toThrow(expect.objectContaining({ code: "API_REQUEST_INVALID" }));
 });
+
+test("YAML means what it means to kubectl", () => {
+  const text = "a: &a {port: 0120, at: 2026-01-01, time: 1:30}\nb: {<<: *a}\n---\n# nothing";
+  const a = { port: 80, at: "2026-01-01", time: "1:30" };
+  expect(manifestsIn("f", text)).toEqual([{ file: "f", value: { a, b: a } }]);
+});
+
+test.each([
+  ".inf",
+  ".nan",
+  "!!omap [app: web]",
+  "!!set {a}",
+  "!!binary YQ==",
+  "!unknown a",
+  "&a [*a]",
+  "{{ .Values.a }}",
+])("a file with %s is refused, and not read as something else", (value) =>
+  expect(() => manifestsIn("f", `a: ${value}`)).toThrow(expect.objectContaining({ code: "POLICY_INVALID" })),
+);
 
 const policy = (namespace: string, name: string, counts: readonly (number | null)[] = []): PolicyView => ({
   namespace,

@@ -137,6 +137,13 @@ export class MeshObjects {
         ? sharedValueOf(namespaceLabels.nameOf({ id: one.namespace.name }), one.namespace.labels)
         : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
     );
+    const last = new Map(values);
+    const lost = values.findIndex(([name, value]) => !bytesEqual(value, last.get(name) ?? value));
+    if (lost !== -1) {
+      const object = nameIn(manifests[lost]);
+      const text = `${object} is given twice with different contents. Rename or remove one`;
+      throw apiError("POLICY_INVALID", text, { object, manifest: lost });
+    }
     const changed = values.some(([name, value]) => !bytesEqual(value, this.#deps.values.get(name) ?? Uint8Array.of()));
     for (const [at, [name, value]] of values.entries())
       await this.#deps.share(name, value).catch((error: WeaveError) => {

@@ -217,7 +217,11 @@ test("weave policy explain agrees with real packets under random policies", {
   for (let round = 0; round < rounds; round++) {
     const random = seededRandom(round);
     const drawn = drawObjects(random, { namespaces: 2, pods: 0, policies: 4 }, places);
-    const { namespaces, policies, clusterPolicies = [] } = round % 2 === 1 ? withTiers(random, drawn, places) : drawn;
+    // Containers' ports have no names.
+    const numbered = JSON.stringify(round % 2 === 1 ? withTiers(random, drawn, places) : drawn)
+      .replaceAll(/"port":"\w+"/g, '"port":9')
+      .replaceAll(/"destinationNamedPort":"\w+"/g, '"tcp":{"destinationPort":{"number":9}}');
+    const { namespaces, policies, clusterPolicies = [] } = JSON.parse(numbered) as typeof drawn;
     await replacePolicies([
       // Few drawn policies restrict egress.
       ...(round % 4 < 2 ? [] : [networkPolicy(`n0/egress-${round}`, { policyTypes: ["Egress"] })]),

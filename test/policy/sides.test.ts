@@ -73,7 +73,8 @@ async function hostOf(mesh: MemoryMesh, side: Side) {
   /** Runs `db`, and `web` with these claims, under these policies. */
   async function run(web: Claims, policies: readonly PolicyObject[] = [], guards: readonly ClusterPolicyObject[] = []) {
     const claims = { db: { ...honest, labels: { app: "db" } }, web };
-    const namespaces = [claims.db, web].map((one) => ({ name: one.namespace, labels: one.namespaceLabels }));
+    const byName = new Map([claims.db, web].map((one) => [one.namespace, one.namespaceLabels]));
+    const namespaces = [...byName].map(([name, labels]) => ({ name, labels }));
     const pods = (["db", "web"] as const).map((name) => {
       const { namespace, labels } = claims[name];
       return { namespace, name, labels, uid: name, addresses: [sides[side][name]], ports: [] };
@@ -386,6 +387,7 @@ test("each side's policies protect only its own, and a verdict says which side d
   expect(judges.at(-1)?.(sides.home.web, sides.red.db, service).verdict).toBe("unjudged");
   const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
   expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
+  await expect(red.policy.apply([manifest, { ...manifest, spec: ofRed }])).rejects.toThrow("is given twice");
   const ofPods = { ...manifest, spec: ofRed };
   expect((await home.policy.apply([ofPods])).applied).toMatchObject([{ selected: 0 }]);
   expect(await red.open(sides.blue.web)).toBe("in,out");

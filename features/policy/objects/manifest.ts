@@ -4,6 +4,7 @@ import type { ClusterPolicyObject, NamespaceObject, PolicyObject } from "../../.
 import { anyObject, fieldError, onlyFieldsOf, read } from "../../../base/json-schema.ts";
 import { printable } from "../../../base/printable.ts";
 import { LabelMap, NamespaceName } from "./fields.ts";
+import type { Policy } from "./policy.ts";
 import { readPolicy } from "./read.ts";
 import { readClusterPolicy } from "./read-cluster-policy.ts";
 import { namespaceOf } from "./read-objects.ts";
@@ -56,10 +57,17 @@ export function readManifest(value: unknown): Manifest {
   }
   if (kind === "ClusterNetworkPolicy") {
     const policy = { metadata: { name }, spec };
-    readClusterPolicy(policy, undefined);
+    refuseNamedPorts(readClusterPolicy(policy, undefined));
     return { kind, policy };
   }
   const policy = { metadata: { namespace, name }, spec };
-  readPolicy(policy);
+  refuseNamedPorts(readPolicy(policy));
   return { kind: "NetworkPolicy", policy };
+}
+
+/** These policies protect only containers, so such a rule would never match. A rule of egress may lead to a pod. */
+function refuseNamedPorts({ ingress = [] }: Policy): void {
+  const named = ingress.flatMap(({ ports = [] }) => ports).find(({ port }) => typeof port === "string");
+  if (named === undefined) return;
+  throw fieldError("spec.ingress", `only the ports of pods have names. Give the number of the port ${named.port}`);
 }

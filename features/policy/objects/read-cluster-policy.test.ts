@@ -39,6 +39,10 @@ test.each([
   ["ingres: []", 'spec: unknown field "ingres"'],
   ["ingress: [{ action: Allow, from: [{ namespaces: {} }] }]", "action: must be one of Accept, Deny, Pass"],
   ["ingress: [{ action: Deny, from: [{ networks: [10.0.0.0/8] }] }]", 'from[0]: unknown field "networks"'],
+  [
+    "ingress: [{ action: Deny, from: [{ namespaces: {} }], protocols: [{ destinationNamedPort: web }] }]",
+    "number of the port",
+  ],
   [tooMany, "spec.egress: has 26 items, of which 25 are allowed"],
   [to(""), "spec.egress[0].to: needs at least one item"],
   [to("{ networks: [10.0.0.1] }"), "to[0].networks[0]: must be a block of addresses"],

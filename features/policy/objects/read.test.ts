@@ -1,7 +1,7 @@
 /** Policies as the API server takes and refuses them. */
 import fc from "fast-check";
 import type { IIPBlock } from "kubernetes-models/networking.k8s.io/v1/IPBlock";
-import { type INetworkPolicy } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicy";
+import type { INetworkPolicy } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicy";
 import type { INetworkPolicyEgressRule } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicyEgressRule";
 import type { INetworkPolicyIngressRule } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicyIngressRule";
 import type { INetworkPolicyPeer } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicyPeer";
@@ -70,6 +70,7 @@ test.each([
   ["ingress: [{ ports: [{ port: http, endPort: 90 }] }]", /endPort needs a number/],
   ["ingress: [{ ports: [{ port: 90, endPort: 89 }] }]", /endPort needs a number in port that is not greater$/],
   ['ingress: [{ ports: [{ port: "22" }] }]', /port: must be a number from 1 to 65535, or a port's name, not "22"$/],
+  ["ingress: [{}, { ports: [{ port: 80 }, { port: http }] }]", /Give the number of the port http$/],
   ["ingress: [{ ports: [{ port: 0 }] }]", /port: must be a number from 1/],
 ])("%s is refused", (spec, reason) => {
   expect(() => readManifest(manifest(parse(spec)))).toThrow(reason);
