@@ -67,7 +67,8 @@ export function readManifest(value: unknown): Manifest {
 
 /** These policies protect only containers, so such a rule would never match. A rule of egress may lead to a pod. */
 function refuseNamedPorts({ ingress = [] }: Policy): void {
-  const named = ingress.flatMap(({ ports = [] }) => ports).find(({ port }) => typeof port === "string");
-  if (named === undefined) return;
-  throw fieldError("spec.ingress", `only the ports of pods have names. Give the number of the port ${named.port}`);
+  const ports = ingress.flatMap((rule) => rule.ports ?? []).map(({ port }) => port);
+  const name = ports.find((port) => typeof port === "string");
+  if (name === undefined) return;
+  throw fieldError("spec.ingress", `only the ports of pods have names. Give the number of the port ${name}`);
 }
