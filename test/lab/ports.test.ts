@@ -4,9 +4,9 @@
  * frames to all others (all-interfaces.py), to a container of h2, and to a *foreign* one on Docker's way out, as Swarm's are.
  */
 import { spawn } from "node:child_process";
-import { existsSync, globSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, assert, beforeAll, expect, test } from "vitest";
+import { listNamespaces, netnsIdentityIfAny } from "../../host/netns.ts";
 import { wayOutBridge } from "../../host/network-devices.ts";
 import { type Box, containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { type LabProgram, programOf, until } from "./mesh-lab.ts";
@@ -31,7 +31,10 @@ beforeAll(async () => {
     );
     await start("h1", [{ name: jailed }, { name: apart, isSeparate: true }]);
     return Promise.all(
-      [jailed, apart].map(async (name) => [name, pathOf((await exec("h1", name, "readlink /proc/1/ns/net")).stdout)]),
+      [jailed, apart].map(async (name) => [
+        name,
+        await pathOf((await exec("h1", name, "readlink /proc/1/ns/net")).stdout),
+      ]),
     );
   });
   const containers = Object.fromEntries((await Promise.all(started)).flat());
@@ -42,7 +45,7 @@ beforeAll(async () => {
   await sh("iptables --insert DOCKER-USER --jump ACCEPT");
   gateway = await sh(`docker network inspect -f '{{(index .IPAM.Config 0).Gateway}}' ${wayOutBridge}`);
   remote = await lab.attach("h2");
-  const foreign = pathOf(await sh("docker exec foreign readlink /proc/1/ns/net"));
+  const foreign = await pathOf(await sh("docker exec foreign readlink /proc/1/ns/net"));
   const gateways = [...new Set((await sh("ip link show type bridge")).match(/(?<=link\/ether )\S+/g))];
   const request = { namespaces: { ...containers, foreign, remote: remote.path }, silent: ["remote"], gateways };
   const program = fileURLToPath(new URL("all-interfaces.py", import.meta.url));
@@ -55,10 +58,10 @@ afterAll(async () => {
 });
 
 /** `link`: as `net:[4026532001]`. */
-function pathOf(link: string): string {
-  const paths = globSync("/proc/[0-9]*").map((process) => `${process}/ns/net`);
-  const isMeant = (path: string) => `net:[${existsSync(path) && statSync(path).ino}]` === link.trim();
-  return paths.find(isMeant) ?? assert.fail(`no process is in ${link}`);
+async function pathOf(link: string): Promise<string> {
+  for (const path of await listNamespaces())
+    if (`net:[${(await netnsIdentityIfAny(path))?.split(":")[1]}]` === link.trim()) return path;
+  return assert.fail(`no process is in ${link}`);
 }
 
 const rounds = () => attack.stdout().split("\n").slice(0, -1);
