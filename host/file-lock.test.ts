@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { afterAll, expect, test } from "vitest";
 import { takeFileLock } from "./file-lock.ts";
 
@@ -29,6 +30,14 @@ test("asking again in the process that holds it does not give it up to others", 
   expect(execFileSync(process.execPath, ["--input-type=module-typescript", "-e", asks], { encoding: "utf8" })).toBe(
     "undefined\n",
   );
+});
+
+test("a rival that is only on its way to the lock does not block it, or both would lose", () => {
+  const file = join(folder, "contested");
+  using rival = new DatabaseSync(file);
+  rival.exec("BEGIN; SELECT * FROM sqlite_schema");
+  using held = takeFileLock(file);
+  expect(held).toBeDefined();
 });
 
 test("a file that cannot be made is an error, not a lock that is taken", () => {

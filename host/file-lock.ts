@@ -17,7 +17,9 @@ export function takeFileLock(file: string): Disposable | undefined {
   const database = new DatabaseSync(file);
   try {
     // A journal file could not be written on a full disk.
-    database.exec("PRAGMA journal_mode = MEMORY; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE;");
+    database.exec("PRAGMA journal_mode = MEMORY");
+    // One step decides between rivals. EXCLUSIVE takes a second one, which the loser's lock for reading can block.
+    database.exec("BEGIN IMMEDIATE");
   } catch (cause) {
     database.close();
     if ((cause as { errcode?: number }).errcode === busy) return undefined;
