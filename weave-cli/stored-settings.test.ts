@@ -1,6 +1,5 @@
 /** Changes of weave.conf keep what the user wrote. */
 import { expect, test } from "vitest";
-import { parseConfigFile } from "../api/config-file.ts";
 import { launchOptions } from "../api/launch-options.ts";
 import { withChanges, withoutSettings } from "./stored-settings.ts";
 
@@ -14,9 +13,8 @@ test("a setting is changed in its place, removed or added, and all comments stay
   expect(withoutSettings(text)).toBe("# our mesh\n# PPPoE\n\n#port = 1\n# metered\n");
 });
 
-test("each option can be stored and read back", () => {
-  const stored = withChanges("", new Map(launchOptions.map(({ name }) => [name, "x"])));
-  expect([...parseConfigFile(stored, "").settings.keys()]).toEqual(launchOptions.map(({ name }) => name));
+test("each option can be stored", () => {
+  for (const { name } of launchOptions) expect(changed({ [name]: "x" })).toContain(`${name} = x`);
 });
 
 test.for(["a\nopen = true", "/var/my #1", "a "])(

@@ -48,7 +48,7 @@ describe.for([12, 13] as const)("on Debian %i", (release) => {
     for (const { host, command } of readmeLines()) {
       const line = command.replace("REPOSITORY", repository).replace("TOKEN", token);
       output = await (hosts[host] as Machine).ok("bash", "-o", "pipefail", "-c", line);
-      if (command === "weave invite") token = tokenIn(output);
+      if (command === "weave invite") token = /weave join (\S+)/.exec(output)?.[1] ?? "";
       times.push(`${secondsSince(started).toFixed(1).padStart(6)} s  ${host}# ${command}`);
     }
     const seconds = secondsSince(started);
@@ -74,11 +74,6 @@ function readmeLines(): readonly { readonly host: string; readonly command: stri
     ...["host1", "host2"].map((host) => ({ host, command: install?.text.trim() ?? "" })),
     ...prompted.map(([, host = "", command = ""]) => ({ host, command })),
   ];
-}
-
-/** The longest word. */
-function tokenIn(output: string): string {
-  return output.split(/\s+/).toSorted((a, b) => b.length - a.length)[0] ?? "";
 }
 
 /** Two hosts that have the images. The first one also serves the release. */
