@@ -4,7 +4,7 @@ import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { type HandshakeStep, initAttemptsMax, initBackoffMs, SessionHandshake } from "./session-handshake.ts";
-import { type DataSuite } from "./suite.ts";
+import type { DataSuite } from "./suite.ts";
 import { decode } from "./wire.ts";
 
 const meshId = new Uint8Array(16).fill(7);
