@@ -47,7 +47,7 @@ export const apiErrors = {
   NAME_INVALID: "usage",
   /** DNS servers would ignore the name: it needs an approval, or its address is another host's. Facts: name. */
   NAME_REFUSED: "refused",
-  /** The name was never approved for the host. Facts: name. */
+  /** The name has no address, or was never approved for the host. Facts: name. */
   NAME_UNKNOWN: "unknown",
   /** Another router uses the state directory. Facts: directory, pid. */
   STATE_IN_USE: "running",

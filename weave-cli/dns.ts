@@ -2,7 +2,7 @@
 
 import { Resolver } from "node:dns/promises";
 import { WeaveClient } from "../api/client.ts";
-import { invalidField } from "../api/error.ts";
+import { apiError, invalidField } from "../api/error.ts";
 import type { NameRequest, NamesView } from "../api/names.ts";
 import { ipOf, isIp } from "../base/ip.ts";
 import { isRuntimeId } from "../host/attachment.ts";
@@ -45,12 +45,12 @@ export async function revoke(name: string, host: string, { json = false }: NameO
   print({ json }, await new WeaveClient().call("DELETE /v1/names/approvals", { name, host }), () => "");
 }
 
-/**
- * Asks this host's DNS server, first for the name in the mesh's domain. Prints one address per line, or nothing if the name does not exist.
- */
+/** Asks this host's DNS server, first for the name in the mesh's domain. Prints one address per line. @throws NAME_UNKNOWN */
 export async function lookup(name: string, { json = false, network }: LookupOptions): Promise<void> {
   const view = await new WeaveClient().call("GET /v1/names");
   const answer = network === undefined ? await resolved(name, view) : await onNetwork(name, network, view);
+  if (answer.addresses.length === 0)
+    throw apiError("NAME_UNKNOWN", `${name} has no address. weave dns ls lists the mesh's names`, { name });
   print({ json }, answer, ({ addresses }) => addresses.join("\n"));
 }
 

@@ -11,7 +11,7 @@ export const exitStatuses = {
   failed: { status: 1, meaning: "failed; see the message" },
   usage: { status: 2, meaning: "the command line, the configuration file or an argument is invalid" },
   running: { status: 3, meaning: "a router with other options, or a lab with this name, is already running" },
-  unknown: { status: 4, meaning: "unknown container, pod, policy, host or lab" },
+  unknown: { status: 4, meaning: "unknown container, pod, policy, name, host or lab" },
   refused: { status: 5, meaning: "refused because of a conflict, such as an address in use" },
   timeout: { status: 6, meaning: "no answer in time, often because other hosts do not answer" },
   unreachable: { status: 7, meaning: "no router answers on this host" },

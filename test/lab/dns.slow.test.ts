@@ -103,6 +103,7 @@ test("each container is found by its name, and each address by its container", a
   expect(await status("h2c1.weave.internal MX")).toBe("NOERROR");
   for (const name of ["h2c", "h2c11", "x.h2c1"]) expect(await status(`${name}.weave.internal`), name).toBe("NXDOMAIN");
   expect(await sh("h1", "weave dns lookup h2c1")).toContain(lab.address("h2c1"));
+  expect((await lab.exec("h1", "weave", "dns", "lookup", "absent.weave.internal")).status).toBe(4);
 });
 
 test("a container reaches the DNS server of a host that is not exposed, and nothing else of it", async () => {

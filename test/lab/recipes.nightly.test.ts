@@ -95,7 +95,7 @@ describe("a friend", () => {
     await sh("h2", `for to in ${db} ${home} ${bridge} 10.99.0.1; do docker exec db ip route add $to via ${web}; done`);
     expect(await reached("docker exec db", web, db, home, bridge, "10.99.0.1")).toBe(web);
     expect(await reached("", db, home)).toBe("");
-    const isKnown = async () => (await sh("h1", "weave dns lookup db --network shared")) !== "";
+    const isKnown = async () => (await sh("h1", "weave dns lookup db --network shared || :")) !== "";
     await until(isKnown, { what: "the friend's db on home" });
     const lookUp = async (name: string) =>
       (await lab.client("h1").call("POST /v1/names/lookup", { name, networks: [], from: web })).addresses;

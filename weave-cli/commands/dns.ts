@@ -72,7 +72,7 @@ export function addCommands(program: Command): void {
   command(dns, {
     usage: "lookup <name>",
     summary: "Look up a name at this host's DNS server",
-    details: "Prints one address per line, and nothing if the name does not exist.",
+    details: "Prints one address per line. The exit status is 4 if the name has none.",
     examples: [
       ["dns lookup db", ""],
       ["dns lookup db --network backend", "the addresses of db on a separate network"],

@@ -159,7 +159,7 @@ async function stateRefusals(directory: string): Promise<readonly StateRefusal[]
   const program = [...routerProgram("state-check"), directory];
   return run(process.execPath, program).then(
     ({ stdout }) => JSON.parse(stdout) as readonly StateRefusal[],
-    (error: WeaveError) => [{ code: error.code, message: error.message, file: undefined }],
+    ({ message }: Error) => [{ code: "UNCHECKED", message, file: undefined }],
   );
 }
 

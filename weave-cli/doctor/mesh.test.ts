@@ -77,7 +77,7 @@ test.each<[string, MeshFacts, RegExp[]]>([
   [
     "a host that does not answer",
     facts({ probes: [probe("h2", { reachable: false, path: "none" })] }),
-    [/^fail path: allow UDP 6783 in the firewalls/],
+    [/^fail path: check that the router .* allow UDP 6783 in the firewalls/],
   ],
   [
     "connections that fail",

@@ -242,7 +242,10 @@ function path(
   const name = hostLabel(to);
   const direct = candidates.find((one) => one.path === "sleeve");
   const open = `allow UDP ${port} in the firewalls of both hosts (weave doctor on ${name} finds its rule), and in the routers and NATs between them`;
-  if (!reachable) return fail("path", sentence, `containers on this host and on ${name} cannot reach each other`, open);
+  if (!reachable) {
+    const next = `check that the router on ${name} runs (weave status there). If it does, ${open}`;
+    return fail("path", sentence, `containers on this host and on ${name} cannot reach each other`, next);
+  }
   if ((direct?.blocked || way === "relay") && needsTunnel(to.id, status))
     return ok(
       "path",

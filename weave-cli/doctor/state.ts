@@ -12,7 +12,7 @@ export interface StateFacts {
   readonly freeFiles: number;
   /** Permission bits of the host's secret key; undefined when there is none. */
   readonly identityMode: number | undefined;
-  /** Why a launch would refuse it, with the router's codes. */
+  /** Why a launch would refuse it, with the router's codes. `UNCHECKED`: the check itself failed. */
   readonly refusals: readonly StateRefusal[];
 }
 
@@ -69,6 +69,8 @@ function refused(path: string, { code, message, file }: StateRefusal): Finding {
       "two running hosts with one identity disturb each other, so a launch must know whether this one is the copy",
       `if the other machine still runs: ${newIdentityRemedy}. If it is gone, or this is it with new hardware: weave launch --identity keep`,
     );
+  if (code === "UNCHECKED")
+    return warn("state-files", `${path} was not checked: ${message}`, "it may be damaged", "run weave doctor again");
   if (!code.endsWith("_CORRUPT")) return fail("state-files", message, noLaunch, "weave launch says more");
   return fail(
     "state-files",

@@ -40,7 +40,7 @@ function routerFinding({ bereft }: UnderlayFacts): readonly Finding[] {
     fail(
       "router",
       `the router ended, and its datapath process (${bereft}) goes on`,
-      "containers keep talking to the hosts that they reach; none can be attached, and new hosts are not met",
+      "no container can be attached, and new hosts are not met. Nothing repairs that process if it hangs or ends",
       "weave launch, or systemctl start weave; weave logs says why it ended. Do not end the datapath process",
     ),
   ];
