@@ -27,6 +27,11 @@ export class UnreadyRouters {
       const pods = podsOn.get(name);
       // The chart's nodeSelector may leave a node to another network.
       const needsRouter = pods !== undefined || network?.reason === networkReasons.works;
+      // From here on the node's agent decides when the router has recovered.
+      if (network?.reason === networkReasons.routerNotReady) {
+        this.#outages.delete(name);
+        return false;
+      }
       // Without its kubelet a node gets no pods anyway, and all its pods count as not ready.
       return isReady && needsRouter && !pods?.some(isPodReady);
     });

@@ -206,3 +206,19 @@ test("a router that is ready for a moment between two crashes has not recovered"
   await set("a-crashes", "False", 5_000);
   expect(reasons()).toEqual(["WeaveRouterNotReady", "WeaveWorks"]);
 });
+
+test("after the agent has reset the mark, an update of the router has its 30 seconds again", async () => {
+  createNode("a", "WeaveWorks", "False");
+  await start({ routers: "any" });
+  await settle(30_000);
+  expect(reasons()).toEqual(["WeaveRouterNotReady"]);
+  const conditions = [{ type: "NetworkUnavailable", status: "False", reason: "WeaveWorks" }];
+  api.store.patch(
+    "/api/v1/nodes/a",
+    { status: { conditions: [{ type: "Ready", status: "True" }, ...conditions] } },
+    true,
+  );
+  await settle();
+  await settle(29_000);
+  expect(reasons()).toEqual(["WeaveWorks"]);
+});
