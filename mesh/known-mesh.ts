@@ -125,15 +125,16 @@ export class KnownMesh {
     return this.#graph.hasDetour(this.#self, peer, (neighbour) => this.#active.has(neighbour));
   }
 
-  /** Returns the `peers` that no chain of TCP connections reaches. Late and stale neighbours do not count. */
-  withoutTcpChain(peers: readonly PeerKey[]): ReadonlySet<PeerKey> {
+  /**
+   * Returns the `peers` that need a connection by datagrams: no chain of TCP connections reaches them, without late and stale
+   * neighbours. So do those with a stale link by datagrams: routes use it, and nothing else would bring it back.
+   */
+  needingDatagrams(peers: readonly PeerKey[]): ReadonlySet<PeerKey> {
     const isTcp = (peer: PeerKey) => this.#active.get(peer)?.isTcp === true;
     const isSilent = (peer: PeerKey) => this.#active.get(peer)?.heartbeat.isOverdue ?? this.own.isStale(peer);
-    return this.#graph.withoutTcpChain(
-      this.#self,
-      peers.filter((peer) => !isTcp(peer)),
-      { isTcp, isSilent },
-    );
+    const others = peers.filter((peer) => !isTcp(peer));
+    const stale = others.filter((peer) => this.own.isStale(peer) && !this.wasLinkedByTcp(peer));
+    return new Set([...this.#graph.withoutTcpChain(this.#self, others, { isTcp, isSilent }), ...stale]);
   }
 
   /** Cached since the routes were last derived, because every handshake needs it. */

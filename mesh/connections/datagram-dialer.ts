@@ -35,7 +35,7 @@ export interface DatagramDialerDeps {
     readonly answering: ReadonlyMap<PeerKey, unknown>;
     reaches(peer: PeerKey): boolean;
     wasLinkedByTcp(peer: PeerKey): boolean;
-    withoutTcpChain(peers: readonly PeerKey[]): ReadonlySet<PeerKey>;
+    needingDatagrams(peers: readonly PeerKey[]): ReadonlySet<PeerKey>;
   };
   open(peer: PeerKey): void;
 }
@@ -67,7 +67,7 @@ export class DatagramDialer {
     const byDatagrams = [...neighbours.connections].filter(({ sessionPeer }) => sessionPeer !== undefined);
     const connected = new Set(byDatagrams.map(({ sessionPeer }) => sessionPeer as PeerKey));
     const peers = [...new Set([...known.answering.keys(), ...connected])];
-    const apart = known.withoutTcpChain(peers);
+    const apart = known.needingDatagrams(peers);
     this.#wakeAt = apart.size + connected.size > 0 ? now + searchEveryMs : never;
     for (const peer of this.#wanted.keys()) if (!apart.has(peer)) this.#wanted.delete(peer);
     for (const peer of apart) if (!connected.has(peer)) this.#openIfDue(now, peer);

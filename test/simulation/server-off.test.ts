@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
 import { sessionLifetimeMs } from "../../datapath/session.ts";
+import { isConnected } from "../../router/status/peer-lookup.ts";
 import { alike, runningFor } from "./by-hand.ts";
 import type { Host } from "./host.ts";
 
@@ -25,7 +26,7 @@ function withoutServer() {
     return () => [b, c].every(({ router }) => router?.values.get(key) !== undefined);
   };
   const count = (event: string) => world.eventCounts.get(event) ?? 0;
-  return { run, share, count };
+  return { world, run, share, count };
 }
 
 test("the homes outlast their session keys on the same connections", () => {
@@ -36,4 +37,18 @@ test("the homes outlast their session keys on the same connections", () => {
   const hasArrived = share("news", "new");
   run(1_000);
   expect([hasArrived(), count("connection-down")]).toEqual([true, downs]);
+});
+
+test("the homes hear each other at once when all hosts return from a power cut", () => {
+  const { world, run, share } = withoutServer();
+  run(30_000);
+  const [server, ...homes] = world.hosts as [Host, ...Host[]];
+  for (const home of homes) home.powerCut(false);
+  for (const host of [server, ...homes]) world.launch(host);
+  run(10_000);
+  for (const { router } of homes)
+    expect(homes.filter(({ identity }) => !(router && isConnected(router.status(), identity.key)))).toHaveLength(0);
+  const hasArrived = share("news", "new");
+  run(1_000);
+  expect(hasArrived()).toBe(true);
 });
