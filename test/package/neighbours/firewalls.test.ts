@@ -112,5 +112,8 @@ test("the rules return after nftables.service flushed them, and with doctor's re
   await mesh.onEach(bothHosts, `${edit}; systemctl daemon-reload; docker unpause stranger`);
   await mesh.onEach(bothHosts, "systemctl reload nftables; systemctl restart nftables");
   await mesh.expectWorking();
+  // The first flush took Docker's rules too.
+  await mesh.eventually("home", "weave doctor || :").toContain("Restart Docker: systemctl restart docker");
+  await mesh.on("home", "systemctl restart docker");
   await mesh.eventually("home", "weave doctor").toContain("no problems found");
 });
