@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
-import { parseAllDocuments, type Tags } from "yaml";
+import { type Document, parseAllDocuments, type Tags } from "yaml";
 import { WeaveClient } from "../api/client.ts";
 import type { PolicyAppliedView } from "../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../api/policy-types.ts";
@@ -18,12 +18,18 @@ interface Manifest {
 }
 
 const manifestNames = /\.(ya?ml|json)$/;
-/** YAML 1.1, where 0120 is 80 and `<<` merges. Dates and times of day stay text. */
+/** YAML 1.1, where 0120 is 80 and `<<` merges. Dates, times of day and words such as `e2` stay text. */
 const asKubectl = {
   version: "1.1",
   stringKeys: true,
   customTags: (tags: Tags) =>
-    tags.filter((one) => typeof one === "string" || (one.format !== "TIME" && !one.tag.endsWith(":timestamp"))),
+    tags.flatMap((one): Tags => {
+      if (typeof one === "string") return [one];
+      if (one.format === "TIME" || one.tag.endsWith(":timestamp")) return [];
+      if (!one.tag.endsWith(":float") || one.collection !== undefined) return [one];
+      // The library's patterns need no digit, so they take `e2` and `.` for numbers.
+      return [{ ...one, test: new RegExp(`(?![-+]?\\.?(?:[eE]|$))${one.test?.source}`) }];
+    }),
 } as const;
 
 /** A folder means the manifests in it, and `-` standard input. Nothing is applied unless all can be read. */
@@ -114,7 +120,7 @@ export function manifestsIn(file: string, text: string): readonly Manifest[] {
   return parseAllDocuments(text, asKubectl).flatMap((document) => {
     const [error] = [...document.errors, ...document.warnings];
     if (error !== undefined) throw unusable(file, error.message);
-    const value = document.toJS() as { readonly kind?: unknown; readonly items?: unknown } | null;
+    const value = contentOf(file, document) as { readonly kind?: unknown; readonly items?: unknown } | null;
     // On its way to the router, `.inf` would become null and a set `{}`. Both admit everything.
     if (!survivesJson(value))
       throw unusable(file, "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor");
@@ -122,6 +128,14 @@ export function manifestsIn(file: string, text: string): readonly Manifest[] {
     const isList = String(value.kind).endsWith("List") && Array.isArray(value.items);
     return (isList ? (value.items as readonly unknown[]) : [value]).map((one) => ({ file, value: one }));
   });
+}
+
+function contentOf(file: string, document: Document): unknown {
+  try {
+    return document.toJS();
+  } catch (error) {
+    throw unusable(file, (error as Error).message);
+  }
 }
 
 function survivesJson(value: unknown): boolean {

@@ -20,8 +20,8 @@ test.each(["shop/db:http", "shop/db:", "", "[fd00::1"])("%j is no target", (text
 });
 
 test("YAML means what it means to kubectl", () => {
-  const text = "a: &a {port: 0120, at: 2026-01-01, time: 1:30}\nb: {<<: *a}\n---\n# nothing";
-  const a = { port: 80, at: "2026-01-01", time: "1:30" };
+  const text = "a: &a {port: 0120, at: 2026-01-01, time: 1:30, e2: [e2, ., 1e2, .5]}\nb: {<<: *a}\n---\n# nothing";
+  const a = { port: 80, at: "2026-01-01", time: "1:30", e2: ["e2", ".", 100, 0.5] };
   expect(manifestsIn("f", text)).toEqual([{ file: "f", value: { a, b: a } }]);
 });
 
@@ -33,6 +33,7 @@ test.each([
   "!!binary YQ==",
   "!unknown a",
   "&a [*a]",
+  "{<<: defaults}",
   "{{ .Values.a }}",
 ])("a file with %s is refused, and not read as something else", (value) =>
   expect(() => manifestsIn("f", `a: ${value}`)).toThrow(expect.objectContaining({ code: "POLICY_INVALID" })),

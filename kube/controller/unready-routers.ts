@@ -28,7 +28,7 @@ export class UnreadyRouters {
       // The chart's nodeSelector may leave a node to another network.
       const needsRouter = pods !== undefined || network?.reason === networkReasons.works;
       // From here on the node's agent decides when the router has recovered.
-      if (network?.reason === networkReasons.routerNotReady) {
+      if (network?.status === "True" && network.reason === networkReasons.routerNotReady) {
         this.#outages.delete(name);
         return false;
       }

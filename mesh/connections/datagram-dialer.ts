@@ -1,7 +1,7 @@
 /**
  * Decides which peers to connect to by datagrams (decision 0122): those whose datapath answers ours directly, and to which no chain
- * of TCP connections leads. A neighbour that is late with an answer does not count for a chain, so the connection is up seconds
- * before a dead neighbour is dropped. Only the end that opened a connection closes it, after a chain was there for `keepMs`.
+ * of TCP connections leads, or whose link by datagrams is stale. A neighbour that is late with an answer does not count for a chain, so
+ * the connection is up seconds before a dead neighbour is dropped. Only the end that opened a connection closes it, after a chain was there for `keepMs`.
  *
  * Cost: one search of the topology for each change, while a datapath answers whose host has no TCP connection to us.
  */
@@ -42,7 +42,7 @@ export interface DatagramDialerDeps {
 
 export class DatagramDialer {
   readonly #deps: DatagramDialerDeps;
-  /** The peers without a chain. */
+  /** The peers that need a connection. */
   readonly #wanted = new Map<PeerKey, { dueAt: Millis; attempts: number }>();
   /** When each connection that we opened was last needed. */
   readonly #neededAt = new WeakMap<Connection, Millis>();
