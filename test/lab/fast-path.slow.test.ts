@@ -243,7 +243,10 @@ describe.runIf(isFull)("a mesh whose underlay is IPv6", () => {
   test("has a fast path like any, which is left and taken", async () => {
     const stream = await sendNumbered(lab, "h1c1", "h2c1", { port: 7_001 });
     await awaitCarried(lab, ["h1", "h2"], true, "fd99::2");
-    expect((await peerOf(lab, "h1", "h2"))?.fast).toMatchObject({ mtu: 1_376 + 70 });
+    const sent = async () => (await peerOf(lab, "h1", "h2"))?.fast?.bytesOut ?? 0;
+    const before = await sent();
+    await lab.ok("h1c1", "ping", "-c200", "-w30", "-A", "-Mdo", "-s1348", lab.address("h2c1"));
+    await expect.poll(sent, { message: "full-size packets", timeout: 10_000 }).toBeGreaterThan(before + 200 * 1_376);
     const heal = await cut(lab, ["h2", "h1"], vxlanPort, ["from", "to"], "fd99::1");
     await awaitCarried(lab, ["h1", "h2"], false, "fd99::2");
     await heal();
