@@ -98,6 +98,8 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
   const name = `t${process.pid}-${++labsMade}`;
   const programs: ChildProcess[] = [];
   let up: LabView | undefined;
+  // Longer than `weave lab up` itself waits, so that its error says which host is late.
+  const labMsMax = commandMsMax + 5_000 * (options.hosts ?? 3);
 
   const view = () => {
     if (up === undefined) throw new Error(`lab ${name} is not up`);
@@ -105,7 +107,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
   };
   const lab = async (...words: string[]) => {
     const [first = "", ...rest] = words;
-    const { stdout } = await run(weave, ["lab", first, "--name", name, ...rest], { timeoutMs: commandMsMax });
+    const { stdout } = await run(weave, ["lab", first, "--name", name, ...rest], { timeoutMs: labMsMax });
     return stdout;
   };
   const containers = () => view().hosts.flatMap((host) => host.containers);
@@ -152,7 +154,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
     words.push(`--topology=${options.topology ?? "full"}`, ...(options.open === true ? ["--open"] : []));
     words.push(...ipv6.map((flag) => `--flag=${flag}`));
     up = JSON.parse(await lab("up", ...words, ...(options.words ?? []), "--json")) as LabView;
-  }, commandMsMax);
+  }, labMsMax);
 
   hooks.afterAll(async () => {
     for (const program of programs) program.kill("SIGTERM");

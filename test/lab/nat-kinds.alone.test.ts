@@ -1,16 +1,17 @@
 /** One mesh with every kind of NAT twice: every two containers reach each other, directly where the two NATs permit it. */
 
-import { onTestFinished, test } from "vitest";
+import { describe, onTestFinished, test } from "vitest";
 import { type NatKind, natKinds } from "../../weave-cli/lab/nat.ts";
 import { meshLab } from "./mesh-lab.ts";
 import { startPing } from "./ping-stream.ts";
-import { eventually, stepsOn } from "./steps.ts";
+import { eventually, isFull, stepsOn } from "./steps.ts";
 
 const hosts = [...natKinds, ...natKinds].map((kind, at) => ({ name: `h${at + 1}`, kind }));
 const nats = hosts.flatMap(({ name, kind }) => (kind === "none" ? [] : [`${name}=${kind}`]));
-const lab = meshLab({ hosts: hosts.length, words: [`--nat=${nats.join(",")}`] });
 /** Three times the promised time, as everywhere in labs. */
 const directWithinMs = 3 * 5_000;
+/** h1 dials its neighbours back one at a time, and each that is behind a NAT takes about 8 seconds (reachability-check.ts). */
+const checkedWithinMs = 15_000 + 9_000 * hosts.length;
 
 /**
  * Whether hole punching can work (RFC 5128): a peer of a symmetric NAT must accept packets from any port, because it
@@ -30,21 +31,26 @@ const pairs = hosts
   .slice(0, natKinds.length)
   .flatMap((from, at) => hosts.slice(natKinds.length + at).map((to) => ({ from, to })));
 
-test.for(pairs)("$from.kind with $to.kind", async ({ from, to }) => {
-  const ping = await startPing(lab, `${from.name}c1`, `${to.name}c1`, 100);
-  onTestFinished(() => ping.program.stop());
-  const isDirect = async () => {
-    const { path, candidates } = await lab.client(from.name).call("GET /v1/trace", { to: to.name });
-    return path === "sleeve" && !candidates.some(({ state, why }) => state === "in-use" && why.includes("(TCP)"));
-  };
-  if (mayBeDirect(from.kind, to.kind)) await eventually(isDirect, directWithinMs).toBe(true);
-});
+// Eighteen routers need both processors to start.
+describe.runIf(isFull)("every kind of NAT", () => {
+  const lab = meshLab({ hosts: hosts.length, words: [`--nat=${nats.join(",")}`] });
 
-test.for(hosts.slice(1))("both ends know whether $name ($kind) can be dialled", async ({ name, kind }) => {
-  const { connectionOf } = stepsOn(lab);
-  const oneWay = kind !== "none";
-  await eventually(() => Promise.all([connectionOf("h1", name), connectionOf(name, "h1")])).toMatchObject([
-    { oneWay },
-    { oneWay },
-  ]);
+  test.for(pairs)("$from.kind with $to.kind", async ({ from, to }) => {
+    const ping = await startPing(lab, `${from.name}c1`, `${to.name}c1`, 100);
+    onTestFinished(() => ping.program.stop());
+    const isDirect = async () => {
+      const { path, candidates } = await lab.client(from.name).call("GET /v1/trace", { to: to.name });
+      return path === "sleeve" && !candidates.some(({ state, why }) => state === "in-use" && why.includes("(TCP)"));
+    };
+    if (mayBeDirect(from.kind, to.kind)) await eventually(isDirect, directWithinMs).toBe(true);
+  });
+
+  test.for(hosts.slice(1))("both ends know whether $name ($kind) can be dialled", async ({ name, kind }) => {
+    const { connectionOf } = stepsOn(lab);
+    const oneWay = kind !== "none";
+    await eventually(
+      () => Promise.all([connectionOf("h1", name), connectionOf(name, "h1")]),
+      checkedWithinMs,
+    ).toMatchObject([{ oneWay }, { oneWay }]);
+  });
 });
