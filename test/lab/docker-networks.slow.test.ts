@@ -85,14 +85,14 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
     await type("docker run -d --name guest --stop-timeout 0 -p 8081:80 nginx");
     for (const step of ["network connect weave", "restart -t 0"]) {
       await type(`docker ${step} guest`);
-      expect(await inside("guest", get(web(next)), multicast, get(far))).toEqual(["hello", "eth0", "hello"]);
+      // Docker joins the networks in random order, so only its address tells the bridge's interface.
+      const [own] = await type("docker inspect -f {{.NetworkSettings.Networks.bridge.IPAddress}} guest");
+      const source = 'ip route get 239.1.1.1 | grep -o "src [0-9.]*"';
+      expect(await inside("guest", get(web(next)), source, get(far))).toEqual(["hello", `src ${own}`, "hello"]);
     }
     await type("docker network disconnect weave guest");
-    expect(await inside("guest", "ls /sys/class/net", "grep -c ^10.[34] /etc/hosts || true")).toEqual([
-      "eth0",
-      "lo",
-      "0",
-    ]);
+    const left = await inside("guest", "ls /sys/class/net | grep -c eth", "grep -c ^10.[34] /etc/hosts || true");
+    expect(left).toEqual(["1", "0"]);
     expect(await type(get("127.0.0.1:8081"))).toEqual(["hello"]);
   });
 
