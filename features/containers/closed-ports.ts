@@ -3,16 +3,25 @@
  * (decision 0079). ARP is dropped too: the container's kernel then holds its first packets back, and does not lose them.
  */
 import { filterChain, type KernelState, setOf, type TableSpec } from "../../host/kernel/state.ts";
-import { drop, match, type NamedSet, set } from "../../host/nftables/rules.ts";
+import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
 /** Before the anti-spoofing rules, which would report the packets. */
 const priority = -320;
+const mld = ["mld-listener-query", "mld-listener-report", "mld-listener-done", "mld2-listener-report"] as const;
+/**
+ * No policy forbids these. A program joins its groups at its start, and the kernel reports that for a second only. Without the
+ * reports the program would get nothing until the next query, up to two minutes later.
+ */
+const memberships: readonly Rule[] = [
+  [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
+  [match("icmpv6 type", "==", mld), match("ip6 daddr", "==", "ff00::/8"), accept],
+];
 
 export function closedPortsState(rows: readonly EndpointRow[]): KernelState {
   const chain = (hook: "prerouting" | "postrouting", port: "iifname" | "oifname") =>
-    filterChain(hook, priority, [[match(port, "==", set(closed.name)), drop("labels_unknown")]]);
+    filterChain(hook, priority, [...memberships, [match(port, "==", set(closed.name)), drop("labels_unknown")]]);
   const ports = rows.filter(({ isPending }) => isPending).map(({ hostInterface }) => hostInterface);
   const table: TableSpec = {
     family: "bridge",
