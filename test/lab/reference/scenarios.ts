@@ -17,6 +17,8 @@ export interface Scenario {
   differs?(place: Place): string | undefined;
   /** False: this runtime or release lacks the feature on its bridge too. */
   needs?(engine: Engine): boolean;
+  /** Weave keeps this protection also if an option of dockerd takes it from the bridge. */
+  readonly isProtection?: boolean;
   /** Only `./test/run --full` runs it. */
   readonly isRare?: boolean;
   /** It runs in one place after the other, because addresses depend on the order of starts. */
@@ -369,6 +371,7 @@ const networks: readonly Scenario[] = [
       );
     },
     bridge: "eth0 lo inmate-host failed",
+    isProtection: true,
     needs: isDocker,
   },
   {

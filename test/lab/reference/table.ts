@@ -89,9 +89,10 @@ async function compare(scenario: Scenario, places: readonly Place[], { flags }: 
   // An option of dockerd may change the reference. Without options, a scenario that fails everywhere must not pass.
   const reference = flags.length === 0 ? scenario.bridge : seen["bridge"];
   const wanted = places.map((place) => {
-    const difference = place.kind === "bridge" ? undefined : scenario.differs?.(place);
+    if (place.kind === "bridge") return [place.kind, reference];
+    const difference = scenario.differs?.(place);
     expect(difference, "a difference is not what the bridge shows").not.toBe(scenario.bridge);
-    return [place.kind, difference ?? reference];
+    return [place.kind, difference ?? (scenario.isProtection ? scenario.bridge : reference)];
   });
   expect(seen).toEqual(Object.fromEntries(wanted));
 }
