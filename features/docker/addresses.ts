@@ -30,12 +30,12 @@ const gatewayKey = "com.docker.network.gateway";
 const nameKey = "com.docker.network.endpoint.name";
 const ipv6Pools = "ipv6:";
 
-export function requestPool(request: Fields, overlay: DockerOverlay): object {
+export async function requestPool(request: Fields, overlay: DockerOverlay): Promise<object> {
   const text = textAt(request, "Pool");
   if (request["V6"] === true) return requestIpv6Pool(text, overlay);
   if (text === undefined) {
     const id = `0.${randomBytes(3).join(".")}`;
-    overlay.latest.pool = { id, subnet: undefined };
+    await overlay.pools.begin({ id, subnet: undefined });
     return poolAnswer(id, "0.0.0.0/0", `${id}/0`);
   }
   const subnet = parseCidr(text);
@@ -49,13 +49,18 @@ export function requestPool(request: Fields, overlay: DockerOverlay): object {
     throw refusal(`${why}. ${remedy}`);
   }
   const id = [formatCidr(subnet), textAt(request, "SubPool") ?? []].flat().join();
-  overlay.latest.pool = { id, subnet };
+  await overlay.pools.begin({ id, subnet });
   return poolAnswer(id, formatCidr(subnet));
+}
+
+export function releasePool(request: Fields, { pools }: DockerOverlay): object {
+  if (textAt(request, "PoolID") === pools.latest?.id) pools.end();
+  return {};
 }
 
 /** `createNetwork` refuses it unless it belongs to the IPv4 subnet. */
 function requestIpv6Pool(text: string | undefined, overlay: DockerOverlay): object {
-  const { id = "", subnet } = overlay.latest.pool ?? {};
+  const { id = "", subnet } = overlay.pools.latest ?? {};
   return poolAnswer(ipv6Pools + id, text ?? ipv6PoolFor(subnet, overlay));
 }
 
@@ -98,7 +103,7 @@ export async function requestAddress(request: Fields, overlay: DockerOverlay, si
   const lessee = text === undefined ? await lesseeOfStarting(overlay, network, textAt(options, nameKey)) : undefined;
   const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal, lessee);
   const given = { address: ipv4.address, prefixLength: pool.prefixLength };
-  if (ipv6 !== undefined) overlay.latest.ipv6.set(ipv6Pools + id, ipv6For(given, overlay));
+  if (ipv6 !== undefined) overlay.latestIpv6.set(ipv6Pools + id, ipv6For(given, overlay));
   // The prefix of `weave` would overlap the routes of separate networks (network-routes.ts).
   const isSingle = isDefault(ipv4, overlay) && separateSubnets(overlay).length > 0;
   return { Address: formatCidr(isSingle ? { ...given, prefixLength: 32 } : given) };
@@ -106,7 +111,7 @@ export async function requestAddress(request: Fields, overlay: DockerOverlay, si
 
 /** Docker asks for it directly after the IPv4 address, and for one container of a network at a time. */
 function requestIpv6Address(pool: string, wanted: string | undefined, overlay: DockerOverlay): string {
-  const address = overlay.latest.ipv6.get(pool);
+  const address = overlay.latestIpv6.get(pool);
   if (address === undefined) throw unsupported("this host has no IPv6 on the mesh", "--ipv6", "`enable_ipv6`");
   if (wanted === undefined || wanted === ipOf(address)) return address;
   const why = `a container's IPv6 address follows from its IPv4 address, and would be ${ipOf(address)}`;

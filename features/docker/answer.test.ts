@@ -1,9 +1,10 @@
 /** Requests of Docker that are refused or may be repeated. Real Docker is in test/lab/docker.test.ts. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { answerDocker } from "./answer.ts";
 import type { DockerOverlay } from "./network-names.ts";
+import { PoolTurns } from "./pool-turns.ts";
 
 const range = parseCidr("10.32.0.0/12") as Cidr;
 const signal = new AbortController().signal;
@@ -15,7 +16,8 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
     subnet: () => range,
     mtu: 1_400,
     ipv6Prefix: () => Uint8Array.of(0xfd, ...new Uint8Array(11)),
-    latest: { ipv6: new Map() },
+    pools: new PoolTurns(),
+    latestIpv6: new Map(),
     networks: { get: () => ({ number: 0 }), separate: () => [{ name: "db", subnet: parseCidr("10.46.16.0/20") }] },
     dockerNetworks: { names: () => [] },
     isRouted: () => isRouted,
@@ -81,6 +83,22 @@ test.each([
 ])("%s %j is refused", async (call, request, reason) => {
   const answer = await answerDocker(call, request, overlayWith([]), signal);
   expect(answer).toMatchObject({ Err: expect.stringMatching(reason), Error: expect.stringMatching(reason) });
+});
+
+test("networks that Docker creates at the same time each get the IPv6 pool of their own subnet", async () => {
+  const overlay = overlayWith([]);
+  const ask = (call: string, request: object) => answerDocker(call, request, overlay, signal);
+  const create = async (Pool: string, isGivenUp = false) => {
+    await ask("IpamDriver.RequestPool", { Pool });
+    const ipv6 = await ask("IpamDriver.RequestPool", { V6: true });
+    if (isGivenUp) return ask("IpamDriver.ReleasePool", { PoolID: Pool });
+    return ask("NetworkDriver.CreateNetwork", { IPv4Data: [{ ...pool, Pool }], IPv6Data: [ipv6] });
+  };
+  // No turn may have to wait for its time limit.
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const answers = await Promise.all([create("10.33.0.0/16"), create("10.34.0.0/16", true), create("10.35.0.0/16")]);
+  expect(answers).toEqual([{}, {}, {}]);
 });
 
 test("a mesh that routes has no segment for Docker's network", async () => {

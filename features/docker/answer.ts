@@ -4,7 +4,7 @@
  */
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, isFields } from "../../base/fields.ts";
-import { addressSpace, releaseAddress, requestAddress, requestPool } from "./addresses.ts";
+import { addressSpace, releaseAddress, releasePool, requestAddress, requestPool } from "./addresses.ts";
 import { createEndpoint, deleteEndpoint, endpointInfo, joinEndpoint, leaveEndpoint } from "./endpoints.ts";
 import { refusal } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
@@ -42,7 +42,7 @@ const answers: Readonly<Record<string, Answer>> = {
   "NetworkDriver.DiscoverNew": nothing,
   "NetworkDriver.DiscoverDelete": nothing,
   "IpamDriver.RequestPool": requestPool,
-  "IpamDriver.ReleasePool": nothing,
+  "IpamDriver.ReleasePool": releasePool,
   "IpamDriver.RequestAddress": requestAddress,
   "IpamDriver.ReleaseAddress": releaseAddress,
 };

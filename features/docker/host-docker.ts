@@ -33,6 +33,7 @@ import { type DockerContainer, inspectContainer } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
 import { DockerNetworkNames, type DockerOverlay } from "./network-names.ts";
 import { reconcileMulticast, reconcileRoutes } from "./network-routes.ts";
+import { PoolTurns } from "./pool-turns.ts";
 import { DockerResolvers } from "./resolvers.ts";
 import { serversAskedInside } from "./upstream-servers.ts";
 import { WayOutPorts } from "./way-out-ports.ts";
@@ -101,7 +102,8 @@ export class HostDocker {
       dockerNetworks: new DockerNetworkNames(deps.store),
       isDockerUp: () => this.#unsubscribe !== undefined,
       holdNewPorts: () => this.#wayOuts.hold(),
-      latest: { ipv6: new Map() },
+      pools: new PoolTurns(),
+      latestIpv6: new Map(),
     };
     this.#deps = deps;
     this.#wayOuts = new WayOutPorts(overlay, deps.kernel);

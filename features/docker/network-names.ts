@@ -9,6 +9,7 @@ import { oneAtATime } from "../../host/turns.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
 import { refusal } from "./error.ts";
+import type { PoolTurns } from "./pool-turns.ts";
 
 /** The router as Docker's plugin uses it. */
 export interface DockerOverlay extends Overlay {
@@ -17,11 +18,9 @@ export interface DockerOverlay extends Overlay {
   /** In force when it returns, if a row `awaitsWayOut`. */
   holdNewPorts(): Promise<void>;
   readonly dockerNetworks: DockerNetworkNames;
-  /** Docker's requests for IPv6 do not name the IPv4 pool or address that they follow. `ipv6`: the last address of each pool. */
-  readonly latest: {
-    pool?: { readonly id: string; readonly subnet: Cidr | undefined };
-    readonly ipv6: Map<string, string>;
-  };
+  readonly pools: PoolTurns;
+  /** The last IPv6 address of each pool. Docker's request for it does not name the IPv4 address that it follows. */
+  readonly latestIpv6: Map<string, string>;
 }
 
 export interface DockerNetwork {

@@ -76,6 +76,7 @@ function checkPools(request: Fields, overlay: DockerOverlay): void {
         "In Compose, add `ipam: { driver: weave }`",
     );
   }
+  overlay.pools.end();
   if (more.length > 0)
     throw unsupported("a network of weave has one IPv4 subnet", "the second --subnet", "it from `ipam.config`");
   if (Object.keys(fieldsAt(ipv4, "AuxAddresses")).length > 0) {
