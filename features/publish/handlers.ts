@@ -116,7 +116,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
     },
     "PUT /v1/published/approvals": (request) => {
       const [host, service] = [deps.peerKeyOf(request.host), serviceOf(deps, request)];
-      if (deps.mayUseNetwork(host, numberOf(service.network))) return approve(host, service, {});
+      if (!isConfinedFrom(deps, host, service)) return approve(host, service, {});
       const text = `${request.host} is confined to other networks than ${service.network}. weave host confine changes that`;
       throw apiError("PUBLISH_REFUSED", text);
     },
@@ -131,6 +131,12 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       );
     },
   } satisfies Partial<Handlers>;
+}
+
+/** False for a host that is not a member: the shared values refuse it, and say why. */
+function isConfinedFrom(deps: PublishDeps, host: PeerKey, { network }: Service): boolean {
+  const isMember = deps.members().hosts.some(({ peer, state }) => peer === host && state !== "ejected");
+  return isMember && !deps.mayUseNetwork(host, numberOf(network));
 }
 
 function takenBy({ hostPorts, name }: Publication): Error {
