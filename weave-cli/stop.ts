@@ -10,7 +10,7 @@ import { assertRoot } from "./error.ts";
 import { note, print, reportError } from "./output.ts";
 import { endRouterProcesses, routerPid, supervisorPid } from "./processes.ts";
 import { offline } from "./router-service.ts";
-import { isRouterUnit, isSystemd, stopUnits } from "./systemd.ts";
+import { isRestartDue, isRouterUnit, isSystemd, stopUnits } from "./systemd.ts";
 
 /** The router waits up to 10 s for the datapath process. */
 const stopMsMax = 20_000;
@@ -46,10 +46,10 @@ async function leaveDocker(): Promise<void> {
 /** Ends router and datapath process. Returns false if no router was running. */
 export async function stopRouter(): Promise<boolean> {
   const paths = runPaths(process.env);
-  const hasProcess = (routerPid(paths) ?? supervisorPid(paths)) !== undefined;
+  const wasLaunched = (routerPid(paths) ?? supervisorPid(paths)) !== undefined || (await isRestartDue());
   const answered = await endRunning((client) => client.call("POST /v1/stop", {}, stopMsMax));
   if (!answered) await offline(["stop"]);
-  return answered || hasProcess;
+  return answered || wasLaunched;
 }
 
 /** Ends the router with its supervisor or unit, unless it refuses. False: no router answered, so the request is still to do. */

@@ -38,6 +38,13 @@ export async function isRouterUnit(state: "active" | "enabled"): Promise<boolean
   return (await run("systemctl", [`is-${state}`, routerUnit], { acceptStatus: [0, 1, 3, 4] })).status === 0;
 }
 
+/** Whether the router has crashed, and systemd is about to start it again. */
+export async function isRestartDue(): Promise<boolean> {
+  if (!isSystemd()) return false;
+  const { stdout } = await run("systemctl", ["is-active", routerUnit], { acceptStatus: [0, 1, 3, 4] });
+  return stdout.trim() === "activating";
+}
+
 /** Stops both units, if they exist. A failed one would keep the machine in the state `degraded`. */
 export async function stopUnits(): Promise<void> {
   for (const unit of units) await run("systemctl", ["stop", unit], { acceptStatus: [0, 1, 5], timeoutMs });

@@ -161,6 +161,15 @@ describe("the Debian package", () => {
       await second.ok("ip", "netns", "exec", "guest", "ping", "-c1", "-w30", mesh.address(names[0]));
     });
 
+    test("counts a router that waits for its restart as one to stop", { timeout: 5 * minute }, async () => {
+      const sh = (line: string) => (machines[1] as Machine).ok("sh", "-ec", line);
+      const dropIns = "/run/systemd/system/weave.service.d";
+      await sh(`mkdir ${dropIns}; printf '[Service]\\nRestartSec=600' >${dropIns}/slow.conf; systemctl daemon-reload`);
+      await sh("systemctl kill -s KILL weave; while systemctl is-active weave; do sleep 0.1; done");
+      expect(await sh("weave stop")).toContain("stopped the router");
+      await sh(`rm -r ${dropIns}; systemctl daemon-reload; weave launch`);
+    });
+
     test("keeps the host's identity when apt removes it", { timeout: 5 * minute }, async () => {
       const [, second] = machines as [Machine, Machine];
       await second.ok("apt-get", "remove", "--yes", "weave");
