@@ -19,7 +19,7 @@ import { ConnectionLimit } from "./connections/connection-limit.ts";
 import { ConnectionMaker } from "./connections/connection-maker.ts";
 import { DatagramDialer } from "./connections/datagram-dialer.ts";
 import { DatagramTransport } from "./connections/datagram-transport.ts";
-import { dialLimitMs } from "./connections/destination.ts";
+import { dialLimitMs, isFallback } from "./connections/destination.ts";
 import { FailedConnections, isUneventful } from "./connections/failed-connections.ts";
 import { OwnLaunch } from "./connections/launch-proof.ts";
 import { type NeighbourDeps, Neighbours } from "./connections/neighbours.ts";
@@ -227,7 +227,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       introduced: (connection) => this.#introduced(connection),
       proved: (connection, peer) => {
         this.#forgetWakeAts();
-        this.#maker.authenticated(connection.id, peer);
+        this.#maker.authenticated(this.#now, connection.id, peer);
         const target = this.#maker.destinationOf(connection.id)?.target;
         if (target !== undefined) this.#outputs.push(...this.#targets.answered(this.#now, target, peer));
       },
@@ -501,8 +501,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#limit.wake(now, changed);
     for (const made of this.#maker.wake(now, this.#limit.room()))
       if (made.kind === "resolve") this.#outputs.push(made);
-      else
-        this.#maker.dialing(this.#neighbours.dial(now, made.endpoint, dialLimitMs(made.destination)), made.destination);
+      else {
+        const options = { dialMs: dialLimitMs(made.destination), isFallback: isFallback(made.destination) };
+        this.#maker.dialing(this.#neighbours.dial(now, made.endpoint, options), made.destination);
+      }
   }
 
   #earliestWake(): Millis {

@@ -46,6 +46,22 @@ describe("the connection maker", () => {
     expect(dialled).toEqual([metAt, seenAt, saidAt]);
   });
 
+  it.each([
+    ["2001:db8::1", ["10.0.0.1"]],
+    ["10.0.0.2", []],
+  ])("after an answer at the second address, %s, dials %j once", (second, again) => {
+    const maker = makerOf(["10.0.0.1", second].map((host) => ({ host, port: 6783 })));
+    const next = () => dial(maker, maker.wake(9_000, 9));
+    maker.discover(0, new Set([keyOf(1)]));
+    maker.ended(9_000, next()[0]?.connection as number, refused);
+    maker.authenticated(9_000, next()[0]?.connection as number, keyOf(1));
+    maker.connected(9_000, keyOf(1), []);
+    const dialled = maker.wakeAt() <= 9_000 ? next() : [];
+    expect(dialled.map(({ endpoint }) => endpoint.host)).toEqual(again);
+    for (const { connection } of dialled) maker.ended(9_000, connection, refused);
+    expect(maker.wakeAt()).toBe(Infinity);
+  });
+
   it("dials the addresses that a peer announced before the topology had its record", () => {
     const [metAt, saidAt] = ["10.0.0.1", "2001:db8::1"].map((host) => ({ host, port: 6783 })) as [Endpoint, Endpoint];
     const maker = makerOf();
@@ -63,7 +79,7 @@ describe("the connection maker", () => {
     maker.connected(0, keyOf(2), []);
     maker.addTarget(0, "10.0.0.1");
     const connection = dial(maker, maker.wake(0, 9))[0]?.connection as number;
-    maker.authenticated(connection, keyOf(1));
+    maker.authenticated(0, connection, keyOf(1));
     maker.ended(0, connection, { code: "connection-limit", message: "", byRemote: true });
     maker.tryUnreached(1_000);
     expect(maker.wakeAt()).toBeGreaterThanOrEqual(60_000);
@@ -141,7 +157,7 @@ describe("the connection maker", () => {
     const refusedAt = (now: number) => {
       const dials = dial(maker, maker.wake(now, 9));
       for (const { connection } of dials) {
-        maker.authenticated(connection, keyOf(1));
+        maker.authenticated(0, connection, keyOf(1));
         maker.ended(now, connection, full);
       }
       return dials.length;
@@ -224,7 +240,7 @@ describe("the connection maker", () => {
     const maker = makerOf();
     maker.addTarget(0, "10.0.0.1");
     const [dialed] = dial(maker, maker.wake(0, 9)) as [{ connection: number; endpoint: Endpoint }];
-    maker.authenticated(dialed.connection, keyOf(1));
+    maker.authenticated(0, dialed.connection, keyOf(1));
     maker.connected(1, keyOf(1), [{ host: "10.9.9.9", port: 6783 }]);
     maker.ended(2, dialed.connection, { code: "duplicate-connection", message: "", byRemote: true });
     expect(maker.wakeAt()).toBe(Number.POSITIVE_INFINITY);
@@ -250,7 +266,7 @@ describe("where a new machine came in another one's place", () => {
     const maker = makerOf([place]);
     maker.discover(0, new Set([keyOf(1), keyOf(2)]));
     const [dialed] = dial(maker, maker.wake(1_300, 1)) as [{ connection: number; endpoint: Endpoint }];
-    maker.authenticated(dialed.connection, keyOf(2));
+    maker.authenticated(0, dialed.connection, keyOf(2));
     maker.connected(1_400, keyOf(2), [place]);
     maker.ended(1_400, dialed.connection, { code: "duplicate-connection", message: "", byRemote: true });
     maker.discover(1_500, new Set([keyOf(1), keyOf(2)]));

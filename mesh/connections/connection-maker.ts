@@ -6,6 +6,9 @@
  * Names are resolved again at each attempt. If two peers discover each other, the one with the lower key dials first.
  * At most `dialsMax` dials are under way, and only targets are dialled beyond the connection limit. A member can invent
  * peers, so dials to peers that never answered have a limit of their own (unknown-peer-dials.ts).
+ *
+ * A peer that returns answers at whichever address has its turn. But the kernel's paths follow the connection, and may be allowed in one
+ * IP family only. So after an answer in the other family, the first address is dialled once more, and that connection wins.
  */
 import type { Endpoint } from "../../base/address.ts";
 import { formatEndpoint } from "../../base/address.ts";
@@ -19,6 +22,7 @@ import type { ConnectionEnd } from "./connection.ts";
 import {
   type Destination,
   destination,
+  isFallback,
   isLiteral,
   isPeerFull,
   needsUserAction,
@@ -66,6 +70,8 @@ export class ConnectionMaker {
   readonly #dials = new Map<ConnectionId, Destination>();
   /** Where each neighbour can be dialled again. It may report this before its destinations exist. */
   readonly #connected = new Map<PeerKey, readonly Endpoint[]>();
+  /** The first addresses of peers that answered a fallback. Each is dialled once. */
+  readonly #secondTries: Destination[] = [];
   readonly #spares = new SpareAddresses();
   readonly #history = new DialHistory();
   readonly #unknownPeerDials: UnknownPeerDials;
@@ -204,11 +210,14 @@ export class ConnectionMaker {
   }
 
   /** `peer` proved its key and the mesh's secret on `connection`. */
-  authenticated(connection: ConnectionId, peer: PeerKey): void {
+  authenticated(now: Millis, connection: ConnectionId, peer: PeerKey): void {
     const dialed = this.#dials.get(connection);
     if (dialed?.target !== undefined) dialed.peer = peer;
     if (dialed?.peer === peer) dialed.hasAnswered = true;
     if (dialed?.dialing) this.#history.answered(dialed.dialing, peer);
+    if (dialed?.peer !== peer || !isFallback(dialed)) return;
+    const [first] = dialed.candidates;
+    this.#secondTries.push({ ...destination(now, undefined, peer, now), dialing: first, hasAnswered: true });
   }
 
   /** The peer is a neighbour now, by whatever connection; `metAt` is where it can be dialled again, best first. */
@@ -263,7 +272,9 @@ export class ConnectionMaker {
 
   /** `room`: how many more connections there may be to peers that are not targets. */
   wake(now: Millis, room: number): readonly MakerOutput[] {
-    const outputs: MakerOutput[] = [];
+    const outputs: MakerOutput[] = this.#secondTries
+      .splice(0)
+      .map((at) => ({ kind: "dial", endpoint: at.dialing as DialTarget, destination: at }));
     let free = dialsMax - this.#dialsUnderWay();
     let unknown = this.#dialsUnderWay((at) => this.#isUnknown(at));
     let left = room;
@@ -296,7 +307,7 @@ export class ConnectionMaker {
   }
 
   wakeAt(): Millis {
-    let earliest = never;
+    let earliest = this.#secondTries[0]?.dueAt ?? never;
     for (const { state, dueAt } of [...this.#targets.values(), ...this.#spares.destinations])
       if (state === "waiting" || state === "resolving") earliest = Math.min(earliest, dueAt);
     for (const { state, dueAt } of this.#referrals.destinations)

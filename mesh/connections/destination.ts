@@ -4,7 +4,7 @@
  */
 
 import type { Endpoint } from "../../base/address.ts";
-import type { DialTarget } from "../../base/dial-target.ts";
+import { type DialTarget, isTunnel } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, isIp } from "../../base/ip.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -64,6 +64,12 @@ export function destination(
 /** An address that needs no resolver. */
 export function isLiteral(host: string): boolean {
   return familyOf(host) === "IPv6" || isIp(host);
+}
+
+/** Whether the dial under way goes to another IP family than the destination's first address. */
+export function isFallback({ dialing, candidates: [first] }: Destination): boolean {
+  if (dialing === undefined || first === undefined || isTunnel(dialing) || isTunnel(first)) return false;
+  return familyOf(dialing.host) !== familyOf(first.host);
 }
 
 const userActionCodes: ReadonlySet<string> = new Set([

@@ -56,6 +56,12 @@ export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"
   fenced(addresses: readonly string[]): void;
 }
 
+interface DialOptions {
+  readonly dialMs: Millis;
+  /** The connection gives way to any other TCP connection to the same peer. */
+  readonly isFallback: boolean;
+}
+
 export class Neighbours {
   readonly #deps: NeighbourDeps;
   readonly #connectionDeps: ConnectionDeps;
@@ -137,9 +143,9 @@ export class Neighbours {
     else this.#deps.output({ kind: "close", connection: id });
   }
 
-  dial(now: Millis, endpoint: DialTarget, dialMs: Millis): ConnectionId {
+  dial(now: Millis, endpoint: DialTarget, options: DialOptions): ConnectionId {
     const id = this.#newId();
-    this.#wakeBy(this.#add(now, id, true, endpoint, { dialMs }).wakeAt());
+    this.#wakeBy(this.#add(now, id, true, endpoint, options).wakeAt());
     this.#deps.output({ kind: "dial", connection: id, endpoint });
     return id;
   }
@@ -300,9 +306,11 @@ export class Neighbours {
     id: ConnectionId,
     outbound: boolean,
     remote: DialTarget,
-    { dialMs = 0, sessionPeer }: { readonly dialMs?: Millis; readonly sessionPeer?: PeerKey } = {},
+    { dialMs = 0, isFallback, sessionPeer }: Partial<DialOptions> & { readonly sessionPeer?: PeerKey } = {},
   ): Connection {
     const ownNonce = this.#deps.random.bytes(8);
+    // Of two duplicates, both ends keep the one with the lower nonce.
+    if (isFallback) ownNonce.fill(0xff, 0, 4);
     const connection = new Connection(
       this.#connectionDeps,
       { id, outbound, remote, ownNonce, dialMs, sessionPeer },
