@@ -324,18 +324,21 @@ test("flows keep the names and verdicts of containers that ended at once, and wh
     // Docker gives a container its name before it starts its program.
     await soon(() => sh("h2", `docker exec once${round} netstat -ltn`)).toContain(":6379");
     if (round === 2)
-      expect(await brief("h1", "intruder", "other", client, `nc -w2 ${server} 6379`)).not.toContain("PONG");
+      expect(await brief("h1", "intruder", "other", client, `nc -w2 ${server} 6379`)).toBe("nc: timed out\n");
     expect(await brief("h1", `worker${round}`, "worker", client, `nc ${server} 6379`)).toBe("PONG\n");
     await serving;
   }
   await replacePolicies([]);
   for (const host of hosts) {
-    const rows = (await lab.client(host).call("GET /v1/flows")).flows
-      .filter(({ port }) => port === 6379)
-      .map(({ from, to, verdict }) => `${from.name} ${to.name} ${verdict}`);
+    const flows = (await lab.client(host).call("GET /v1/flows")).flows.filter(({ port }) => port === 6379);
+    const rows = flows.map(({ from, to, verdict }) => `${from.name} ${to.name} ${verdict}`);
     // The server's host really drops a worker's first packet if that arrives before its labels.
     const judged = rows.filter((row) => host === "h1" || !/^worker.* denied/.test(row)).toSorted();
-    expect(judged, host).toEqual(["intruder once2 denied", "worker1 once1 allowed", "worker2 once2 allowed"]);
+    expect(judged, `${host}: ${JSON.stringify(flows)}`).toEqual([
+      "intruder once2 denied",
+      "worker1 once1 allowed",
+      "worker2 once2 allowed",
+    ]);
   }
 });
 
