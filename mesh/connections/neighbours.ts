@@ -309,7 +309,7 @@ export class Neighbours {
     { dialMs = 0, isFallback, sessionPeer }: Partial<DialOptions> & { readonly sessionPeer?: PeerKey } = {},
   ): Connection {
     const ownNonce = this.#deps.random.bytes(8);
-    // Of two duplicates, both ends keep the one with the lower nonce.
+    // Both ends keep the duplicate with the lower nonce, so a high one makes this connection lose.
     if (isFallback) ownNonce.fill(0xff, 0, 4);
     const connection = new Connection(
       this.#connectionDeps,
