@@ -30,12 +30,12 @@ const gatewayKey = "com.docker.network.gateway";
 const nameKey = "com.docker.network.endpoint.name";
 const ipv6Pools = "ipv6:";
 
-export async function requestPool(request: Fields, overlay: DockerOverlay): Promise<object> {
+export async function requestPool(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
   const text = textAt(request, "Pool");
   if (request["V6"] === true) return requestIpv6Pool(text, overlay);
   if (text === undefined) {
     const id = `0.${randomBytes(3).join(".")}`;
-    await overlay.pools.begin({ id, subnet: undefined });
+    await overlay.pools.begin({ id, subnet: undefined }, signal);
     return poolAnswer(id, "0.0.0.0/0", `${id}/0`);
   }
   const subnet = parseCidr(text);
@@ -49,12 +49,12 @@ export async function requestPool(request: Fields, overlay: DockerOverlay): Prom
     throw refusal(`${why}. ${remedy}`);
   }
   const id = [formatCidr(subnet), textAt(request, "SubPool") ?? []].flat().join();
-  await overlay.pools.begin({ id, subnet });
+  await overlay.pools.begin({ id, subnet }, signal);
   return poolAnswer(id, formatCidr(subnet));
 }
 
 export function releasePool(request: Fields, { pools }: DockerOverlay): object {
-  if (textAt(request, "PoolID") === pools.latest?.id) pools.end();
+  pools.end(textAt(request, "PoolID"));
   return {};
 }
 

@@ -90,6 +90,9 @@ test("networks that Docker creates at the same time each get the IPv6 pool of th
   const ask = (call: string, request: object) => answerDocker(call, request, overlay, signal);
   const create = async (Pool: string, isGivenUp = false) => {
     await ask("IpamDriver.RequestPool", { Pool });
+    // A network that has outlasted its turn, and a request that Docker has abandoned.
+    await ask("NetworkDriver.CreateNetwork", { IPv4Data: [{ ...pool, Pool: "10.36.0.0/16" }] });
+    void answerDocker("IpamDriver.RequestPool", {}, overlay, AbortSignal.abort());
     const ipv6 = await ask("IpamDriver.RequestPool", { V6: true });
     if (isGivenUp) return ask("IpamDriver.ReleasePool", { PoolID: Pool });
     return ask("NetworkDriver.CreateNetwork", { IPv4Data: [{ ...pool, Pool }], IPv6Data: [ipv6] });
@@ -98,7 +101,7 @@ test("networks that Docker creates at the same time each get the IPv6 pool of th
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const answers = await Promise.all([create("10.33.0.0/16"), create("10.34.0.0/16", true), create("10.35.0.0/16")]);
-  expect(answers).toEqual([{}, {}, {}]);
+  expect([...answers, await create("10.37.0.0/16")]).toEqual([{}, {}, {}, {}]);
 });
 
 test("a mesh that routes has no segment for Docker's network", async () => {

@@ -45,6 +45,7 @@ const driverOptions = new Map<string, { readonly accepts: (value: string) => boo
 
 /** @throws DOCKER_REFUSED */
 export function createNetwork(request: Fields, overlay: DockerOverlay): object {
+  endTurnOfPool(request, overlay);
   if (overlay.isRouted()) {
     throw refusal("this mesh routes, and Docker's networks are segments: attach containers by weave attach");
   }
@@ -64,6 +65,14 @@ export function createNetwork(request: Fields, overlay: DockerOverlay): object {
   return {};
 }
 
+/** A pool without `--subnet` contains all addresses, and has its id as its gateway. */
+function endTurnOfPool(request: Fields, { pools }: DockerOverlay): void {
+  for (const pool of listAt(request, "IPv4Data").filter(isFields)) {
+    const subnet = textAt(pool, "Pool");
+    pools.end(subnet === "0.0.0.0/0" ? textAt(pool, "Gateway")?.split("/")[0] : subnet);
+  }
+}
+
 function checkPools(request: Fields, overlay: DockerOverlay): void {
   const poolsAt = (key: string) => listAt(request, key).filter(isFields);
   const [[ipv4, ...more], ipv6] = [poolsAt("IPv4Data"), poolsAt("IPv6Data")];
@@ -76,7 +85,6 @@ function checkPools(request: Fields, overlay: DockerOverlay): void {
         "In Compose, add `ipam: { driver: weave }`",
     );
   }
-  overlay.pools.end();
   if (more.length > 0)
     throw unsupported("a network of weave has one IPv4 subnet", "the second --subnet", "it from `ipam.config`");
   if (Object.keys(fieldsAt(ipv4, "AuxAddresses")).length > 0) {
