@@ -227,7 +227,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       introduced: (connection) => this.#introduced(connection),
       proved: (connection, peer) => {
         this.#forgetWakeAts();
-        this.#maker.authenticated(this.#now, connection.id, peer);
+        this.#maker.authenticated(connection.id, peer);
         const target = this.#maker.destinationOf(connection.id)?.target;
         if (target !== undefined) this.#outputs.push(...this.#targets.answered(this.#now, target, peer));
       },

@@ -47,15 +47,16 @@ describe("the connection maker", () => {
   });
 
   it.each([
-    ["2001:db8::1", ["10.0.0.1"]],
-    ["10.0.0.2", []],
-  ])("after an answer at the second address, %s, dials %j once", (second, again) => {
+    ["2001:db8::1", true, ["10.0.0.1"]],
+    ["2001:db8::1", false, []],
+    ["10.0.0.2", true, []],
+  ])("after an answer at the second address, %s (admitted: %s), dials %j once", (second, isAdmitted, again) => {
     const maker = makerOf(["10.0.0.1", second].map((host) => ({ host, port: 6783 })));
     const next = () => dial(maker, maker.wake(9_000, 9));
     maker.discover(0, new Set([keyOf(1)]));
     maker.ended(9_000, next()[0]?.connection as number, refused);
-    maker.authenticated(9_000, next()[0]?.connection as number, keyOf(1));
-    maker.connected(9_000, keyOf(1), []);
+    maker.authenticated(next()[0]?.connection as number, keyOf(1));
+    if (isAdmitted) maker.connected(9_000, keyOf(1), []);
     const dialled = maker.wakeAt() <= 9_000 ? next() : [];
     expect(dialled.map(({ endpoint }) => endpoint.host)).toEqual(again);
     for (const { connection } of dialled) maker.ended(9_000, connection, refused);
@@ -79,7 +80,7 @@ describe("the connection maker", () => {
     maker.connected(0, keyOf(2), []);
     maker.addTarget(0, "10.0.0.1");
     const connection = dial(maker, maker.wake(0, 9))[0]?.connection as number;
-    maker.authenticated(0, connection, keyOf(1));
+    maker.authenticated(connection, keyOf(1));
     maker.ended(0, connection, { code: "connection-limit", message: "", byRemote: true });
     maker.tryUnreached(1_000);
     expect(maker.wakeAt()).toBeGreaterThanOrEqual(60_000);
@@ -157,7 +158,7 @@ describe("the connection maker", () => {
     const refusedAt = (now: number) => {
       const dials = dial(maker, maker.wake(now, 9));
       for (const { connection } of dials) {
-        maker.authenticated(0, connection, keyOf(1));
+        maker.authenticated(connection, keyOf(1));
         maker.ended(now, connection, full);
       }
       return dials.length;
@@ -240,7 +241,7 @@ describe("the connection maker", () => {
     const maker = makerOf();
     maker.addTarget(0, "10.0.0.1");
     const [dialed] = dial(maker, maker.wake(0, 9)) as [{ connection: number; endpoint: Endpoint }];
-    maker.authenticated(0, dialed.connection, keyOf(1));
+    maker.authenticated(dialed.connection, keyOf(1));
     maker.connected(1, keyOf(1), [{ host: "10.9.9.9", port: 6783 }]);
     maker.ended(2, dialed.connection, { code: "duplicate-connection", message: "", byRemote: true });
     expect(maker.wakeAt()).toBe(Number.POSITIVE_INFINITY);
@@ -266,7 +267,7 @@ describe("where a new machine came in another one's place", () => {
     const maker = makerOf([place]);
     maker.discover(0, new Set([keyOf(1), keyOf(2)]));
     const [dialed] = dial(maker, maker.wake(1_300, 1)) as [{ connection: number; endpoint: Endpoint }];
-    maker.authenticated(0, dialed.connection, keyOf(2));
+    maker.authenticated(dialed.connection, keyOf(2));
     maker.connected(1_400, keyOf(2), [place]);
     maker.ended(1_400, dialed.connection, { code: "duplicate-connection", message: "", byRemote: true });
     maker.discover(1_500, new Set([keyOf(1), keyOf(2)]));

@@ -8,7 +8,8 @@
  * peers, so dials to peers that never answered have a limit of their own (unknown-peer-dials.ts).
  *
  * A peer that returns answers at whichever address has its turn. But the kernel's paths follow the connection, and may be allowed in one
- * IP family only. So after an answer in the other family, the first address is dialled once more, and that connection wins.
+ * IP family only. So after an answer in the other family, the first address is dialled once more, and that connection wins. The first
+ * address is the target, or else that of the last connection.
  */
 import type { Endpoint } from "../../base/address.ts";
 import { formatEndpoint } from "../../base/address.ts";
@@ -70,7 +71,7 @@ export class ConnectionMaker {
   readonly #dials = new Map<ConnectionId, Destination>();
   /** Where each neighbour can be dialled again. It may report this before its destinations exist. */
   readonly #connected = new Map<PeerKey, readonly Endpoint[]>();
-  /** The first addresses of peers that answered a fallback. Each is dialled once. */
+  /** The first addresses of peers that became neighbours during a fallback. Each is dialled once, beyond `dialsMax`. */
   readonly #secondTries: Destination[] = [];
   readonly #spares = new SpareAddresses();
   readonly #history = new DialHistory();
@@ -210,14 +211,11 @@ export class ConnectionMaker {
   }
 
   /** `peer` proved its key and the mesh's secret on `connection`. */
-  authenticated(now: Millis, connection: ConnectionId, peer: PeerKey): void {
+  authenticated(connection: ConnectionId, peer: PeerKey): void {
     const dialed = this.#dials.get(connection);
     if (dialed?.target !== undefined) dialed.peer = peer;
     if (dialed?.peer === peer) dialed.hasAnswered = true;
     if (dialed?.dialing) this.#history.answered(dialed.dialing, peer);
-    if (dialed?.peer !== peer || !isFallback(dialed)) return;
-    const [first] = dialed.candidates;
-    this.#secondTries.push({ ...destination(now, undefined, peer, now), dialing: first, hasAnswered: true });
   }
 
   /** The peer is a neighbour now, by whatever connection; `metAt` is where it can be dialled again, best first. */
@@ -225,6 +223,12 @@ export class ConnectionMaker {
     this.#connected.set(peer, metAt);
     this.#referrals.clear();
     for (const at of this.#destinationsOf(peer)) {
+      if (isFallback(at))
+        this.#secondTries.push({
+          ...destination(now, at.target, peer, now),
+          dialing: at.candidates[0],
+          hasAnswered: true,
+        });
       at.state = "connected";
       at.connectedAt = now;
       at.hasAnswered = true;

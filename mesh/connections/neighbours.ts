@@ -5,7 +5,7 @@
  * Bounds: handshake-limit.ts limits unauthenticated connections, the connection limit neighbours, and the shell sockets.
  */
 import type { Endpoint } from "../../base/address.ts";
-import type { DialTarget } from "../../base/dial-target.ts";
+import { type DialTarget, isTunnel } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -58,7 +58,7 @@ export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"
 
 interface DialOptions {
   readonly dialMs: Millis;
-  /** The connection gives way to any other TCP connection to the same peer. */
+  /** The connection gives way to another direct TCP connection to the same peer. */
   readonly isFallback: boolean;
 }
 
@@ -310,7 +310,7 @@ export class Neighbours {
   ): Connection {
     const ownNonce = this.#deps.random.bytes(8);
     // Both ends keep the duplicate with the lower nonce, so a high one makes this connection lose.
-    if (isFallback) ownNonce.fill(0xff, 0, 4);
+    if (isFallback || isTunnel(remote)) ownNonce.fill(0xff, 0, 4);
     const connection = new Connection(
       this.#connectionDeps,
       { id, outbound, remote, ownNonce, dialMs, sessionPeer },
