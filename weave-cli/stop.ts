@@ -10,7 +10,7 @@ import { assertRoot } from "./error.ts";
 import { note, print, reportError } from "./output.ts";
 import { endRouterProcesses, routerPid, supervisorPid } from "./processes.ts";
 import { offline } from "./router-service.ts";
-import { isRestartDue, isRouterUnit, isSystemd, stopUnits } from "./systemd.ts";
+import { isRouterActivating, isRouterUnit, isSystemd, stopUnits } from "./systemd.ts";
 
 /** The router waits up to 10 s for the datapath process. */
 const stopMsMax = 20_000;
@@ -46,7 +46,7 @@ async function leaveDocker(): Promise<void> {
 /** Ends router and datapath process. Returns false if no router was running. */
 export async function stopRouter(): Promise<boolean> {
   const paths = runPaths(process.env);
-  const wasLaunched = (routerPid(paths) ?? supervisorPid(paths)) !== undefined || (await isRestartDue());
+  const wasLaunched = (routerPid(paths) ?? supervisorPid(paths)) !== undefined || (await isRouterActivating());
   const answered = await endRunning((client) => client.call("POST /v1/stop", {}, stopMsMax));
   if (!answered) await offline(["stop"]);
   return answered || wasLaunched;

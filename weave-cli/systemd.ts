@@ -38,8 +38,8 @@ export async function isRouterUnit(state: "active" | "enabled"): Promise<boolean
   return (await run("systemctl", [`is-${state}`, routerUnit], { acceptStatus: [0, 1, 3, 4] })).status === 0;
 }
 
-/** Whether the router has crashed, and systemd is about to start it again. */
-export async function isRestartDue(): Promise<boolean> {
+/** Whether systemd is starting the router, or waits to do so after a crash. */
+export async function isRouterActivating(): Promise<boolean> {
   if (!isSystemd()) return false;
   const { stdout } = await run("systemctl", ["is-active", routerUnit], { acceptStatus: [0, 1, 3, 4] });
   return stdout.trim() === "activating";
