@@ -110,9 +110,14 @@ export const FlowView = v.object({
   policies: about(v.array(v.string()), "The policies that allowed or denied it, as in `weave policy ls`."),
 });
 
+export const FlowsRequest = v.object({
+  ends: about(v.optional(texts), "Only flows with one of these texts in the name or address of an end."),
+});
+
 export type FlowsView = Json<typeof FlowsView>;
 export const FlowsView = v.object({
   flows: v.array(FlowView),
+  omitted: about(integer, "Flows with less traffic, for which the list has no room."),
   missed: about(integer, "Packets that were not counted, because there were too many flows."),
   countedMs: about(
     integer,

@@ -754,6 +754,12 @@ paths:
   /v1/flows:
     get:
       summary: "List the connections of this host's containers in the last hour: the 1,000 with the most traffic"
+      parameters:
+        - name: ends
+          in: query
+          required: false
+          description: Only flows with one of these texts in the name or address of an end.
+          schema: {type: array, items: {type: string}}
       responses:
         "200":
           description: Success
@@ -2462,17 +2468,26 @@ components:
           items: {type: string}
           description: The policies that allowed or denied it, as in `weave policy ls`.
       required: [from, to, protocol, port, bytesOut, bytesIn, packetsOut, packetsIn, firstMs, lastMs, verdict, policies]
+    FlowsRequest:
+      type: object
+      properties:
+        ends:
+          type: array
+          items: {type: string}
+          description: Only flows with one of these texts in the name or address of an end.
+      required: []
     FlowsView:
       type: object
       properties:
         flows: {type: array, items: {$ref: "#/components/schemas/FlowView"}}
+        omitted: {type: integer, description: "Flows with less traffic, for which the list has no room."}
         missed:
           type: integer
           description: Packets that were not counted, because there were too many flows.
         countedMs:
           type: integer
           description: For how long the router has counted. A restart clears the list, and it covers at most an hour.
-      required: [flows, missed, countedMs]
+      required: [flows, omitted, missed, countedMs]
     GossipView:
       type: object
       properties:

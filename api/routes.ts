@@ -40,7 +40,7 @@ import {
   RenameRequest,
   VouchRequest,
 } from "./members.ts";
-import { EventView, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
+import { EventView, FlowsRequest, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
 import { MulticastView } from "./multicast.ts";
 import { namesRoutes } from "./name-routes.ts";
 import { networkRoutes } from "./networks.ts";
@@ -283,6 +283,7 @@ export const routes = {
   },
   "GET /v1/flows": {
     summary: "List the connections of this host's containers in the last hour: the 1,000 with the most traffic",
+    request: FlowsRequest,
     answer: FlowsView,
     errors: ["FLOWS_NOT_COUNTED"],
   },

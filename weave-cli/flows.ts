@@ -16,7 +16,7 @@ const hourMs = 3_600_000;
 /** `ends`: only flows with one of these in a name or address. */
 export async function flows(ends: readonly string[], { json = false, follow = false }: FlowsOptions): Promise<void> {
   const client = new WeaveClient();
-  const read = async () => withEnds(await client.call("GET /v1/flows"), ends);
+  const read = () => client.call("GET /v1/flows", { ends: [...ends] });
   if (!follow) return print({ json }, await read(), flowsText);
   while (process.stdout.writable) {
     printNext({ json }, await read(), flowsText);
@@ -24,20 +24,12 @@ export async function flows(ends: readonly string[], { json = false, follow = fa
   }
 }
 
-function withEnds(view: FlowsView, ends: readonly string[]): FlowsView {
-  const isMeant = ({ address, name }: FlowEndView) =>
-    ends.some((text) => address.includes(text) || name?.includes(text));
-  return ends.length === 0
-    ? view
-    : { ...view, flows: view.flows.filter(({ from, to }) => isMeant(from) || isMeant(to)) };
-}
-
 /**
  * @example
  * FROM             TO              SERVICE   SENT  RETURNED  LAST  POLICY
  * web   db  tcp/5432  1.2M  34.5M     3s    allowed by default/db
  */
-function flowsText({ flows: all, missed, countedMs }: FlowsView): string {
+function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView): string {
   const isJudged = all.some(({ verdict }) => verdict !== "unjudged");
   const rows = all.map((flow) => [
     endText(flow.from),
@@ -53,6 +45,8 @@ function flowsText({ flows: all, missed, countedMs }: FlowsView): string {
   const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
   const lines = [rows.length === 0 ? `this host's containers had no connections ${period}` : table([head, ...rows])];
   if (rows.length > 0 && !isWholeHour) lines.push(`these are the connections ${period}`);
+  if (omitted > 0)
+    lines.push(`${omitted} more with less traffic are not shown. For those of one container: weave flows NAME`);
   if (missed > 0) lines.push(`${missed} packets were not counted, because there were too many connections`);
   return lines.join("\n");
 }

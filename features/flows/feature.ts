@@ -19,7 +19,7 @@ import { unjudged } from "../policy/verdict.ts";
 import { countFlows, endCountingFlows, type FlowKey, hookFlows } from "./flow-counters.ts";
 import { type Version, versions } from "./flow-rules.ts";
 import { FlowTable, type Past } from "./flow-table.ts";
-import { flowView, listed, serviceOf } from "./flow-view.ts";
+import { flowView, hasEnd, listed, serviceOf } from "./flow-view.ts";
 import { Holders, type HoldersDeps } from "./holders.ts";
 
 /** Well within the time for which the kernel remembers a flow. */
@@ -46,7 +46,9 @@ export class HostFlows {
     { everyMs: readEveryMs, run: () => this.#readIfCounting() },
     { everyMs: paceMs, run: () => this.#pace() },
   ];
-  readonly handlers = { "GET /v1/flows": () => this.busiest() };
+  readonly handlers = {
+    "GET /v1/flows": ({ ends }: { readonly ends?: readonly string[] | undefined }) => this.busiest(shownMax, ends),
+  };
   readonly #deps: Deps;
   readonly #isCounting: boolean;
   readonly #table = new FlowTable();
@@ -124,14 +126,15 @@ export class HostFlows {
     return this.#switched.join() !== before;
   }
 
-  /** The flows of the last hour, or the `limit` busiest. @throws FLOWS_NOT_COUNTED */
-  async busiest(limit = shownMax): Promise<FlowsView> {
+  /** The flows of the last hour, or the `limit` busiest. `ends`: as in `hasEnd`. @throws FLOWS_NOT_COUNTED */
+  async busiest(limit: number, ends: readonly string[] = []): Promise<FlowsView> {
     await this.#readIfCounting();
     if (this.#trouble !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#trouble}`);
     const now = performance.now();
-    const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow));
+    const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow) && hasEnd(flow, ends));
     const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
-    return { flows: shown, missed: this.#table.missed, countedMs: Math.round(now - this.#beganAt) };
+    const omitted = flows.length - shown.length;
+    return { flows: shown, omitted, missed: this.#table.missed, countedMs: Math.round(now - this.#beganAt) };
   }
 
   async #begin(): Promise<void> {

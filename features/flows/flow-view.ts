@@ -35,6 +35,12 @@ export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
   };
 }
 
+/** Whether the name or address of an end contains one of the texts. Without texts: true. */
+export function hasEnd({ client, server, from, to }: Flow, texts: readonly string[]): boolean {
+  const ends = [client, server, from.name, to.name];
+  return texts.length === 0 || texts.some((text) => ends.some((end) => end?.includes(text)));
+}
+
 /** The first `limit` of flows that are sorted by traffic. Refused flows have almost none, so they get up to half of the places. */
 export function listed<One extends Pick<FlowView, "verdict">>(flows: readonly One[], limit: number): readonly One[] {
   const refused = flows.filter(({ verdict }) => verdict === "denied").slice(0, limit / 2);

@@ -103,6 +103,14 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
     await until(async () => (await pings()).some(({ bytesIn }) => bytesIn > 3_000), { what: "the large answers" });
     expect((await pings()).map(({ to }) => to.address)).toEqual([server]);
   });
+
+  test("a list that has no room for a small flow says so, and a search finds the flow", async () => {
+    const [busy, quiet] = [lab.address("h1c2"), lab.address("h2c2")];
+    const script = `for port in {2001..3100}; do echo more >/dev/udp/${busy}/$port; done; echo >/dev/udp/${quiet}/9`;
+    await lab.ok("h1c1", "bash", "-c", script);
+    await flowTo(lab, "h1", quiet, 9, () => true);
+    expect(await lab.ok("h1", "weave", "flows")).toMatch(/^1\d\d more with less traffic are not shown/m);
+  });
 });
 
 describe("under a flood", () => {

@@ -330,7 +330,8 @@ test("flows keep the names and verdicts of containers that ended at once, and wh
   }
   await replacePolicies([]);
   for (const host of hosts) {
-    const flows = (await lab.client(host).call("GET /v1/flows")).flows.filter(({ port }) => port === 6379);
+    const ofClient = await lab.client(host).call("GET /v1/flows", { ends: [client] });
+    const flows = ofClient.flows.filter(({ port }) => port === 6379);
     const rows = flows.map(({ from, to, verdict }) => `${from.name} ${to.name} ${verdict}`);
     // The server's host really drops a worker's first packet if that arrives before its labels.
     const judged = rows.filter((row) => host === "h1" || !/^worker.* denied/.test(row)).toSorted();
