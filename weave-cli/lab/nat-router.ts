@@ -11,6 +11,7 @@
  * dropped silently, before they create a conntrack entry: an entry for a peer's early packet would take the port from
  * the host's own packet to that peer, and hole punching would fail. Only `no-firewall` accepts them, as some home routers do.
  */
+import { randomInt } from "node:crypto";
 import { netnsOfName } from "../../host/netns.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import {
@@ -132,8 +133,15 @@ const isOutbound = [match("oifname", "==", underlayInterface), match("meta l4pro
 const isInbound = match("iifname", "==", underlayInterface);
 const toHost = translateTo("192.168.1.2");
 
-/** Uses a map, because the counter itself would be taken as a port with swapped bytes. The sequence wraps around. */
-const sequence = Array.from({ length: 1024 }, (_, count) => ({ key: count, data: 40_000 + count }));
+/**
+ * Uses a map, because the counter itself would be taken as a port with swapped bytes. The sequence wraps around. It begins at a random
+ * port, or else the ports that peers remember would often be right again after a power cut.
+ */
+function nextPort(): Rule {
+  const first = randomInt(20_000, 60_000);
+  const map = Array.from({ length: 1024 }, (_, count) => ({ key: count, data: first + count }));
+  return [...isOutbound, masquerade({ port: { select: { sequence: map.length }, map } })];
+}
 
 const peculiarities: Readonly<Partial<Record<NatKind, Peculiarity>>> = {
   "full-cone": {
@@ -146,7 +154,9 @@ const peculiarities: Readonly<Partial<Record<NatKind, Peculiarity>>> = {
   },
   symmetric: { source: [[...isOutbound, masquerade({ isRandom: true })]] },
   "symmetric-sequential": {
-    source: [[...isOutbound, masquerade({ port: { select: { sequence: sequence.length }, map: sequence } })]],
+    get source() {
+      return [nextPort()];
+    },
   },
   "udp-blocked": { passing: [[...isOutbound, discard]] },
   "no-firewall": { own: [[accept]] },
