@@ -426,7 +426,8 @@ describe("faults", () => {
     await labStart(lab.name, "h1", { connected: true });
     await reaches("h2c1", address);
     expect(await ids()).toEqual(["unheard"]);
-    if (isFull) await expect.poll(ids, { timeout: 100_000, interval: 2_000 }).toEqual([]);
+    // The first sweep, a minute, and the next sweep take up to 100 s.
+    if (isFull) await expect.poll(ids, { timeout: 110_000, interval: 2_000 }).toEqual([]);
   });
 
   test("STATUS is 51 while the TAP device is gone, and 50 while the host waits to join its mesh", async () => {
