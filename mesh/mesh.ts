@@ -19,7 +19,7 @@ import { ConnectionLimit } from "./connections/connection-limit.ts";
 import { ConnectionMaker } from "./connections/connection-maker.ts";
 import { DatagramDialer } from "./connections/datagram-dialer.ts";
 import { DatagramTransport } from "./connections/datagram-transport.ts";
-import { dialLimitMs, isFallback } from "./connections/destination.ts";
+import { dialLimitMs, rankOf } from "./connections/destination.ts";
 import { FailedConnections, isUneventful } from "./connections/failed-connections.ts";
 import { OwnLaunch } from "./connections/launch-proof.ts";
 import { type NeighbourDeps, Neighbours } from "./connections/neighbours.ts";
@@ -502,7 +502,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     for (const made of this.#maker.wake(now, this.#limit.room()))
       if (made.kind === "resolve") this.#outputs.push(made);
       else {
-        const options = { dialMs: dialLimitMs(made.destination), isFallback: isFallback(made.destination) };
+        const options = { dialMs: dialLimitMs(made.destination), rank: rankOf(made.destination, made.endpoint) };
         this.#maker.dialing(this.#neighbours.dial(now, made.endpoint, options), made.destination);
       }
   }

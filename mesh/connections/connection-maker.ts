@@ -9,12 +9,13 @@
  *
  * A peer that returns answers at whichever address has its turn. But the kernel's paths follow the connection, and may be allowed in one
  * IP family only. So after an answer in the other family, the first address is dialled once more, and that connection wins. The first
- * address is the target, or else that of the last connection.
+ * address is the peer's first target, or else that of the last connection.
  */
 import type { Endpoint } from "../../base/address.ts";
 import { formatEndpoint } from "../../base/address.ts";
 import { type DialTarget, isTunnel, parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { familyOf } from "../../base/ip.ts";
 import { type Random, randomFraction } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionId, SpareAddress } from "../mesh-types.ts";
@@ -23,7 +24,6 @@ import type { ConnectionEnd } from "./connection.ts";
 import {
   type Destination,
   destination,
-  isFallback,
   isLiteral,
   isPeerFull,
   needsUserAction,
@@ -71,7 +71,7 @@ export class ConnectionMaker {
   readonly #dials = new Map<ConnectionId, Destination>();
   /** Where each neighbour can be dialled again. It may report this before its destinations exist. */
   readonly #connected = new Map<PeerKey, readonly Endpoint[]>();
-  /** The first addresses of peers that became neighbours during a fallback. Each is dialled once, beyond `dialsMax`. */
+  /** The first addresses of peers that were met in the other IP family. Each is dialled once, beyond `dialsMax`. */
   readonly #secondTries: Destination[] = [];
   readonly #spares = new SpareAddresses();
   readonly #history = new DialHistory();
@@ -102,6 +102,11 @@ export class ConnectionMaker {
 
   get destinations(): readonly Destination[] {
     return [...this.#targets.values(), ...this.#referrals.destinations, ...this.#discovered.values()];
+  }
+
+  /** Where each neighbour by TCP can be dialled again, best first. */
+  get neighbours(): ReadonlyMap<PeerKey, readonly Endpoint[]> {
+    return this.#connected;
   }
 
   /** A host without neighbours may depend on a shared `tls://` address, so its user must see why that fails. */
@@ -222,19 +227,31 @@ export class ConnectionMaker {
   connected(now: Millis, peer: PeerKey, metAt: readonly Endpoint[]): void {
     this.#connected.set(peer, metAt);
     this.#referrals.clear();
+    this.#returnToFirstAddress(now, peer, metAt[0]);
     for (const at of this.#destinationsOf(peer)) {
-      if (isFallback(at))
-        this.#secondTries.push({
-          ...destination(now, at.target, peer, now),
-          dialing: at.candidates[0],
-          hasAnswered: true,
-        });
       at.state = "connected";
       at.connectedAt = now;
       at.hasAnswered = true;
       at.lastEnd = undefined;
       at.dialing = undefined;
     }
+  }
+
+  /** Only while we dial the peer, so that a second try, ours or the peer's, never causes another one. */
+  #returnToFirstAddress(now: Millis, peer: PeerKey, met: Endpoint | undefined): void {
+    const all = [...this.#destinationsOf(peer)];
+    const dialed = all.find(({ dialing }) => dialing !== undefined && !isTunnel(dialing));
+    if (dialed === undefined || met === undefined) return;
+    const { target, candidates } = all.find((at) => at.target !== undefined && this.#targets.has(at.target)) ?? dialed;
+    // A target that waits has no candidates.
+    const first = candidates[0] ?? parseTarget(target ?? "", this.#defaultPort);
+    if (!first || isTunnel(first) || !isLiteral(first.host) || familyOf(first.host) === familyOf(met.host)) return;
+    this.#secondTries.push({
+      ...destination(now, target, peer, now),
+      dialing: first,
+      hasAnswered: true,
+      isSecondTry: true,
+    });
   }
 
   metAt(peer: PeerKey, endpoints: readonly Endpoint[]): void {

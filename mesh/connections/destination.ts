@@ -31,6 +31,8 @@ export interface Destination {
   connectedAt: Millis;
   /** The expected peer proved its identity once. */
   hasAnswered: boolean;
+  /** It replaces a connection in the other IP family. */
+  readonly isSecondTry?: boolean;
   lastEnd: ConnectionEnd | undefined;
   lastEndAt: Millis;
 }
@@ -66,10 +68,14 @@ export function isLiteral(host: string): boolean {
   return familyOf(host) === "IPv6" || isIp(host);
 }
 
-/** Whether the dial under way goes to another IP family than the destination's first address. */
-export function isFallback({ dialing, candidates: [first] }: Destination): boolean {
-  if (dialing === undefined || first === undefined || isTunnel(dialing) || isTunnel(first)) return false;
-  return familyOf(dialing.host) !== familyOf(first.host);
+/**
+ * The first byte of the connection's nonce: of two connections to a peer, both ends keep the one with the lower nonce. A token has
+ * addresses of both families, and the one that a pair uses must not depend on chance.
+ */
+export function rankOf({ isSecondTry }: Destination, endpoint: DialTarget): number {
+  if (isSecondTry) return 0;
+  if (isTunnel(endpoint)) return 3;
+  return familyOf(endpoint.host) === "IPv6" ? 2 : 1;
 }
 
 const userActionCodes: ReadonlySet<string> = new Set([

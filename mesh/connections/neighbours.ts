@@ -5,7 +5,7 @@
  * Bounds: handshake-limit.ts limits unauthenticated connections, the connection limit neighbours, and the shell sockets.
  */
 import type { Endpoint } from "../../base/address.ts";
-import { type DialTarget, isTunnel } from "../../base/dial-target.ts";
+import type { DialTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -58,8 +58,8 @@ export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"
 
 interface DialOptions {
   readonly dialMs: Millis;
-  /** The connection gives way to another direct TCP connection to the same peer. */
-  readonly isFallback: boolean;
+  /** See `rankOf`. */
+  readonly rank: number;
 }
 
 export class Neighbours {
@@ -306,11 +306,10 @@ export class Neighbours {
     id: ConnectionId,
     outbound: boolean,
     remote: DialTarget,
-    { dialMs = 0, isFallback, sessionPeer }: Partial<DialOptions> & { readonly sessionPeer?: PeerKey } = {},
+    { dialMs = 0, rank, sessionPeer }: Partial<DialOptions> & { readonly sessionPeer?: PeerKey } = {},
   ): Connection {
     const ownNonce = this.#deps.random.bytes(8);
-    // Both ends keep the duplicate with the lower nonce, so a high one makes this connection lose.
-    if (isFallback || isTunnel(remote)) ownNonce.fill(0xff, 0, 4);
+    if (rank !== undefined) ownNonce[0] = rank;
     const connection = new Connection(
       this.#connectionDeps,
       { id, outbound, remote, ownNonce, dialMs, sessionPeer },

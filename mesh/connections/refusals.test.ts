@@ -218,6 +218,27 @@ describe("duplicates", () => {
     }
   });
 
+  it.each([
+    ["10.0.0.1", "2001:db8::1"],
+    ["2001:db8::1", "10.0.0.1"],
+  ])("returns to the first target, %s, after the peer answered at the second", (first, second) => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const world = new ToyWorld(seed);
+      let a = world.launch({ host: first, identitySeed: 1 });
+      world.hosts.set(second, a);
+      const b = world.launch({ host: "10.0.0.2", targets: [first, second] });
+      world.run(20_000);
+      const used = () => b.mesh.status().connections.find(({ state }) => state === "established")?.address;
+      expect(used(), "without history").toContain("10.0.0.1");
+      world.kill(a);
+      world.run(5_000);
+      a = world.launch({ host: first, identitySeed: 1, discovery: false });
+      world.hosts.set(second, a);
+      world.run(20_000);
+      expect(used(), `seed ${seed}`).toContain(first);
+    }
+  });
+
   it("reports no refusal of a neighbour that dials again, several times at once", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new ToyWorld(seed);

@@ -37,6 +37,8 @@ function afterEjection(targets = ["10.0.0.1", "10.0.9.1:6783"]) {
     home = launchHome();
   };
   world.run(5_000);
+  // As a join does, at times after the server has announced its addresses.
+  home.step({ kind: "connect", targets, replace: true });
   world.powerOff(server);
   restart();
   world.run(5_000);

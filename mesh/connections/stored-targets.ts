@@ -61,7 +61,9 @@ export class StoredTargets {
     const replaced = replace ? this.all.filter((known) => !targets.includes(known)) : [];
     const writes = this.#remove([...renewed, ...replaced]);
     for (const target of targets) this.#maker.addTarget(now, target);
-    return this.#withList(writes);
+    // Neighbours announce their addresses only once, and a join gives its targets again.
+    const claims = [...this.#maker.neighbours].flatMap(([peer, endpoints]) => this.announced(peer, endpoints));
+    return [...this.#withList(writes), ...claims];
   }
 
   forget(targets: readonly string[]): readonly PersistOutput[] {

@@ -48,7 +48,8 @@ describe("a round trip of 5 s", () => {
     await lab.lab("delay", "h1", "h2", "0ms");
     await lab.ok("h2", "weave", "reset", "--force");
     await lab.ok("h1", "weave", "host", "rm", "h2");
-    const { token } = await lab.json<{ token: string }>("h1", "invite");
+    // Each address of a token gets a connection, and one may replace another.
+    const { token } = await lab.json<{ token: string }>("h1", "invite", `--address=${addressOf(lab, "h1")}`);
     await lab.lab("delay", "h1", "h2", "2500ms");
     await lab.ok("h2", "weave", "join", "--name=far", token);
     expect(await lab.ok("h2", "weave", "expose")).toMatch(/^10\./);
