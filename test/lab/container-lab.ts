@@ -191,7 +191,8 @@ export function containerLab(options: MeshLabOptions) {
 
     /** Starts a DNS server that listens at `address`, and has one answer for every name. */
     async startNameServer(member: Member, address: string, answer: string): Promise<LabProgram> {
-      const flags = `--no-daemon --no-resolv --no-hosts --bind-interfaces --listen-address=${address} --address=/#/${answer}`;
+      // Not --no-daemon: it forks no process for TCP, so the connection of a client that hangs blocks all answers.
+      const flags = `-k --log-facility=- --pid-file= --no-resolv --no-hosts -z -a ${address} --address=/#/${answer}`;
       const server = start(member, "sh", "-c", `exec dnsmasq ${flags} 2>&1`);
       await server.printed("started");
       return server;

@@ -138,13 +138,11 @@ test.for(Object.entries(interruptions))("no look-up fails during %s", async ([wh
 test("Docker's resolver answers alone while the router hangs", async () => {
   const ofDocker = [...clients].filter(([client]) => client.startsWith("docker"));
   const before = ofDocker.map(([, program]) => program.stdout().length);
-  const stoppedAt = Date.now();
   await signalRouter("SIGSTOP");
   onTestFinished(() => signalRouter("SIGCONT"));
   const answersAlone = async () =>
     ofDocker.every(([, program], at) => program.stdout().includes(`${names.mesh} ${outside}`, before[at]));
   await until(answersAlone, { what: "Docker's answers" });
-  console.info(`Docker's resolver answered after ${Date.now() - stoppedAt} ms`);
   await signalRouter("SIGCONT");
   await allWork();
 });
