@@ -35,7 +35,6 @@ async function programsOf(release: DockerRelease): Promise<string> {
 }
 
 const cgroupRoot = existsSync("/sys/fs/cgroup/unified") ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup";
-const cgroupOf = (folder: string) => join(cgroupRoot, basename(folder));
 
 const script = `set -e
 own=$1 group=$2 programs=$3
@@ -88,7 +87,8 @@ export async function startDocker(
   const own = join(folder, host);
   await mkdir(own, { recursive: true });
   await filterBridges(lab, host);
-  const daemon = lab.start(host, "sh", "-c", script, "sh", own, join(cgroupOf(folder), host), programs, ...flags);
+  const words = [own, join(cgroupRoot, basename(folder), host), programs, `--cgroup-parent=/${basename(folder)}`];
+  const daemon = lab.start(host, "sh", "-c", script, "sh", ...words, ...flags);
   const answers = async () => (await lab.exec(host, dockerClient, "version")).status === 0;
   await until(answers, { what: `Docker of ${host}`, everyMs: 300 });
   return daemon;
@@ -105,7 +105,9 @@ export async function endContainers(folder: string): Promise<void> {
       // It has ended.
     }
   }
-  await removeCgroup(cgroupOf(folder));
+  // Version 1 has a tree for each controller. A later kubelet would read every group that is left, and miss its deadline.
+  for (const tree of ["", ...(await readdir("/sys/fs/cgroup"))])
+    await removeCgroup(join("/sys/fs/cgroup", tree, basename(folder)));
 }
 
 async function removeCgroup(group: string): Promise<void> {
