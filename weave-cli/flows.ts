@@ -17,9 +17,10 @@ const hourMs = 3_600_000;
 export async function flows(ends: readonly string[], { json = false, follow = false }: FlowsOptions): Promise<void> {
   const client = new WeaveClient();
   const read = () => client.call("GET /v1/flows", { ends: [...ends] });
-  if (!follow) return print({ json }, await read(), flowsText);
+  const text = (view: FlowsView) => flowsText(view, ends);
+  if (!follow) return print({ json }, await read(), text);
   while (process.stdout.writable) {
-    printNext({ json }, await read(), flowsText);
+    printNext({ json }, await read(), text);
     await sleep(everyMs);
   }
 }
@@ -29,7 +30,7 @@ export async function flows(ends: readonly string[], { json = false, follow = fa
  * FROM             TO              SERVICE   SENT  RETURNED  LAST  POLICY
  * web   db  tcp/5432  1.2M  34.5M     3s    allowed by default/db
  */
-function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView): string {
+function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: readonly string[]): string {
   const isJudged = all.some(({ verdict }) => verdict !== "unjudged");
   const rows = all.map((flow) => [
     endText(flow.from),
@@ -43,10 +44,12 @@ function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView): strin
   const head = ["FROM", "TO", "SERVICE", "SENT", "RETURNED", "LAST", ...(isJudged ? ["POLICY"] : [])];
   const isWholeHour = countedMs >= hourMs;
   const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
-  const lines = [rows.length === 0 ? `this host's containers had no connections ${period}` : table([head, ...rows])];
+  const sought = ends.length === 0 ? "" : ` with ${ends.join(" or ")} in a name or address`;
+  const none = `this host's containers had no connections${sought} ${period}`;
+  const lines = [rows.length === 0 ? none : table([head, ...rows])];
   if (rows.length > 0 && !isWholeHour) lines.push(`these are the connections ${period}`);
-  if (omitted > 0)
-    lines.push(`${omitted} more with less traffic are not shown. For those of one container: weave flows NAME`);
+  const remedy = ends.length === 0 ? ". For those of one container: weave flows NAME" : "";
+  if (omitted > 0) lines.push(`${omitted} more with less traffic are not shown${remedy}`);
   if (missed > 0) lines.push(`${missed} packets were not counted, because there were too many connections`);
   return lines.join("\n");
 }
