@@ -3,13 +3,13 @@
 import { describe, expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
-import { type AttachRequest, detachContainers, reconcileAttachments } from "./attach.ts";
+import { detachContainers, reconcileAttachments } from "./attach.ts";
 import { hostInterfaceName, listPorts } from "./attachment.ts";
 import { ensureBridge, overlayBridge } from "./bridge.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { getLink } from "./netlink/link.ts";
 import { restorePorts } from "./spoof.ts";
-import { attachOn } from "./testing/attached-on.ts";
+import { attachOn, requestFor } from "./testing/attached-on.ts";
 import { droppedFor } from "./testing/dropped.ts";
 import { type ScratchNamespace, scratchNamespace } from "./testing/scratch-namespace.ts";
 
@@ -26,19 +26,6 @@ async function hostWithBridge(): Promise<ScratchNamespace> {
     await host[Symbol.asyncDispose]();
     throw error;
   }
-}
-
-function requestFor(container: ScratchNamespace, last: number, more: Partial<AttachRequest> = {}): AttachRequest {
-  return {
-    netns: container.path,
-    containerId: container.name,
-    interface: "ethwe",
-    addresses: [parseAddressWithPrefix(`10.32.0.${last}/12`) as Cidr],
-    ipv6: [`fd00:77::a20:${last}/96`],
-    mtu: 1400,
-    network: 0,
-    ...more,
-  };
 }
 
 const spoofedAt = (netns: string) => droppedFor("spoofed", netns);

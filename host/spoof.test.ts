@@ -5,17 +5,15 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { type Cidr, parseAddressWithPrefix } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
 import { gatewayState } from "../features/containers/gateway.ts";
 import { type AttachRequest, reconcileAttachments } from "./attach.ts";
-import type { Attachment } from "./attachment.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "./bridge.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { everythingChanged } from "./kernel/watch.ts";
 import { getLink } from "./netlink/link.ts";
 import { readRefusedSenders, restorePorts } from "./spoof.ts";
-import { attachedOn, attachOn } from "./testing/attached-on.ts";
+import { attachedOn, attachOn, requestFor } from "./testing/attached-on.ts";
 import { droppedFor } from "./testing/dropped.ts";
 import { frameMaker } from "./testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "./testing/scratch-namespace.ts";
@@ -29,23 +27,8 @@ async function hostWithBridge(): Promise<ScratchNamespace> {
   return host;
 }
 
-function attach(
-  container: ScratchNamespace,
-  host: ScratchNamespace,
-  last: number,
-  more: Partial<AttachRequest> = {},
-): Promise<Attachment> {
-  const request = {
-    netns: container.path,
-    containerId: container.name,
-    interface: "ethwe",
-    addresses: [parseAddressWithPrefix(`10.32.0.${last}/12`) as Cidr],
-    ipv6: [`fd00:77::a20:${last}/96`],
-    mtu: 1400,
-    network: 0,
-  };
-  return attachOn(host, { ...request, ...more });
-}
+const attach = (container: ScratchNamespace, host: ScratchNamespace, last: number, more: Partial<AttachRequest> = {}) =>
+  attachOn(host, requestFor(container, last, more));
 
 /** Sends frames of `ethwe`, which a line of Python makes with the words below. */
 async function send(from: ScratchNamespace, frames: string): Promise<void> {

@@ -1,4 +1,5 @@
 /** Attaches containers to a scratch host, and keeps the list that a router would have in its table. */
+import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
 import { type AttachRequest, attachContainer } from "../attach.ts";
 import type { Attachment } from "../attachment.ts";
 import type { ScratchNamespace } from "./scratch-namespace.ts";
@@ -11,4 +12,22 @@ export async function attachOn(host: ScratchNamespace, request: AttachRequest): 
   const attached = await attachContainer(request, attachedOn(host), host.path);
   lists.set(host, [...attachedOn(host).filter((one) => one.hostInterface !== attached.hostInterface), attached]);
   return attached;
+}
+
+/** `last`: the last byte of the container's addresses. */
+export function requestFor(
+  container: ScratchNamespace,
+  last: number,
+  more: Partial<AttachRequest> = {},
+): AttachRequest {
+  return {
+    netns: container.path,
+    containerId: container.name,
+    interface: "ethwe",
+    addresses: [parseAddressWithPrefix(`10.32.0.${last}/12`) as Cidr],
+    ipv6: [`fd00:77::a20:${last}/96`],
+    mtu: 1400,
+    network: 0,
+    ...more,
+  };
 }

@@ -120,13 +120,13 @@ test("each LAN keeps its DHCP server, unless both share DHCP", async () => {
   await servers[0].stop();
 });
 
-test("the kernel of a stopped router blocks its port when the other host takes over", async () => {
+test.for(["router", "datapath"] as const)("a host whose %s hangs hands its LAN over, without a loop", async (role) => {
   const [forwarder, standby] = await lans.settled(...hostsOf.b);
-  await measure("router stopped", async () => {
-    await lans.signal(forwarder, "router", "SIGSTOP");
+  await measure(`${role} stopped`, async () => {
+    await lans.signal(forwarder, role, "SIGSTOP");
     await lans.reaches(standby, "forwarding");
   });
-  await lans.signal(forwarder, "router", "SIGCONT");
+  await lans.signal(forwarder, role, "SIGCONT");
   await lans.settled(...hostsOf.b);
   await allFlow();
   expect(looped()).toBe(0);
@@ -142,18 +142,6 @@ test("a host that loses the mesh hands its LAN over", async () => {
   });
   await lab.ok(forwarder, "nft", "delete table netdev cut");
   await lans.settled(...hostsOf.a);
-  expect(looped()).toBe(0);
-});
-
-test("a host whose datapath hangs hands its LAN over", async () => {
-  const [forwarder, standby] = await lans.settled(...hostsOf.b);
-  await measure("datapath stopped", async () => {
-    await lans.signal(forwarder, "datapath", "SIGSTOP");
-    await lans.reaches(standby, "forwarding");
-  });
-  await lans.signal(forwarder, "datapath", "SIGCONT");
-  await lans.settled(...hostsOf.b);
-  await allFlow();
   expect(looped()).toBe(0);
 });
 
