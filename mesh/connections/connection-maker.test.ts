@@ -46,6 +46,24 @@ describe("the connection maker", () => {
     expect(dialled).toEqual([metAt, seenAt, saidAt]);
   });
 
+  it.each([
+    ["2001:db8::1", true, ["10.0.0.1"]],
+    ["2001:db8::1", false, []],
+    ["10.0.0.2", true, []],
+  ])("after an answer at the second address, %s (admitted: %s), dials %j once", (second, isAdmitted, again) => {
+    const places = ["10.0.0.1", second].map((host) => ({ host, port: 6783 }));
+    const maker = makerOf(places);
+    const next = () => dial(maker, maker.wake(9_000, 9));
+    maker.discover(0, new Set([keyOf(1)]));
+    maker.ended(9_000, next()[0]?.connection as number, refused);
+    maker.authenticated(next()[0]?.connection as number, keyOf(1));
+    if (isAdmitted) maker.connected(9_000, keyOf(1), places.slice(1));
+    const dialled = maker.wakeAt() <= 9_000 ? next() : [];
+    expect(dialled.map(({ endpoint }) => endpoint.host)).toEqual(again);
+    for (const { connection } of dialled) maker.ended(9_000, connection, refused);
+    expect(maker.wakeAt()).toBe(Infinity);
+  });
+
   it("dials the addresses that a peer announced before the topology had its record", () => {
     const [metAt, saidAt] = ["10.0.0.1", "2001:db8::1"].map((host) => ({ host, port: 6783 })) as [Endpoint, Endpoint];
     const maker = makerOf();

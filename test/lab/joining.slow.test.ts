@@ -7,7 +7,7 @@ import { follow } from "./remedy.ts";
 import { eventually, failure, isFull, stepsOn, underlayOf } from "./steps.ts";
 
 const lab = meshLab({ hosts: 3, bare: {} });
-const { weave, tries, sh, invite, reaches, statusOf } = stepsOn(lab);
+const { weave, tries, sh, invite, reaches, statusOf, connectionOf } = stepsOn(lab);
 const hosts = ["h1", "h2", "h3"];
 const passwordFile = "/etc/weave/password";
 const meshOf = async (host: string) => (await statusOf(host)).ipam.meshId;
@@ -57,6 +57,9 @@ describe("with invitations", () => {
     expect(await weave("h1", "reset", "--force")).toContain("weave recover");
     await weave("h1", "launch");
     expect(await weave("h2", "join", await invite("h1"))).toMatch(/^office is ready.*\n.*not start at boot/);
+    // The token has addresses of both families.
+    expect((await statusOf("h2")).targets.some(({ target }) => target.startsWith("["))).toBe(true);
+    await expect.poll(() => connectionOf("h2", "h1")).toHaveProperty("remote", `${underlayOf("h1")}:6783`);
   });
 
   test("between two meshes with invitations, connect fails and names invite and join", async () => {
