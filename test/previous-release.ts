@@ -6,7 +6,7 @@ import { join } from "node:path";
 export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false";
 
 /**
- * The tag of the newest release before HEAD, so that a release is not compared with itself. Without one, the commit that made
+ * The tag of the newest release before HEAD, so that no release is compared with itself. Without one, the commit that made
  * the formats final: the last one that changed this file. So any edit here moves that baseline, until there is a tag.
  */
 export function previousRelease(): string {
