@@ -20,8 +20,9 @@ run() {
 }
 
 trap 'ending=1; [ -z "$child" ] || kill "$child"' TERM INT
-# The file is another supervisor's if two launches raced.
-trap 'grep -qsx $$ "$pid_file" && rm -f "$pid_file"' EXIT
+# The file is another supervisor's if two launches raced. Signals are ignored first: after a handler, dash replaces grep's
+# status with the script's.
+trap 'trap "" TERM INT; grep -qsx $$ "$pid_file" && rm -f "$pid_file"' EXIT
 echo $$ >"$pid_file" || exit
 
 while :; do

@@ -24,3 +24,8 @@ test("a signal ends the router first, and then the supervisor", () => {
   const router = "trap 'sleep 0.2; ls pid; exit 1' TERM; kill $(cat pid); for _ in $(seq 100); do sleep 0.1; done";
   expect(supervise(router)).toMatchObject({ status: 0, stdout: "pid\n" });
 });
+
+test("a signal while the supervisor reads its file to remove it does not leave the file", () => {
+  const router = "id=$(cat pid); rm pid; mkfifo pid; { kill $id; echo $id; } >pid & exit 64";
+  expect(supervise(router).status).toBe(64);
+});
