@@ -5,7 +5,7 @@
  */
 
 import { gsoMaxSizes } from "./bridge.ts";
-import { addLink, getLinkOfKind, setLink } from "./netlink/link.ts";
+import { addLink, emptyQueues, getLinkOfKind, setLink } from "./netlink/link.ts";
 import { switchOffIpv6 } from "./sysctl.ts";
 
 export const overlayTap = "weave-tap";
@@ -26,4 +26,9 @@ export async function ensureTap(name: string, mtu: number, netns?: string): Prom
   await setLink(name, { mtu, gsoMaxSize: gsoMaxSizes.kernel, txQueueLength: framesPerQueue }, netns);
   // Or the host would send neighbour discovery of its own over the overlay.
   await switchOffIpv6([name], netns);
+}
+
+/** Drops the frames that wait for the datapath process. @throws HOST_NETLINK_REFUSED */
+export function emptyTap(name: string): Promise<void> {
+  return emptyQueues(name, framesPerQueue);
 }

@@ -1,6 +1,7 @@
 /** The LAN ports' access to the kernel, beside `FeatureContext.kernel`. A simulator has its own. */
 import { getLink } from "../../host/netlink/link.ts";
 import { listElements } from "../../host/nftables/listing.ts";
+import { emptyTap } from "../../host/tap.ts";
 import { possibleUnderlayAddresses } from "../../host/underlay-devices.ts";
 import {
   joinBridge,
@@ -28,6 +29,7 @@ export const lanKernel = {
   listLanMacs,
   setLanMacs,
   forgetBehindTap,
+  emptyTap,
   /** Whether the port's rules let frames pass. */
   isOpen: async (port: string) => ((await listElements(lanTableOf(port), lanSets.open))?.length ?? 0) > 0,
   /** `port`: the index of the interface. @throws HOST_REQUIREMENT_MISSING */

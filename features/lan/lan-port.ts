@@ -145,6 +145,8 @@ export class LanPort {
     const [before, tap] = [this.#role, tapOf(this.network)];
     this.#role = role;
     if (role === "claiming" && before !== role) await this.#handover.prepare(now);
+    // A datapath that hangs would send the devices' old frames later, and so move their MACs away from the new forwarder.
+    if (before === "forwarding" && role !== before) await this.#parts.machine.emptyTap(tap);
     const belongsInBridge = role !== "standby";
     if (belongsInBridge !== this.#isInBridge) {
       const { joinBridge, leaveBridge } = this.#parts.machine;

@@ -145,6 +145,15 @@ export async function setLink(name: string, settings: LinkSettings, netns?: stri
   await send([change(name, settings, master ? (await indexesOf([master], netns))(master) : 0)], netns);
 }
 
+/**
+ * Sets the length of the link's queues to 0 and then to `txQueueLength`, which drops their frames. One write does both,
+ * so a process that is killed cannot leave the link without queues.
+ * @throws HOST_NETLINK_REFUSED
+ */
+export async function emptyQueues(name: string, txQueueLength: number): Promise<void> {
+  await send([change(name, { txQueueLength: 0 }, 0), change(name, { txQueueLength }, 0)]);
+}
+
 /** False when the interface is gone already. @throws HOST_NETLINK_REFUSED */
 export async function deleteLink(name: string, netns?: string): Promise<boolean> {
   try {

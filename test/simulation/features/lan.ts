@@ -63,6 +63,7 @@ export class Lan {
       listLanMacs: async () => [],
       setLanMacs: () => inKernel(() => {}),
       forgetBehindTap: async () => {},
+      emptyTap: async () => {},
       openSocket: (index) => this.#socket(member, machine.ports[index] as Port),
     };
   }
