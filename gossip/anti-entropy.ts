@@ -29,7 +29,7 @@ import { type Millis, never } from "../base/time.ts";
 import type { StateChannel } from "./channel.ts";
 import { digestHash } from "./channel.ts";
 import type { Relay } from "./relay.ts";
-import type { Neighbour, Pair } from "./sender.ts";
+import type { Neighbour } from "./sender.ts";
 import type { ChannelHash, Exchange } from "./wire.ts";
 
 export const roundsMax = 4;
@@ -48,8 +48,13 @@ export const patiencePerPeerMs: Millis = 20;
 export const greetingMs: Millis = 1_000;
 /** The delay between a change and the extra round that spreads it, with jitter. */
 export const newsDelayMs: Millis = 100;
-/** Paces the extra rounds: while a mesh forms, each exchange brings changes, most of which are being broadcast already. */
-export const newsPacing = { leastMs: 1_000, mostMs: 8_000 };
+/**
+ * Paces the extra rounds: while a large mesh forms, each exchange brings changes, most of which are being broadcast
+ * already. The longest wait is 1 s up to 12 peers and 8 s from 100: a lost broadcast is repaired hop by hop, and each
+ * hop may have this wait.
+ */
+const newsPacing = { leastMs: 1_000, mostMs: 1_000, mostPerPeerMs: 80 };
+const pacedPeersMax = 100;
 
 /** Neighbours compare their states after this time even if neither has changed. */
 const agreementMs: Millis = 600_000;
@@ -140,13 +145,11 @@ export class AntiEntropy {
       const channel = this.#channels.get(name);
       if (!channel) continue;
       ours.push({ channel: name, hash: channel.hash() });
-      const pair = neighbour.pair(name);
       if (channel.hash() === hash) {
-        agreed(now, pair);
+        neighbour.differsSince.delete(name);
         neighbour.dirty.delete(name);
       } else {
-        pair.mismatches++;
-        pair.differsSince ??= now;
+        if (!neighbour.differsSince.has(name)) neighbour.differsSince.set(name, now);
         differing.push(channel);
       }
     }
@@ -169,7 +172,7 @@ export class AntiEntropy {
     }
     neighbour.dirty.clear();
     neighbour.agreement = { hash: theirs.hash, at: now };
-    for (const channel of this.#channels.values()) agreed(now, neighbour.pair(channel.name));
+    neighbour.differsSince.clear();
     if (!isAnswer) this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels: [theirs], answer: true });
   }
 
@@ -181,7 +184,7 @@ export class AntiEntropy {
     }
     if (!this.#mayQuestion(now, neighbour)) return;
     if (bytesEqual(digest, channel.state.digest())) {
-      agreed(now, neighbour.pair(name));
+      neighbour.differsSince.delete(name);
       this.#relay.sender.sendExchange(neighbour, { kind: "difference", channel: name, payload: undefined, last: true });
       return;
     }
@@ -210,7 +213,7 @@ export class AntiEntropy {
 
   /** Whether the difference to a neighbour is probably a broadcast in flight. */
   #isOnItsWay(now: Millis, neighbour: Neighbour, channel: StateChannel): boolean {
-    const { differsSince = now } = neighbour.pair(channel.name);
+    const differsSince = neighbour.differsSince.get(channel.name) ?? now;
     const isMoving = now - channel.broadcastAt < calmMs;
     const patientForMs = Math.max(patienceMs, patiencePerPeerMs * this.#relay.routes.peers);
     return isMoving && channel.hasLearned && now - differsSince < patientForMs;
@@ -299,7 +302,7 @@ export class AntiEntropy {
       if (channel.hash() !== channel.hashBeforeNews) changed = true;
       channel.hashBeforeNews = undefined;
     }
-    this.#newsPacing.took(now);
+    this.#newsPacing.took(now, Math.min(this.#relay.routes.peers, pacedPeersMax));
     if (changed) this.#round(now);
   }
 
@@ -352,11 +355,6 @@ export class AntiEntropy {
   #jittered(mean: Millis): Millis {
     return mean * (0.75 + 0.5 * randomFraction(this.#relay.random));
   }
-}
-
-function agreed(now: Millis, pair: Pair): void {
-  pair.agreedAt = now;
-  pair.differsSince = undefined;
 }
 
 /** Our question in reply to a digest: a refined one if the channel supports that, else our digest, once. */

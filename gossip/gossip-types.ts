@@ -108,8 +108,6 @@ export const gossipDefaults: GossipLimits = {
 export interface GossipStatus {
   readonly channels: readonly GossipChannelStatus[];
   readonly neighbours: readonly GossipNeighbourStatus[];
-  /** One row for each channel with a state and neighbour. */
-  readonly pairs: readonly GossipPairStatus[];
   readonly counters: Readonly<typeof noGossipCounts>;
 }
 
@@ -133,18 +131,8 @@ export interface GossipNeighbourStatus {
   readonly malformed: number;
   /** Deltas held back while it was slow. */
   readonly heldBack: number;
-}
-
-export interface GossipPairStatus {
-  readonly channel: string;
-  readonly peer: PeerKey;
-  /** Time since the two digests were last equal; undefined: never. */
-  readonly lagMs: Millis | undefined;
-  readonly mismatches: number;
-  readonly bytesIn: number;
-  readonly bytesOut: number;
-  /** Waits for a repair by digest. */
-  readonly dirty: boolean;
+  /** The channels whose state differed from ours at the last comparison. */
+  readonly differing: readonly string[];
 }
 
 /** Counts since launch that belong to no single channel. The names of unknown channels are not stored. */

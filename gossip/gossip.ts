@@ -31,29 +31,26 @@ const noRoutes: GossipRoutes = { peers: 0, nextHop: () => undefined, broadcastHo
 
 export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> {
   readonly #channels: ReadonlyMap<string, Channel>;
-  readonly #stateChannels: ReadonlyMap<string, StateChannel>;
   readonly #outbox = new Outbox();
   readonly #sender: Sender;
   readonly #relay: Relay;
   readonly #broadcasts: Broadcasts;
   readonly #unicasts: Unicasts;
   readonly #antiEntropy: AntiEntropy;
-  #asOf: Millis = 0;
 
   constructor(deps: GossipDeps, options: GossipOptions) {
     const { identity, limits } = options;
     this.#channels = channelsOf(deps, options);
-    this.#stateChannels = new Map([...this.#channels].filter((entry) => hasState(entry)));
+    const stateChannels = new Map([...this.#channels].filter((entry) => hasState(entry)));
     this.#sender = new Sender(this.#outbox, limits);
     const parts = { channels: this.#channels, sender: this.#sender, outbox: this.#outbox };
     this.#relay = { ...deps, ...parts, identity, self: identity.key, limits, routes: noRoutes };
     this.#broadcasts = new Broadcasts(this.#relay);
     this.#unicasts = new Unicasts(this.#relay);
-    this.#antiEntropy = new AntiEntropy(this.#relay, this.#stateChannels);
+    this.#antiEntropy = new AntiEntropy(this.#relay, stateChannels);
   }
 
   step(now: Millis, input: GossipInput): readonly GossipOutput[] {
-    this.#asOf = now;
     this.#take(now, input);
     return this.#outbox.take();
   }
@@ -64,13 +61,9 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   }
 
   status(): GossipStatus {
-    const neighbours = [...this.#sender.neighbours.values()];
     return {
       channels: Array.from(this.#channels.values(), (channel) => channel.status()),
-      neighbours: neighbours.map((neighbour) => neighbour.status()),
-      pairs: [...this.#stateChannels.keys()].flatMap((channel) =>
-        neighbours.map((neighbour) => neighbour.pairStatus(this.#asOf, channel)),
-      ),
+      neighbours: Array.from(this.#sender.neighbours.values(), (neighbour) => neighbour.status()),
       counters: { ...this.#outbox.counts },
     };
   }
@@ -143,7 +136,6 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
       this.#outbox.report("malformed", "warn", "gossip-malformed", { peer: from, reason: decoded.error });
       return;
     }
-    this.#countChannelBytes(neighbour, decoded.value, bytes.length);
     this.#receiveFrame(now, neighbour, decoded.value);
   }
 
@@ -167,12 +159,6 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
       case "unknown":
         this.#outbox.counts.unknownMessages++;
     }
-  }
-
-  #countChannelBytes(neighbour: Neighbour, frame: Frame, bytes: number): void {
-    const channel =
-      frame.kind === "broadcast" ? frame.broadcast.channel : "channel" in frame ? frame.channel : undefined;
-    if (channel !== undefined && this.#stateChannels.has(channel)) neighbour.pair(channel).bytesIn += bytes;
   }
 }
 

@@ -11,10 +11,9 @@
 
 import type { PeerKey } from "../base/host-id.ts";
 import { event } from "../base/machine.ts";
-import { getOrCreate } from "../base/maps.ts";
 import { Pacing } from "../base/pacing.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { GossipLimits, GossipNeighbourStatus, GossipPairStatus } from "./gossip-types.ts";
+import type { GossipLimits, GossipNeighbourStatus } from "./gossip-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { type Exchange, encodeExchange } from "./wire.ts";
 
@@ -27,16 +26,6 @@ const heldBytesMax = 262_144;
 export const questionBurst = 40;
 export const questionsPerSecond = 20;
 
-/** The exchanges of one channel with one neighbour. */
-export class Pair {
-  agreedAt: Millis | undefined;
-  /** The time since which the digests have differed; undefined while they are equal. */
-  differsSince: Millis | undefined;
-  mismatches = 0;
-  bytesIn = 0;
-  bytesOut = 0;
-}
-
 export class Neighbour {
   readonly peer: PeerKey;
   backlogBytes = 0;
@@ -47,17 +36,14 @@ export class Neighbour {
   agreement: { readonly hash: string; readonly at: Millis } | undefined;
   /** Channels whose state it may lack a part of. */
   readonly dirty = new Set<string>();
-  readonly #pairs = new Map<string, Pair>();
+  /** The channels whose digests differed at the last comparison, and since when. */
+  readonly differsSince = new Map<string, Millis>();
   #questions = questionBurst;
   #refilledAt: Millis = 0;
 
   constructor(peer: PeerKey, now: Millis) {
     this.peer = peer;
     this.#refilledAt = now;
-  }
-
-  pair(channel: string): Pair {
-    return getOrCreate(this.#pairs, channel, () => new Pair());
   }
 
   /** Whether a digest of this neighbour is answered now: a token bucket. */
@@ -72,14 +58,7 @@ export class Neighbour {
 
   status(): GossipNeighbourStatus {
     const { peer, backlogBytes, slow, malformed, heldBack } = this;
-    return { peer, backlogBytes, slow, malformed, heldBack };
-  }
-
-  pairStatus(asOf: Millis, channel: string): GossipPairStatus {
-    const { agreedAt, mismatches, bytesIn, bytesOut } = this.pair(channel);
-    const lagMs = agreedAt === undefined ? undefined : asOf - agreedAt;
-    const dirty = this.dirty.has(channel);
-    return { channel, peer: this.peer, lagMs: this.agreement ? 0 : lagMs, mismatches, bytesIn, bytesOut, dirty };
+    return { peer, backlogBytes, slow, malformed, heldBack, differing: [...this.differsSince.keys()] };
   }
 }
 
@@ -138,7 +117,6 @@ export class Sender {
     const neighbour = this.neighbours.get(to);
     if (!neighbour) return;
     if (!neighbour.slow) {
-      if (hasState) neighbour.pair(channel).bytesOut += frame.length;
       this.#send(neighbour, frame);
       return;
     }
@@ -160,9 +138,7 @@ export class Sender {
 
   /** Part of an exchange. The caller looks at `slow`. */
   sendExchange(neighbour: Neighbour, exchange: Exchange): void {
-    const frame = encodeExchange(exchange);
-    if (exchange.kind !== "summary") neighbour.pair(exchange.channel).bytesOut += frame.length;
-    this.#send(neighbour, frame);
+    this.#send(neighbour, encodeExchange(exchange));
   }
 
   /** Takes the connection's report; true when a slow neighbour has drained. */

@@ -50,6 +50,7 @@ test("a new recovery phrase loses no packet; a host that was away warns until it
   await lab.lab("start", "h4");
   await until(async () => (await weave("h4", "status")).includes("another recovery key"), { what: "h4 to warn" });
   await weave("h4", "recover", "--accept", fingerprint);
+  for (const host of ["h2", "h3", "h4"]) expect(await weave(host, "status")).not.toContain("another recovery key");
   expect((await stopPings([ping]))[0]?.lost).toEqual([]);
   await restart("h4");
   for (const host of ["h2", "h3", "h4"]) await expectStates(host, "h3 admin, h2 member, h4 member, h1 ejected");
