@@ -44,7 +44,7 @@ function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: 
   const head = ["FROM", "TO", "SERVICE", "SENT", "RETURNED", "LAST", ...(isJudged ? ["POLICY"] : [])];
   const isWholeHour = countedMs >= hourMs;
   const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
-  const sought = ends.length === 0 ? "" : ` with ${ends.join(" or ")} in a name or address`;
+  const sought = ends.length === 0 ? "" : ` that match ${ends.map((end) => `"${end}"`).join(" or ")}`;
   const none = `this host's containers had no connections${sought} ${period}`;
   const lines = [rows.length === 0 ? none : table([head, ...rows])];
   if (rows.length > 0 && !isWholeHour) lines.push(`these are the connections ${period}`);
