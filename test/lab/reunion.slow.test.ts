@@ -61,14 +61,13 @@ s = socket.socket(type=socket.SOCK_DGRAM)
 for _ in range(20000): s.sendto(struct.pack("!4BI36x", 1, 3, 1, 0, ${to}), ("${lab.host("h1").address}", 6783))'`,
       );
     await poll(() => lab.sh("h1", "nft -j list set inet weave_flood sessions")).toContain(String(index));
-    await flood(index);
-    await poll(() => total("dropProbeLimited")).toBeGreaterThan(100);
-    expect(await excess()).toBe(0);
-    const passed = await total("probesIn");
     await flood(index + 1);
     await poll(() => total("dropUnknownSession")).toBeGreaterThan(100);
-    expect(await excess()).toBeGreaterThan(0);
-    expect({ in: await total("probesIn"), out: await total("probesOut") }).toEqual({ in: passed, out: 0 });
+    const filtered = await excess();
+    expect([filtered > 0, await total("probesIn")]).toEqual([true, 0]);
+    await flood(index);
+    await poll(() => total("dropProbeLimited")).toBeGreaterThan(100);
+    expect([await excess(), await total("probesOut")]).toEqual([filtered, 0]);
   });
 
   test("a host forgets a member that has left, and an ephemeral one while no admin can eject it", async () => {
