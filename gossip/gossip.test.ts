@@ -142,11 +142,8 @@ describe("unicast", () => {
   });
 
   it("ends at its hop limit", () => {
-    const outputs = gossipAlone().gossip.step(1, {
-      kind: "received",
-      from: near,
-      bytes: encodeUnicastFrame(unicast(), 0),
-    });
+    const bytes = encodeUnicastFrame(unicast(), 0);
+    const outputs = gossipAlone().gossip.step(1, { kind: "received", from: near, bytes });
     expect(outputs).toMatchObject([{ kind: "event", name: "gossip-hop-limit" }]);
   });
 

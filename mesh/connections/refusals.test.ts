@@ -277,6 +277,9 @@ describe("twins", () => {
     expect(newcomer.connected.has(original.key)).toBe(true);
     const published = newcomer.mesh.view.peers.get(original.key)?.connections.map(({ peer }) => peer);
     expect(published).toEqual([a.key]);
+    for (const host of [a, newcomer]) world.powerOff(host);
+    world.run(120_000);
+    expect(original.mesh.status().fenced, "the fence of a host that is cut off from its mesh").toBeDefined();
   });
 
   it.each(["10.0.0.1", "10.0.0.2"])(
@@ -299,18 +302,6 @@ describe("twins", () => {
       expect(newcomer.mesh.view.peers.get(original.key)?.connections).toHaveLength(2);
     },
   );
-
-  it("keeps the fence of a host that is cut off from its mesh", () => {
-    const world = new ToyWorld(5);
-    const a = world.launch({ host: "10.0.0.1" });
-    const original = world.launch({ host: "10.0.0.2", identitySeed: 77, targets: ["10.0.0.1"] });
-    world.run(10_000);
-    world.launch({ host: "10.0.0.3", identitySeed: 77, targets: ["10.0.0.1"] });
-    world.run(5_000);
-    world.powerOff(a);
-    world.run(120_000);
-    expect(original.mesh.status().fenced).toBeDefined();
-  });
 
   it("fences both when two of one identity meet each other", () => {
     const world = new ToyWorld(7);
