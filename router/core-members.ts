@@ -1,8 +1,9 @@
 /** The effects of membership on the router's other machines, and on requests to a host that is not a member or is fenced. */
 import { newIdentityRemedy } from "../base/remedies.ts";
+import type { GossipStatus } from "../gossip/gossip-types.ts";
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
-import type { MembersRequest } from "../mesh/members/members-types.ts";
-import type { InnerMessage, Machines } from "./core-machines.ts";
+import type { MembersRequest, MembersStatus } from "../mesh/members/members-types.ts";
+import { channels, type InnerMessage, type Machines } from "./core-machines.ts";
 import type { RouterRequest } from "./core-types.ts";
 import { exclusionOf } from "./status/exclusion.ts";
 
@@ -58,4 +59,10 @@ export function replyIfFenced({ mesh }: Machines, { kind }: RouterRequest): Ipam
   const message = `another host has this host's identity. On the copy, run ${newIdentityRemedy}`;
   // The twin owns the same addresses: this host cannot hand them over.
   return kind === "leave" ? { ok: true, done: true } : { ok: false, code: "ROUTER_FENCED", message };
+}
+
+/** Another recovery key stops counting when the last neighbour that had it has changed its key too, or has gone. */
+export function membersStatusOf(members: MembersStatus, { neighbours }: GossipStatus): MembersStatus {
+  const recordsDiffer = neighbours.some(({ differing }) => differing.includes(channels.members));
+  return { ...members, otherKeySeen: members.otherKeySeen && recordsDiffer };
 }

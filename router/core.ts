@@ -18,7 +18,13 @@ import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
 import type { TopologyView } from "../mesh/mesh-types.ts";
 import { type InnerMessage, type MachineName, type Machines, machinesOf, type OutputOf } from "./core-machines.ts";
-import { afterMembersChanged, isAboutMembers, replyIfExcluded, replyIfFenced } from "./core-members.ts";
+import {
+  afterMembersChanged,
+  isAboutMembers,
+  membersStatusOf,
+  replyIfExcluded,
+  replyIfFenced,
+} from "./core-members.ts";
 import { overlayOf, presentIn } from "./core-overlay.ts";
 import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core-ownership.ts";
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
@@ -88,12 +94,13 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
 
   status(): RouterStatus {
     const { members, founding, mesh, gossip, ipam, datapath, values } = this.#machines;
+    const gossipStatus = gossip.status();
     return {
       topology: this.#view,
-      members: members.status(),
+      members: membersStatusOf(members.status(), gossipStatus),
       founding: founding.status(),
       mesh: mesh.status(),
-      gossip: gossip.status(),
+      gossip: gossipStatus,
       ipam: ipam.status(),
       datapath: datapath.status(),
       values: values.status(),

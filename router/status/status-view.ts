@@ -29,7 +29,6 @@ import type { DatapathPeerStatus, DatapathStatus, FastPathProbes } from "../../d
 import type { FastPathCounters } from "../../datapath/kernel/fast-path-entries.ts";
 import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
 import { protocolVersion } from "../../mesh/wire.ts";
-import { channels } from "../core-machines.ts";
 import { duplicateWarnings } from "./duplicate-warnings.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
@@ -99,9 +98,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
   const { mesh, ipam } = status;
   const warnings = [...facts.warnings, ...otherMeshes.map((other) => otherMeshWarning(mesh.meshId ?? "", other))];
   warnings.push(...quarantineTexts(status));
-  // The warning ends as soon as the last neighbour has changed its key too, or has gone.
-  const recordsDiffer = status.gossip.neighbours.some(({ differing }) => differing.includes(channels.members));
-  if (status.members.otherKeySeen && recordsDiffer)
+  if (status.members.otherKeySeen)
     warnings.push(
       "a host had another recovery key within the last minute, so ejections may not reach it. If this warning stays, run weave host ls --json on each host to compare the fingerprints; weave recover --accept FINGERPRINT changes one",
     );
