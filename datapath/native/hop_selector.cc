@@ -30,7 +30,12 @@ Peer *HopSelector::choose(Peer &destination, const Peer *except, bool *isComing)
     }
     const bool isRelay = hop != &destination;
     if (isRelay && !hop->current->peerRelays) continue;
-    if (hop->path.state == PathState::dead || (hop->path.state == PathState::unknown && unproven != nullptr)) continue;
+    if (hop->path.state == PathState::dead) continue;
+    if (hop->path.state == PathState::unknown && unproven != nullptr) {
+      // Its first echo is on the way. Only a source can keep the frame until then.
+      if (except == nullptr) *isComing = true;
+      continue;
+    }
     if (hop->endpoint.isTcpFallback && except == nullptr) {
       slow = slow == nullptr ? hop : slow;
       continue;

@@ -18,7 +18,7 @@ class HopSelector {
       : now_(now), events_(events), peers_(peers), datagrams_(datagrams) {}
 
   // The first working hop in the order of the routes, or null; never `except`, which the datagram came from. `isComing` is set
-  // when a hop lacks a session and one was asked for.
+  // when a hop may work in a moment: it waits for a session that was asked for, or for its first echo.
   Peer *choose(Peer &destination, const Peer *except, bool *isComing);
   // For when `choose` finds none: a hop that died a moment ago and may only have become slow, or null.
   Peer *lastResort(const Peer &destination, const Peer *except) const;

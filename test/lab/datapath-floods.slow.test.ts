@@ -220,7 +220,7 @@ for i in range(15000): s.sendto(bytes(1000),("${h3.overlay}",9));time.sleep(0.01
     await until("pings", () => h3.pings(h1.overlay));
   });
 
-  test("keeps a frame until the relay has a session, and does not send it when no peer confirms its arrival", async () => {
+  test("keeps a frame until the relay has a session and answers, and does not send it when no peer confirms its arrival", async () => {
     for (const [host, peer] of [
       [h1, 2],
       [h2, 1],
@@ -239,8 +239,12 @@ for i in range(15000): s.sendto(bytes(1000),("${h3.overlay}",9));time.sleep(0.01
     h2.send({ kind: "sessions", set: [sessionEntry(again, 1, 1)], remove: [] });
     const program = h1.spawnInContainer("ping", "-c", "1", "-W", "3", h3.overlay);
     const ended = new Promise<number | null>((resolve) => program.once("exit", resolve));
-    await sleep(300);
+    await sleep(200);
+    // The relay's first echo comes two ticks later, as over a long distance.
+    process.kill(h2.pid(), "SIGSTOP");
     h1.send({ kind: "sessions", set: [sessionEntry(again, 0, 2)], remove: [] });
+    await sleep(220);
+    process.kill(h2.pid(), "SIGCONT");
     expect(await ended).toBe(0);
   });
 });
