@@ -7,7 +7,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
 
 /**
  * The tag of the newest release before HEAD, so that no release is compared with itself. Without one, the commit that made
- * the formats final: the last one that changed this file. So any edit here moves that baseline, until there is a tag.
+ * the formats final: the last one that changed this file. So any edit here moves that baseline until the first tag.
  */
 export function previousRelease(): string {
   const tags = git("tag", "--merged=HEAD", "--no-contains=HEAD", "--sort=-version:refname").split("\n");
