@@ -57,7 +57,7 @@ void Datapath::tick() {
     hasPathChanged = hasPathChanged || peer.path.state != before;
     hops.probeRelays(peer);
     fastPaths.beat(peer);
-    // Waiting frames whose hop had no session.
+    // Frames that waited for the session or the first echo of a hop.
     sender.sendPending(peer);
     assembler.expire(peer);
     sender.expirePending(peer);

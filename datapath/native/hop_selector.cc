@@ -32,7 +32,7 @@ Peer *HopSelector::choose(Peer &destination, const Peer *except, bool *isComing)
     if (isRelay && !hop->current->peerRelays) continue;
     if (hop->path.state == PathState::dead) continue;
     if (hop->path.state == PathState::unknown && unproven != nullptr) {
-      // Its first echo is on the way. Only a source can keep the frame until then.
+      // Its first echo may be on the way. Only a source can keep the frame until then.
       if (except == nullptr) *isComing = true;
       continue;
     }

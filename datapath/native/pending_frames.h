@@ -1,4 +1,4 @@
-// Queues of frames that wait for a session with their peer, oldest first, with a limit for each peer and one in bytes for all
+// Queues of frames that wait for a session or a relay's echo, oldest first, with a limit for each peer and one in bytes for all
 // peers. Beyond that, each peer still has room for the first packets of connections. So peers that do not answer cannot keep out
 // the others.
 #pragma once

@@ -110,7 +110,7 @@ export interface MembersStatus {
   readonly admission: "invitation" | "password" | "open";
   /** Time since an admin was reachable; undefined: none was since the launch. */
   readonly adminHeardMs: Millis | undefined;
-  /** A neighbour had another recovery key within the last minute. */
+  /** A neighbour had another recovery key within the last minute. In the router's status: and its records still differ. */
   readonly otherKeySeen: boolean;
   /** This host's token has no secret, so an admin must learn its key in another way. */
   readonly joinsByKey?: boolean;
