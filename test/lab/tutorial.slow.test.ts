@@ -6,7 +6,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { run } from "../../host/run.ts";
+import { anyStatus, run } from "../../host/run.ts";
 import { blocksOf } from "../markdown.ts";
 import { until, weave } from "./mesh-lab.ts";
 import { inThisRun, type Meanings, notPrinted } from "./shown-output.ts";
@@ -14,7 +14,6 @@ import { inThisRun, type Meanings, notPrinted } from "./shown-output.ts";
 const lab = `t${process.pid}-tutorial`;
 const folder = mkdtempSync(join(tmpdir(), "weave-tutorial-"));
 const meanings: Meanings = new Map();
-const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 
 /** The reader's `weave`, for a lab with a name of its own. */
 const ours = `#!/bin/sh

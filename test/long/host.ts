@@ -4,6 +4,7 @@
  */
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { run } from "../../host/run.ts";
 import { until } from "../lab/mesh-lab.ts";
 import { Machine } from "../package/machine.ts";
@@ -26,7 +27,7 @@ export const patienceMs = 300_000;
 const diskSize = "80m";
 
 const measure = `router=$(cat /run/weave/router.pid)
-datapath=$(systemctl show --property=MainPID --value weave-datapath)
+datapath=$(grep -lsx weave-datapath /proc/[0-9]*/comm | cut -d/ -f3)
 echo $router $datapath
 for pid in $router $datapath; do awk '/^RssAnon/ { print $2 }' /proc/$pid/status; done
 find /proc/$router/fd /proc/$datapath/fd -mindepth 1 | wc -l
@@ -127,10 +128,10 @@ export class Host {
     cpSync(join(this.#folder, "disk/log"), join(folder, this.name), { recursive: true });
   }
 
-  /** Null if the host or one of weave's processes is down. */
+  /** Null if the host or one of weave's processes is down. It may meet a shutdown, so it does not use `exec`. */
   async usage(): Promise<Usage | null> {
-    const printed = await this.#machine?.ok("sh", "-ec", measure).catch(() => undefined);
-    const numbers = printed?.trim().split(/\s+/).map(Number) ?? [];
+    const output = this.#machine?.start("sh", "-ec", measure).stdout;
+    const numbers = output ? (await text(output)).trim().split(/\s+/).map(Number) : [];
     if (numbers.length !== 9) return null;
     const [routerPid = 0, datapathPid = 0, routerKb = 0, datapathKb = 0, ...rest] = numbers;
     const [descriptors = 0, stateKb = 0, writeAheadKb = 0, logKb = 0, kernelEntries = 0] = rest;

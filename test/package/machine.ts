@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type RunResult, run } from "../../host/run.ts";
+import { anyStatus, type RunResult, run } from "../../host/run.ts";
 import { until } from "../lab/mesh-lab.ts";
 
 const minute = 60_000;
@@ -147,10 +147,12 @@ export class Machine {
     return machine;
   }
 
-  /** Runs a program to its end, whatever its exit status. */
+  /**
+   * Runs a program to its end, whatever its exit status. It must end before a shutdown does: when systemd stops all processes,
+   * `nsenter` stops too and never reaps the program, so the machine cannot end.
+   */
   exec(...command: string[]): Promise<RunResult> {
-    const acceptStatus = Array.from({ length: 256 }, (_, status) => status);
-    return run("nsenter", this.#inside(["--all"], command), { timeoutMs: 2 * minute, acceptStatus });
+    return run("nsenter", this.#inside(["--all"], command), { timeoutMs: 2 * minute, acceptStatus: anyStatus });
   }
 
   /** The same, and its standard output; throws when its exit status is not 0. */
