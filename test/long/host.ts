@@ -4,7 +4,6 @@
  */
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { run } from "../../host/run.ts";
 import { until } from "../lab/mesh-lab.ts";
 import { Machine } from "../package/machine.ts";
@@ -128,10 +127,10 @@ export class Host {
     cpSync(join(this.#folder, "disk/log"), join(folder, this.name), { recursive: true });
   }
 
-  /** Null if the host or one of weave's processes is down. It may meet a shutdown, so it does not use `exec`. */
+  /** Null if the host or one of weave's processes is down. */
   async usage(): Promise<Usage | null> {
-    const output = this.#machine?.start("sh", "-ec", measure).stdout;
-    const numbers = output ? (await text(output)).trim().split(/\s+/).map(Number) : [];
+    const printed = await this.#machine?.observe("sh", "-ec", measure).catch(() => undefined);
+    const numbers = printed?.trim().split(/\s+/).map(Number) ?? [];
     if (numbers.length !== 9) return null;
     const [routerPid = 0, datapathPid = 0, routerKb = 0, datapathKb = 0, ...rest] = numbers;
     const [descriptors = 0, stateKb = 0, writeAheadKb = 0, logKb = 0, kernelEntries = 0] = rest;

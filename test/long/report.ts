@@ -1,4 +1,5 @@
 /** The tables and the verdict of a long run. */
+import { summaryOf } from "../bench/statistics.ts";
 import { eventKinds, steadyPlace } from "./plan.ts";
 import type { Cause, Records, Sample, Usage } from "./records.ts";
 
@@ -31,7 +32,7 @@ export function failuresOf({ samples, outcomes }: Records): readonly string[] {
     .filter(({ failure }) => failure !== null)
     .map(({ kind, host, atMs, failure }) => `${kind} on ${host} in minute ${Math.round(atMs / 60_000)}: ${failure}`);
   const processes = new Set(steadyUsage(samples).map(({ routerPid, datapathPid }) => `${routerPid} ${datapathPid}`));
-  if (processes.size === 0) failures.push("the steady host has no samples");
+  if (steadyUsage(samples).length < Math.max(1, samples.length)) failures.push("the steady host lacks samples");
   if (processes.size > 1) failures.push("a process of the steady host started again");
   const isLong = (samples.at(-1)?.atMs ?? 0) >= judgedFromMs;
   for (const resource of resources) {
@@ -49,11 +50,11 @@ export function tablesOf({ samples, outcomes }: Records): string {
     `| ${cells.map((cell) => (typeof cell === "number" ? shown(cell) : cell)).join(" | ")} |`;
   const pings = (cause: Cause) =>
     (["sent", "lost"] as const).map((what) => samples.reduce((sum, one) => sum + (one.pings[cause]?.[what] ?? 0), 0));
-  const loads = samples.map(({ loadAverage }) => loadAverage);
+  const load = summaryOf(samples.map(({ loadAverage }) => loadAverage));
   const containers = outcomes.filter(({ kind }) => kind === "container").length;
   return [
     `${Math.round((samples.at(-1)?.atMs ?? 0) / 60_000)} minutes, ${containers} short-lived containers. ` +
-      `Load average of the machine: median ${shown(median(loads))}, at most ${shown(Math.max(...loads))}.`,
+      `Load average of the machine: median ${shown(load?.median)}, at most ${shown(load?.max)}.`,
     "",
     "| pings from and to | events | failed | median length, s | pings | lost |",
     "|---|---|---|---|---|---|",
@@ -61,7 +62,7 @@ export function tablesOf({ samples, outcomes }: Records): string {
     ...eventKinds.map((kind) => {
       const events = outcomes.filter((outcome) => outcome.kind === kind);
       const failed = events.filter(({ failure }) => failure !== null).length;
-      const seconds = Math.round(median(events.map(({ tookMs }) => tookMs / 1_000)));
+      const seconds = Math.round(summaryOf(events.map(({ tookMs }) => tookMs / 1_000))?.median ?? Number.NaN);
       return row(`a host during its ${kind}`, events.length, failed, seconds, ...pings(kind));
     }),
     "",
@@ -76,7 +77,7 @@ export function tablesOf({ samples, outcomes }: Records): string {
 
 function levelsOf(samples: readonly Sample[], resource: Resource) {
   const quarter = (index: number) => samples.slice((index * samples.length) / 4, ((index + 1) * samples.length) / 4);
-  const level = (index: number) => median(steadyUsage(quarter(index)).map(resource.of));
+  const level = (index: number) => summaryOf(steadyUsage(quarter(index)).map(resource.of))?.median ?? Number.NaN;
   const all = samples.flatMap(({ hosts }) => hosts.filter((usage) => usage !== null));
   return { early: level(1), late: level(3), highest: all.reduce((most, one) => Math.max(most, resource.of(one)), 0) };
 }
@@ -85,11 +86,6 @@ function steadyUsage(samples: readonly Sample[]): readonly Usage[] {
   return samples.flatMap(({ hosts }) => hosts[steadyPlace] ?? []);
 }
 
-/** NaN without values. */
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
-}
-
-function shown(value: number): string {
+function shown(value = Number.NaN): string {
   return Number.isNaN(value) ? "-" : value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 2 : 1 });
 }

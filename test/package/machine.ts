@@ -147,10 +147,7 @@ export class Machine {
     return machine;
   }
 
-  /**
-   * Runs a program to its end, whatever its exit status. It must end before a shutdown does: when systemd stops all processes,
-   * `nsenter` stops too and never reaps the program, so the machine cannot end.
-   */
+  /** Runs a program to its end, whatever its exit status. */
   exec(...command: string[]): Promise<RunResult> {
     return run("nsenter", this.#inside(["--all"], command), { timeoutMs: 2 * minute, acceptStatus: anyStatus });
   }
@@ -158,6 +155,14 @@ export class Machine {
   /** The same, and its standard output; throws when its exit status is not 0. */
   async ok(...command: string[]): Promise<string> {
     return (await run("nsenter", this.#inside(["--all"], command), { timeoutMs: 2 * minute })).stdout;
+  }
+
+  /**
+   * Like `ok`, for a program that may meet a shutdown. It is none of the machine's processes: when systemd stops one of those,
+   * its `nsenter` stops too and never reaps it, so the machine cannot end.
+   */
+  async observe(...command: string[]): Promise<string> {
+    return (await run("nsenter", this.#inside(["--mount", "--net"], command), { timeoutMs: 2 * minute })).stdout;
   }
 
   /** Starts a program, which gets our signals: in another space of processes it would not. */
