@@ -1,7 +1,7 @@
 /**
  * The kernel's own path between hosts: used where nothing is encrypted, left and taken again when VXLAN, the sleeve or one direction
  * fails, also while a router is away. Streams of numbered datagrams show that nothing arrives twice or comes back, and how long nothing
- * arrived. plaintext.test.ts has the fast path of encrypted meshes, and strangers.
+ * arrived. plaintext.slow.test.ts has the fast path of encrypted meshes, and strangers.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,4 @@
-/** docs/guides/members.md: an admin approves names, invites hosts, and confines one to a network. ejection.test.ts ejects one. */
+/** docs/guides/members.md: an admin approves names, invites hosts, and confines one to a network. ejection.slow.test.ts ejects one. */
 
 import { expect, test } from "vitest";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
