@@ -81,7 +81,7 @@ test("no ping is lost while the admin is replaced", async () => {
 test("a router restarts its killed datapath process, after a loss that is bounded", async () => {
   const before = (await statusOf("h2")).datapath;
   const streams = await pingAllPairs(lab);
-  await labKill(lab.name, "h2", "datapath");
+  expect(await labKill(lab.name, "h2", "datapath")).toBe(1);
   await eventually(async () => (await statusOf("h2")).datapath.starts).toBe(before.starts + 1);
   for (const host of ["h1", "h3"]) await reaches(`${host}c1`, "h2c1");
   // Other hosts take the broadcasts of the new process, although it counts them from the start.

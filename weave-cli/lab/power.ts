@@ -1,6 +1,6 @@
 /**
  * Kills parts of a host with SIGKILL, and starts them again. A killed process cannot notify its peers or write
- * anything, and stays dead until `labStart`.
+ * anything. It stays dead until `labStart`, except that a running router replaces its datapath process.
  */
 
 import { ignoring } from "../../base/error.ts";
@@ -22,12 +22,14 @@ export async function labKill(name: string, hostName: string, victim: Victim): P
     return 0;
   }
   let killed = 0;
-  // A child that the victim had just forked still carries its command line: look again until there is none.
+  // A child that the router had just forked still carries its command line: look again until there is none.
   for (;;) {
     const found = await processesOf(host, victim);
     if (found.length === 0) return killed;
     await killAndWait(found);
     killed += found.length;
+    // The datapath process cannot fork. A second look would find the one that the router starts in its place.
+    if (victim === "datapath") return killed;
   }
 }
 
