@@ -5,6 +5,7 @@
 import { WeaveClient } from "../api/client.ts";
 import { runPaths } from "../api/paths.ts";
 import type { WeaveError } from "../base/error.ts";
+import { isServed } from "../base/unix-socket.ts";
 import { containersOn, listDockerNetworks } from "../host/docker-network.ts";
 import { assertRoot } from "./error.ts";
 import { note, print, reportError } from "./output.ts";
@@ -18,6 +19,7 @@ const stopMsMax = 20_000;
 /** `uninstall`: the program is about to be removed. Docker would wait for its driver in vain, so Docker's networks go too. */
 export async function stop(options: { readonly json?: boolean; readonly uninstall?: boolean }): Promise<void> {
   assertRoot("stop");
+  const hadDatapath = await isServed(runPaths(process.env).datapathSocket);
   const wasRunning = await stopRouter().catch(async (error: unknown) => {
     // The removal of the package continues after an error.
     if (options.uninstall === true) await leaveDocker().catch((second: unknown) => reportError(second, false));
@@ -25,9 +27,10 @@ export async function stop(options: { readonly json?: boolean; readonly uninstal
   });
   if (options.uninstall === true) await leaveDocker();
   const startsAtBoot = await isRouterUnit("enabled");
-  print(options, { changed: wasRunning, startsAtBoot }, () =>
+  const withoutRouter = `the router was not running${hadDatapath ? "; stopped its datapath process" : ""}`;
+  print(options, { changed: wasRunning || hadDatapath, startsAtBoot }, () =>
     [
-      wasRunning ? "stopped the router; weave launch starts it again" : "the router was not running",
+      wasRunning ? "stopped the router; weave launch starts it again" : withoutRouter,
       startsAtBoot ? "it starts again at boot. To prevent that: systemctl disable weave" : "it does not start at boot",
     ].join("\n"),
   );

@@ -67,6 +67,15 @@ const stored = async () => (await inside("h1", "cat", "/etc/weave/weave.conf")).
 const links = async () => (await inside("h1", "ip", "-brief", "link")).stdout;
 const hangs = async (netns: string, name = "ethwe") =>
   (await run("ip", ["-n", netns, "link", "show", "dev", name], { acceptStatus: [0, 1] })).status === 0;
+/** Ends h1's router, suspends its datapath process, and returns the id of that process. */
+async function leaveHungDatapath(): Promise<number> {
+  const pid = await until(async () => (await json<StatusView>("status")).datapath.pid ?? false, { what: "a datapath" });
+  const { router } = await json<StatusView>("status");
+  process.kill(router.pid, "SIGTERM");
+  await until(async () => !isAlive(router.pid), { what: "the router's end" });
+  process.kill(pid, "SIGSTOP");
+  return pid;
+}
 
 describe("help", async () => {
   const { stdout } = await run(weave, ["--help-all"]);
@@ -172,14 +181,10 @@ describe("launch", () => {
 
   test("a stop fails if it cannot end the datapath process", async () => {
     await done("launch", "h2");
-    await done("status", "--wait=30");
-    const { router, datapath } = await json<StatusView>("status");
-    process.kill(router.pid, "SIGTERM");
-    await until(async () => !isAlive(router.pid), { what: "the router's end" });
-    process.kill(datapath.pid ?? expect.fail("no datapath process"), "SIGSTOP");
+    await leaveHungDatapath();
     // No signal leaves a PID namespace.
     const failed = await inside("h1", "unshare", "--pid", "--fork", "--mount-proc", "weave", "stop");
-    await done("stop");
+    expect(await done("stop")).toContain("the router was not running; stopped its datapath process");
     expect(failed.stderr).toContain("cannot end the datapath process");
     expect(failed.status).not.toBe(0);
   });
@@ -450,12 +455,7 @@ describe("stop, launch and reset", () => {
   });
 
   test("a reset fails if the datapath process survives, and the next one ends it", async () => {
-    const started = async () => (await json<StatusView>("status")).datapath.pid ?? false;
-    const pid = await until(started, { what: "the datapath process" });
-    const { router } = await json<StatusView>("status");
-    process.kill(router.pid, "SIGTERM");
-    await until(async () => !isAlive(router.pid), { what: "the router's end" });
-    process.kill(pid, "SIGSTOP");
+    const pid = await leaveHungDatapath();
     // No signal leaves a PID namespace.
     const failed = await inside("h1", "unshare", "--pid", "--fork", "--mount-proc", "weave", "reset", "--force");
     expect(failed.stderr).toMatch(/datapath process still runs.*RESET_INCOMPLETE/);
