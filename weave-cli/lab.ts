@@ -175,11 +175,11 @@ function addLife(lab: Command): void {
     ],
   })
     .option("--datapath", "kill the datapath process")
-    .option("--host", "kill everything on the host")
+    .addOption(new Option("--host", "kill everything on the host").conflicts("datapath"))
     .action(async (host: string, options: NamedOptions & { datapath?: boolean; host?: boolean }) => {
       const victim: Victim = options.host ? "host" : options.datapath ? "datapath" : "router";
       const killed = await labKill(options.name, host, victim);
-      print(options, { host, victim, killed }, () => "");
+      print(options, { host, victim, killed }, () => (killed === 0 ? `${host}: nothing to kill` : ""));
     });
   labCommand(lab, {
     usage: "start <host>",

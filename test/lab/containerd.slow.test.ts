@@ -88,7 +88,7 @@ test("containerd is killed: its pods keep their network, new ones come, and all 
 
 test("a host reboots with pods: new ones come, and nothing is left of those before when their runtime removes them", async () => {
   const before = [await near.runPod(podConfig("one")), await near.runPod(podConfig("two"))];
-  await labKill(lab.name, "h1", "host");
+  expect(await labKill(lab.name, "h1", "host")).toBeGreaterThan(2);
   await endContainers(`${folder}/h1`);
   await labStart(lab.name, "h1", { connected: true });
   await startContainerd(lab, "h1", folder);

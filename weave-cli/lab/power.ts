@@ -17,10 +17,7 @@ export type Victim = "router" | "datapath" | "host";
 export async function labKill(name: string, hostName: string, victim: Victim): Promise<number> {
   const lab = await readLab(name);
   const host = hostNamed(lab, hostName);
-  if (victim === "host") {
-    await powerOff(lab, host);
-    return 0;
-  }
+  if (victim === "host") return powerOff(lab, host);
   let killed = 0;
   // A child that the router had just forked still carries its command line: look again until there is none.
   for (;;) {

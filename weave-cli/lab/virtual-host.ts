@@ -58,23 +58,29 @@ export async function powerOn(lab: Lab, host: LabHost): Promise<void> {
   await writeHolder(host, holder);
 }
 
-/** Ends everything of the host at once, its NAT routers too, as when the power of the house fails. */
-export async function powerOff(lab: Lab, host: LabHost): Promise<void> {
+/** Ends everything of the host at once, its NAT routers too, as when the power of the house fails. Returns how many processes ran. */
+export async function powerOff(lab: Lab, host: LabHost): Promise<number> {
   const holder = await readHolder(host);
   const namespaces = [host.netns, ...host.routers, ...host.containers.map((container) => container.netns)];
-  await clearNamespaces(namespaces, holder === undefined ? [] : [holder]);
+  const killed = await clearNamespaces(namespaces, holder === undefined ? [] : [holder]);
   await unplug(lab, host);
   await writeHolder(host, undefined);
   // A reboot clears /run.
   await rm(join(host.folder, "run"), { recursive: true, force: true });
+  return killed;
 }
 
-/** Kills whatever runs in these network namespaces, or in the mount namespaces of the holders, and removes them. */
-export async function clearNamespaces(names: readonly string[], holders: readonly ProcessRecord[]): Promise<void> {
+/**
+ * Kills whatever runs in these network namespaces, or in the mount namespaces of the holders, and removes them.
+ * Returns how many processes were killed.
+ */
+export async function clearNamespaces(names: readonly string[], holders: readonly ProcessRecord[]): Promise<number> {
+  const killed = new Set<number>();
   const inodes = new Set(names.flatMap((name) => statSync(netnsOfName(name), { throwIfNoEntry: false })?.ino ?? []));
   // A dying process may start another one, which the next round finds.
   for (let round = 0; round < 10; round++) {
     const victims = await processesIn(inodes, holders);
+    for (const { pid } of victims) killed.add(pid);
     // The holders last: the mount namespace is found through them.
     const others = victims.filter((victim) => !holders.some((holder) => holder.pid === victim.pid));
     if (others.length === 0) break;
@@ -84,6 +90,7 @@ export async function clearNamespaces(names: readonly string[], holders: readonl
   for (const name of names) {
     if (existsSync(netnsOfName(name))) await run("ip", ["netns", "del", name], { acceptStatus: [0, 1] });
   }
+  return killed.size;
 }
 
 /**
