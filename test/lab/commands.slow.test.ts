@@ -26,7 +26,7 @@ import { startPing, stopPings } from "./ping-stream.ts";
 import { stepsOn } from "./steps.ts";
 
 const mesh = meshLab({ hosts: 2, containers: 1 });
-const blue = `t${process.pid}-blue`;
+const blue = `wt-host-${process.pid}-blue`;
 let h1: LabHost;
 
 beforeAll(async () => {
@@ -184,9 +184,9 @@ describe("launch", () => {
     await leaveHungDatapath();
     // No signal leaves a PID namespace.
     const failed = await inside("h1", "unshare", "--pid", "--fork", "--mount-proc", "weave", "stop");
-    expect(await done("stop")).toContain("the router was not running; stopped its datapath process");
     expect(failed.stderr).toContain("cannot end the datapath process");
     expect(failed.status).not.toBe(0);
+    expect(await done("stop")).toContain("the router was not running; stopped its datapath process");
   });
 
   test("returns when the router is ready, and its supervisor starts it again", async () => {
