@@ -35,7 +35,7 @@ export const routeLengthMax = 1_024;
 export interface OwnNetwork {
   readonly name: string;
   /** The container's packets for addresses outside the mesh can leave by it. */
-  readonly isWayOut: boolean;
+  readonly hasEgress: boolean;
 }
 
 /** An absent field stays as it is. */

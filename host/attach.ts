@@ -27,7 +27,7 @@ import { deleteListed } from "./netlink/rtnetlink.ts";
 import { netnsIdentity } from "./netns.ts";
 import { bridgeOf } from "./network-devices.ts";
 import { learnsMacs, pinnedOf, portIdentityOf } from "./port.ts";
-import { allowPort, forgetPorts, isPortAllowed, restorePorts, wayOutsOf } from "./spoof.ts";
+import { allowPort, egressInterfacesOf, forgetPorts, isPortAllowed, restorePorts } from "./spoof.ts";
 import { carriesIpv6, slowNeighbourSettings, switchOffIpv6 } from "./sysctl.ts";
 
 /** Additional options of a CNI plugin. */
@@ -158,7 +158,7 @@ export async function reconcileAttachments(
   const present = recorded.filter(({ hostInterface }) => ports.has(hostInterface));
   const identities = new Map(present.map((attachment) => [attachment.hostInterface, portIdentityOf(attachment)]));
   // Before any port is put on the bridge.
-  await restorePorts(identities, hostNetns, wayOutsOf(present));
+  await restorePorts(identities, hostNetns, egressInterfacesOf(present));
   for (const name of ports.keys()) if (!identities.has(name)) await deleteLink(name, hostNetns);
   for (const one of present.filter(({ hostInterface }) => ports.get(hostInterface)?.master === undefined))
     if ((await getLink(bridgeOf(one.network), hostNetns)) !== undefined) await rejoin(one, hostNetns);

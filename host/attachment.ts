@@ -18,9 +18,9 @@ export const containerIdPattern = /^[A-Za-z0-9_.:@/+-]{1,128}$/;
 
 const [text, flag] = [v.optional(v.string()), v.optional(v.boolean())];
 
-/** The interface on `wayOutBridge` that Docker gives a container of ours. */
-export type WayOut = Frozen<v.InferOutput<typeof WayOutSchema>>;
-const WayOutSchema = v.object({
+/** The interface on `egressBridge` that Docker gives a container of ours. */
+export type EgressInterface = Frozen<v.InferOutput<typeof EgressInterfaceSchema>>;
+const EgressInterfaceSchema = v.object({
   port: v.string(),
   mac: v.string(),
   /** In both families, without prefix lengths. Empty until Docker has reported them. */
@@ -70,9 +70,9 @@ export const AttachmentSchema = v.object({
   /** The kernel refused the gate's programs on its port (gate.ts). */
   isUngated: flag,
   /** The same in all attachments of a container. */
-  wayOut: v.optional(WayOutSchema),
-  /** Docker may still give the container a way out, so new ports are held. */
-  awaitsWayOut: flag,
+  egressInterface: v.optional(EgressInterfaceSchema),
+  /** Docker may still give the container an egress interface, so new ports are held. */
+  awaitsEgressInterface: flag,
 });
 
 /** The host-side veth's name for a container's interface. */

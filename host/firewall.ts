@@ -146,7 +146,7 @@ function ruleFor(bridge: string): readonly string[] {
 }
 
 /**
- * Where the host has an address there (`gateway.ts`): out by it, and in. entrances.ts decides what enters. Packets for Docker's
+ * Where the host has an address there (`gateway.ts`): out by it, and in. ingress.ts decides what enters. Packets for Docker's
  * own containers are left to Docker's rules, which let published ports pass only.
  */
 function gatewayRulesFor(bridge: string): readonly (readonly string[])[] {

@@ -7,12 +7,12 @@ import { carryOutAttach } from "./attach-program.ts";
 /** The programs at the ingress and the egress of a device, as `native/attach.cc` names them. */
 const roles = {
   /** For a bridge, the ingress is the way to the host, and the egress is the way from it. */
-  bridge: ["exit", "entrance"],
+  bridge: ["exit", "ingress"],
   /** A port that leads to other hosts or to a LAN. */
-  port: ["entrance", "exit"],
+  port: ["ingress", "exit"],
   /** A VXLAN device. Frames reach it only by the steering, which checks the mark itself. */
-  receivingPort: ["entrance", "none"],
-  container: ["containerEntrance", "containerExit"],
+  receivingPort: ["ingress", "none"],
+  container: ["containerIngress", "containerExit"],
   /** Docker's bridge and the ports of other containers on it. These exits stop only the frames of our containers. */
   sharedBridge: ["exit", "none"],
   foreignPort: ["none", "exit"],

@@ -19,8 +19,8 @@ export const separateBridgePrefix = "weavenet";
 /** For rules on IP packets: matches the bridges of all networks. Their ports `weave-*` have no IP stack. */
 export const anyBridge = `${overlayBridge}*`;
 
-/** Docker gives the containers of all our networks a second interface on this bridge, as their way out. */
-export const wayOutBridge = "docker_gwbridge";
+/** Docker gives the containers of all our networks a second interface on this bridge, as their egress interface. */
+export const egressBridge = "docker_gwbridge";
 
 /** On a node that offers Services: the interface of the client that stands for other hosts. Unlike the ports, it has an IP stack. */
 export const clientDevice = "weave-client";

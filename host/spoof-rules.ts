@@ -9,8 +9,9 @@
 
 import { namePrefix } from "./attachment.ts";
 import { linkLocalAddress, overlayBridge, priorityFor, uTurnPriority } from "./bridge.ts";
+import { type EgressPorts, egressFrames, egressPackets } from "./egress-rules.ts";
 import { chainsFrom, type TableSpec } from "./kernel/state.ts";
-import { anyBridge, meshPorts, separateBridgePrefix, wayOutBridge } from "./network-devices.ts";
+import { anyBridge, egressBridge, meshPorts, separateBridgePrefix } from "./network-devices.ts";
 import {
   accept,
   add,
@@ -29,7 +30,6 @@ import {
 } from "./nftables/rules.ts";
 import type { Selector } from "./nftables/selectors.ts";
 import type { Hook } from "./nftables/transaction.ts";
-import { type WayOutPorts, wayOutFrames, wayOutPackets } from "./way-out-rules.ts";
 
 export const spoofTable = { family: "bridge", name: "weave" } as const;
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
@@ -273,7 +273,7 @@ const portRules: readonly Rule[] = [
   // Before address translation, which would lead to the ports that Docker publishes on all addresses of the host.
   [toLinkLocal, goto("dns")],
 ];
-const floodedRules: readonly Rule[] = [anyBridge, wayOutBridge].map((bridge) => [
+const floodedRules: readonly Rule[] = [anyBridge, egressBridge].map((bridge) => [
   match("iifname", "==", bridge),
   match("fib daddr type", "!=", ["broadcast", "multicast"]),
   assign("meta priority", misaddressed),
@@ -303,10 +303,10 @@ const dnsRules: readonly Rule[] = [
 /** `elementsOf`: the elements of each set of identities. */
 export function spoofTables(
   elementsOf: (set: keyof typeof identitySets) => readonly Element[],
-  wayOuts: WayOutPorts,
+  egressPorts: EgressPorts,
 ): readonly TableSpec[] {
   const identities = Object.values(identitySets).map((one) => ({ ...one, elements: elementsOf(one.name) }));
-  const [frames, packets] = [wayOutFrames(wayOuts, "checked"), wayOutPackets(wayOuts)];
+  const [frames, packets] = [egressFrames(egressPorts, "checked"), egressPackets(egressPorts)];
   const frameRules = {
     ...chains,
     arriving: [...chains.arriving, ...frames.arriving],

@@ -22,12 +22,12 @@ import { familyOf, type IpFamily, parseIp } from "../base/ip.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
 import { getOrCreate } from "../base/maps.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
-import type { Attachment, WayOut } from "./attachment.ts";
+import type { Attachment, EgressInterface } from "./attachment.ts";
+import type { EgressPorts } from "./egress-rules.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { listElements } from "./nftables/listing.ts";
 import type { Element, Value } from "./nftables/rules.ts";
 import { type identitySets, refusedMaps, spoofTable, spoofTables } from "./spoof-rules.ts";
-import type { WayOutPorts } from "./way-out-rules.ts";
 
 /** The source addresses that a port may use. */
 export interface PortIdentity {
@@ -43,8 +43,8 @@ export interface PortIdentity {
 type PortElements = Readonly<Record<keyof typeof identitySets, readonly Element[]>>;
 
 const portsByNetns = new Map<string, Map<string, PortElements>>();
-const wayOutsByNetns = new Map<string, WayOutPorts>();
-const elementsByWayOut = new WeakMap<WayOut, PortElements>();
+const egressPortsByNetns = new Map<string, EgressPorts>();
+const elementsByEgressInterface = new WeakMap<EgressInterface, PortElements>();
 
 function portsIn(netns = ""): Map<string, PortElements> {
   return getOrCreate(portsByNetns, netns, () => new Map<string, PortElements>());
@@ -54,9 +54,9 @@ function portsIn(netns = ""): Map<string, PortElements> {
 export function restorePorts(
   identities: ReadonlyMap<string, PortIdentity>,
   netns?: string,
-  wayOuts: readonly WayOut[] = [],
+  egressInterfaces: readonly EgressInterface[] = [],
 ): Promise<void> {
-  wayOutsByNetns.set(netns ?? "", { ours: wayOuts, foreign: [] });
+  egressPortsByNetns.set(netns ?? "", { ours: egressInterfaces, foreign: [] });
   const ports = portsIn(netns);
   ports.clear();
   for (const [port, identity] of identities) ports.set(port, elementsOf(port, identity));
@@ -75,18 +75,18 @@ export async function forgetPorts(ports: readonly string[], netns?: string): Pro
   if (known.length > 0) await declare(netns);
 }
 
-/** From now on these are the ports of Docker's bridge. A way out without addresses stays shut. @throws HOST_NFTABLES_REFUSED */
-export async function guardWayOuts(ports: WayOutPorts): Promise<void> {
-  wayOutsByNetns.set("", ports);
+/** From now on these are the ports of Docker's bridge. An egress interface without addresses stays shut. @throws HOST_NFTABLES_REFUSED */
+export async function guardEgressPorts(ports: EgressPorts): Promise<void> {
+  egressPortsByNetns.set("", ports);
   await declare(undefined);
   await kernelOf().gate.update(ports.ours.flatMap(({ port, addresses }) => (addresses.length > 0 ? port : [])));
 }
 
 /** Each once, because the attachments of a container share theirs. */
-export function wayOutsOf(attached: readonly Attachment[]): readonly WayOut[] {
-  const all = attached.flatMap(({ wayOut }) => wayOut ?? []);
+export function egressInterfacesOf(attached: readonly Attachment[]): readonly EgressInterface[] {
+  const all = attached.flatMap(({ egressInterface }) => egressInterface ?? []);
   return [...Map.groupBy(all, ({ port }) => port).values()].map(
-    (same) => same.find(({ addresses }) => addresses.length > 0) ?? (same[0] as WayOut),
+    (same) => same.find(({ addresses }) => addresses.length > 0) ?? (same[0] as EgressInterface),
   );
 }
 
@@ -96,18 +96,20 @@ export function isPortAllowed(port: string, netns?: string): boolean {
 }
 
 function declare(netns: string | undefined): Promise<void> {
-  const wayOuts = wayOutsByNetns.get(netns ?? "") ?? { ours: [], foreign: [] };
-  const open = wayOuts.ours.filter(({ addresses }) => addresses.length > 0);
-  const ports = [...portsIn(netns).values(), ...open.map(elementsOfWayOut)];
-  const tables = spoofTables((set) => ports.flatMap((port) => port[set]), wayOuts);
+  const egressPorts = egressPortsByNetns.get(netns ?? "") ?? { ours: [], foreign: [] };
+  const open = egressPorts.ours.filter(({ addresses }) => addresses.length > 0);
+  const ports = [...portsIn(netns).values(), ...open.map(elementsOfEgressInterface)];
+  const tables = spoofTables((set) => ports.flatMap((port) => port[set]), egressPorts);
   return kernelOf(netns).set("anti-spoofing", { protection: "the anti-spoofing rules", tables });
 }
 
-function elementsOfWayOut(wayOut: WayOut): PortElements {
-  const { port, mac, addresses } = wayOut;
+function elementsOfEgressInterface(egressInterface: EgressInterface): PortElements {
+  const { port, mac, addresses } = egressInterface;
   const ipv6 = addresses.filter((one) => familyOf(one) === "IPv6");
   const ipv4 = addresses.flatMap((one) => parseAddressWithPrefix(`${one}/32`) ?? []);
-  return getOrCreate(elementsByWayOut, wayOut, () => elementsOf(port, { mac, addresses: ipv4, ipv6, allowed: [] }));
+  return getOrCreate(elementsByEgressInterface, egressInterface, () =>
+    elementsOf(port, { mac, addresses: ipv4, ipv6, allowed: [] }),
+  );
 }
 
 const linkLocal6 = { from: "fe80::", to: "febf:ffff:ffff:ffff:ffff:ffff:ffff:ffff" };

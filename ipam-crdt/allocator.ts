@@ -47,7 +47,7 @@ type AllocateRequest = Extract<IpamRequest, { readonly kind: "allocate" }>;
 type ClaimRequest = Extract<IpamRequest, { readonly kind: "claim" }>;
 type Denial = Extract<SearchOutcome, { readonly kind: "denied" }>;
 
-const wayBack = "reconnect the host, or remove it for good with weave host rm --now and its id";
+const remedy = "reconnect the host, or remove it for good with weave host rm --now and its id";
 
 type AddressRequest = Exclude<IpamRequest, { readonly kind: "leave" }>;
 
@@ -305,7 +305,7 @@ export class Allocator {
     }
     return refusal(
       "IPAM_UNREACHABLE_OWNERS",
-      `${formatIpv4(address)} belongs to ${this.#options.nameOf(owner)}, which ${absent.length > 0 ? "is not reachable" : "does not answer"}: ${wayBack}`,
+      `${formatIpv4(address)} belongs to ${this.#options.nameOf(owner)}, which ${absent.length > 0 ? "is not reachable" : "does not answer"}: ${remedy}`,
     );
   }
 
@@ -320,7 +320,7 @@ export class Allocator {
     const state = absent.length === 0 ? "do not answer" : silent.length === 0 ? "are not reachable" : "cannot be asked";
     return refusal(
       "IPAM_UNREACHABLE_OWNERS",
-      `${where} on the peers that answer; some may be on peers that ${state}: ${named.join(", ")}: ${wayBack}`,
+      `${where} on the peers that answer; some may be on peers that ${state}: ${named.join(", ")}: ${remedy}`,
     );
   }
 

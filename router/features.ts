@@ -8,12 +8,12 @@ import { podmanFeature } from "../cni/netavark/feature.ts";
 import { Containers } from "../features/containers/containers.ts";
 import { Directory } from "../features/containers/directory.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
-import { Entrances } from "../features/containers/entrances.ts";
 import { Exposure } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers } from "../features/containers/handlers.ts";
 import { HostAddress } from "../features/containers/host-address.ts";
 import { HostRecord } from "../features/containers/host-record.ts";
+import { Ingress } from "../features/containers/ingress.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { StoredContainers } from "../features/containers/stored-containers.ts";
@@ -73,15 +73,11 @@ export function featuresOf(
   });
   // Beside another pod network, the host is a gateway like any other.
   const isNode = config.expectPolicy;
-  const entrances = new Entrances(
-    { ...context, networks, isNode },
-    config.exposeFrom,
-    names.servedDomain() !== undefined,
-  );
-  const hostAddress = new HostAddress({ ...context, networks, entrances }, !config.isNode);
-  const exposure = new Exposure({ ...context, networks, entrances, hostAddress });
+  const ingress = new Ingress({ ...context, networks, isNode }, config.exposeFrom, names.servedDomain() !== undefined);
+  const hostAddress = new HostAddress({ ...context, networks, ingress }, !config.isNode);
+  const exposure = new Exposure({ ...context, networks, ingress, hostAddress });
   const routes = routesFeature(context, {
-    entrances,
+    ingress,
     // A second address could become the source of the node's own packets, and policies would not know it.
     hostAddress: isNode ? { take: () => exposure.nodeAddress(), isNeededByRoutes: false } : hostAddress,
     offered: containers.offered,
@@ -97,7 +93,7 @@ export function featuresOf(
       policy: policy.state().trouble ?? undefined,
       names: names.trouble() ?? docker.namesTrouble(),
     });
-  const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, entrances, policy, ready });
+  const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, ingress, policy, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
   const isProbe = ({ client, server, protocol, port }: FlowKey) =>
     protocol === IPPROTO_TCP &&
@@ -125,7 +121,7 @@ export function featuresOf(
     // Claims the addresses that containers have, before anything allocates one.
     containers,
     dnsAddressFeature(context, config.dns, { networks }),
-    entrances,
+    ingress,
     hostAddress,
     // A node gets no new pods without its cluster's server.
     ...(config.isNode ? [] : [addressReserveFeature(context, networks)]),
@@ -140,7 +136,7 @@ export function featuresOf(
     reversePathFeature(context, networks),
     hostNameFeature(context, config),
     routes,
-    publishFeature({ ...context, ...publishing, table, directory, entrances, networks, isNode: config.isNode }),
+    publishFeature({ ...context, ...publishing, table, directory, ingress, networks, isNode: config.isNode }),
     docker,
     new HostMulticast({ ...context, networks }),
     refusedSenders,

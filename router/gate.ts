@@ -14,7 +14,7 @@ export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies
   const kernel = kernelOf();
   const judged = () => {
     const rows = endpoints.all();
-    const own = new Set(rows.flatMap((row) => [...addressesOn(row), ...(row.wayOut?.addresses ?? [])]));
+    const own = new Set(rows.flatMap((row) => [...addressesOn(row), ...(row.egressInterface?.addresses ?? [])]));
     // A container that routes may use all addresses, but the host's own connections are not its.
     const floating = rows.flatMap(({ allowed = [] }) => allowed).filter((one) => !one.endsWith("/0"));
     const networks = [...rangesOf(ipam()), linkLocalIpv6, ...floating];

@@ -51,7 +51,7 @@ import { kernelOf } from "../host/kernel/reconciler.ts";
 import { removeAllRouting } from "../host/kernel/routing.ts";
 import { removeAllTables } from "../host/kernel/tables.ts";
 import { deleteLinkOfKind, getLink, listLinks, setLink } from "../host/netlink/link.ts";
-import { bridgeOf, defaultNetwork, tapOf, wayOutBridge } from "../host/network-devices.ts";
+import { bridgeOf, defaultNetwork, egressBridge, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { ensureTap, overlayTap } from "../host/tap.ts";
 import { sharedTurns } from "../host/turns.ts";
@@ -226,7 +226,7 @@ export async function takeDownNetwork({ endpoints, values }: RunPaths): Promise<
   await releaseLanPorts();
   await removeAttachments();
   for (const { name, master } of await listLinks())
-    if ([name, master].includes(wayOutBridge)) await gateDevice(name, "none");
+    if ([name, master].includes(egressBridge)) await gateDevice(name, "none");
   for (const folder of [endpoints, values]) rmSync(folder, { recursive: true, force: true });
   await removeAllRouting();
   await removeAllLinks();

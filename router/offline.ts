@@ -31,7 +31,7 @@ import { takeDownNetwork } from "./network.ts";
 import { clearLeftOver, clearRunDirectory } from "./run-directory.ts";
 import { removeState } from "./state-dir.ts";
 
-/** Ignores mistakes in other lines, because `weave reset` is a way out of them. */
+/** Ignores mistakes in other lines, because `weave reset` is how a user recovers from them. */
 function stateDirectory(): string {
   const lines = readIfAny(configFile).split("\n").map(splitLine);
   return lines.findLast(({ name }) => name === "state-dir")?.value ?? defaultStateDirectory;

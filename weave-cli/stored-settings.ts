@@ -26,7 +26,7 @@ export function hasIdentity(): boolean {
   return existsSync(`${storedValue("state-dir") ?? defaultStateDirectory}/identity.json`);
 }
 
-/** Works also with a file that has errors, because `weave reset` is a way out of them. */
+/** Works also with a file that has errors, because `weave reset` is how a user recovers from them. */
 export function storedValue(option: string, text = readSettings()): string | undefined {
   const lines = text.split("\n").map(splitLine);
   return lines.findLast(({ name }) => name === option)?.value;

@@ -46,7 +46,7 @@ test("the hints after weave lab name a command that the shell finds", () => {
   expect(spawnSync("sh", ["-c", `command -v ${command}`]).status).toBe(0);
 });
 
-test("a launch neither ignores a token, nor deletes an identity without a way back into the mesh", () => {
+test("a launch neither ignores a token, nor deletes an identity without a means to rejoin the mesh", () => {
   const check = (options: Record<string, unknown>, stored: string) => () => assertOneWayIn(flagsOf(options), stored);
   expect(check({ join: "TOKEN", open: true }, "")).toThrow("--open");
   expect(check({ identity: "new" }, "")).toThrow("needs a token");

@@ -91,7 +91,7 @@ export class PodmanContainers {
     this.#ownNetworks = await podmansOwnNetworks().catch(() => this.#ownNetworks);
     for (const { containerId, hostInterface } of rows) {
       const networks = this.#ownNetworks.get(containerId);
-      const ownNetworks = networks?.map(({ name, isInternal }) => ({ name, isWayOut: !isInternal }));
+      const ownNetworks = networks?.map(({ name, isInternal }) => ({ name, hasEgress: !isInternal }));
       if (ownNetworks !== undefined) containers.note(hostInterface, { ownNetworks });
     }
   });

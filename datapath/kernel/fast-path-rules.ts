@@ -139,14 +139,14 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
  */
 export function guardRules(port: number, forgetPeers: boolean, hasDevices: boolean): TableSpec {
   const { IPv4: ipv4, IPv6: ipv6 } = setsOf;
-  const hasWayBack = hasDevices ? [match("fib saddr . iif oif", "!=", 0)] : [];
+  const hasReturnRoute = hasDevices ? [match("fib saddr . iif oif", "!=", 0)] : [];
   const isOfUser = [match("meta priority", "!=", steeredPriority), match("meta skuid", "!=", 0)];
   const ofVxlan = (...rules: readonly Rule[]) => rules.map((rule) => [...isUdpTo(port), ...rule]);
   const rules = {
     // The sets come last, because they count.
     arriving: ofVxlan(
-      [...hasWayBack, match("ip saddr", "==", set(ipv4.senders.name)), accept],
-      [...hasWayBack, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
+      [...hasReturnRoute, match("ip saddr", "==", set(ipv4.senders.name)), accept],
+      [...hasReturnRoute, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
       [drop("stranger")],
     ),
     leaving: ofVxlan(

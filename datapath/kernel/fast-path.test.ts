@@ -188,7 +188,7 @@ test("frames take the device only between a flip that renews and one that ends, 
   expect(await droppedFor("unconsented", path)).toBe(0);
   // The frame of 64 bytes with the outer headers but the Ethernet one.
   expect(sent?.get("10.99.0.2")).toEqual({ packets: 1, bytes: 64 + 36 });
-  // Another's address is not in the set, so the datagram is dropped on its way out and counted.
+  // Another's address is not in the set, so the datagram is dropped at egress and counted.
   await host.run("bridge", "fdb", "replace", remote, "dev", "weave-vxlan", "self", "dst", "10.99.0.3");
   await host.run("ip", "neigh", "add", "10.99.0.3", "lladdr", "02:00:00:00:00:98", "dev", "u0");
   await reach();

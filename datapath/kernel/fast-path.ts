@@ -5,12 +5,12 @@
  * - The *guard* (`inet weave_fast_path`): VXLAN datagrams leave to, and are taken from, hosts with which it was agreed; all
  *   others are dropped and counted. It stands before anything could send.
  * - What keeps containers from hosts' own ports (`inet weave_host_ports`) stands in every mode.
- * - The *steering* (`netdev weave_fast_path`, on the way out of the TAP device): the bridge sends everything for remote
+ * - The *steering* (`netdev weave_fast_path`, at the egress of the TAP device): the bridge sends everything for remote
  *   containers to the TAP; a frame whose destination is in a map `macs`, and whose peer's mark is in the set `live`,
  *   goes to a VXLAN device instead. The maps are the router's. `live` is changed by frames that the datapath process sends
  *   into the TAP: it has no right to change rules, and needs none. An element that is not renewed ends after a minute.
  *
- * So the bridge knows one way out, nothing is ever flooded into VXLAN, and what no rule claims takes the sleeve. A VXLAN
+ * So the bridge knows one egress interface, nothing is ever flooded into VXLAN, and what no rule claims takes the sleeve. A VXLAN
  * device is a port of the bridge for what arrives: isolated, without learning, and flooded with nothing.
  *
  * Each separate network has VXLAN devices with a network identifier of its own, and its own chain and maps in the steering.

@@ -1,4 +1,4 @@
-/** Which addresses of the mesh the packet thread finds in a frame. ownership.test.ts and entrances.test.ts have real packets. */
+/** Which addresses of the mesh the packet thread finds in a frame. ownership.test.ts and ingress.test.ts have real packets. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { loadHooks } from "../testing/hooks.ts";

@@ -1,4 +1,4 @@
-// Datagrams on their way out: those to one address that have one size (the last may be shorter) leave in a single send with
+// Outgoing datagrams: those to one address that have one size (the last may be shorter) leave in a single send with
 // UDP_SEGMENT.
 #pragma once
 #include <memory>

@@ -12,13 +12,13 @@ import { anyBridge, bridgeOf, networkOfBridge } from "../../host/network-devices
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import type { Entrances } from "./entrances.ts";
 import { announceAddresses, type DualAddress, forwardsIpv6, gatewayState, translationTable } from "./gateway.ts";
+import type { Ingress } from "./ingress.ts";
 import { exposedOwner, gatewayOwner, hostOwner, isHostExposed } from "./owners.ts";
 
 export interface BridgeAddressesDeps extends FeatureContext {
   readonly networks: Networks;
-  readonly entrances: Pick<Entrances, "apply" | "isNode" | "originsOf" | "setOrigins">;
+  readonly ingress: Pick<Ingress, "apply" | "isNode" | "originsOf" | "setOrigins">;
 }
 
 export interface HeldAddress {
@@ -90,7 +90,7 @@ export class BridgeAddresses {
 
   async reconcile(): Promise<void> {
     this.#isReconciled = false;
-    await this.#deps.entrances.apply();
+    await this.#deps.ingress.apply();
     await this.declare(this.held());
     await this.#translate();
     this.#isReconciled = true;
@@ -134,7 +134,7 @@ export class BridgeAddresses {
   async #translate(): Promise<void> {
     const entering = distinctSubnets(this.exposed().map(({ cidr }) => cidr));
     const leaving = distinctSubnets([...entering, ...this.#masqueraded]);
-    const { isNode } = this.#deps.entrances;
+    const { isNode } = this.#deps.ingress;
     const isNeeded = leaving.length > 0 || isNode;
     if (!isNeeded && !this.#translates) return;
     this.#translates = isNeeded;

@@ -6,7 +6,7 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
-import type { WayOut } from "../../host/attachment.ts";
+import type { EgressInterface } from "../../host/attachment.ts";
 import { type Container, resolveContainer } from "../../host/container.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
@@ -182,7 +182,7 @@ export class Containers implements Feature {
     await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, lessee);
     // A repeated attach may delete the container's routes.
     const row = await this.#attacher.join(
-      { ...joining, lessee, row: { ...joining.row, offered: undefined, waysBackTag: undefined } },
+      { ...joining, lessee, row: { ...joining.row, offered: undefined, returnRoutesTag: undefined } },
       signal,
     );
     await this.offered.reconcile(joining.netns);
@@ -218,14 +218,17 @@ export class Containers implements Feature {
     );
   }
 
-  /** All features' rules for the way out are in force when it returns. A missing row is not an error. @throws as `RowWriter.enforce` */
-  noteWayOut({ containerId, hostInterface }: EndpointRow, wayOut: WayOut | undefined): Promise<void> {
+  /** All features' rules for the egress interface are in force when it returns. A missing row is not an error. @throws as `RowWriter.enforce` */
+  noteEgressInterface(
+    { containerId, hostInterface }: EndpointRow,
+    egressInterface: EgressInterface | undefined,
+  ): Promise<void> {
     return this.#attacher.inTurn(containerId, async () => {
       const row = this.#table.get(hostInterface);
       if (row === undefined) return;
       // Without addresses the port is shut, so there are no rules to wait for.
-      if (wayOut?.addresses.length) await this.#writer.enforce(row, { wayOut });
-      else this.#table.change(hostInterface, { wayOut });
+      if (egressInterface?.addresses.length) await this.#writer.enforce(row, { egressInterface });
+      else this.#table.change(hostInterface, { egressInterface });
     });
   }
 
@@ -338,7 +341,7 @@ export type RuntimeFacts = Partial<
     | "hasMulticast"
     | "isDnsLate"
     | "offered"
-    | "awaitsWayOut"
+    | "awaitsEgressInterface"
     | "ownNetworks"
     | "resolvers"
     | "published"

@@ -78,7 +78,7 @@ export class DescribedInterfaces {
     // Also if the rest fails, these packets then end at the closed port, and do not take another way.
     if (isRunning && before.isPending) {
       const isOnWeave = await this.#route(before, container, destinations);
-      // Its first packets wait at Docker's way out, which they would take as soon as that opens.
+      // Its first packets wait at Docker's egress interface, which they would take as soon as that opens.
       if (destinations.length > 0 && isDockers(ownerBy(before))) await dropWaitingPackets(() => true, container.netns);
       if (hasRoutes && !isOnWeave) throw routesNeedDefaultNetwork(container.name);
     }
@@ -129,7 +129,7 @@ export class DescribedInterfaces {
     if (name === undefined) throw apiError("CONTAINER_UNKNOWN", `the interface has left ${container}`, { container });
     table.change(before.hostInterface, { nameInside: name, waits: undefined });
     const { gateway } = placeOf(this.#deps.ipam(), [], undefined);
-    // A Docker that starts gives every container a way out, because the labels are not known yet.
+    // A Docker that starts gives every container an egress interface, because the labels are not known yet.
     const mayFallBack = !(before.isPending && isDockers(ownerBy(before)));
     // Other routes to the host are those of a CNI configuration.
     if (destinations.length > 0 || before.usesRoutes) {

@@ -76,13 +76,13 @@ export const RowSchema = v.object({
   isDnsLate: v.optional(v.boolean()),
   /** The Service ranges that its container sends to the host (offered-routes.ts). */
   offered: v.optional(texts),
-  /** The ways back to publishing hosts that its container has, and a tag of their rules. The feature `publish` writes both. */
-  waysBack: v.optional(texts),
-  waysBackTag: v.optional(v.string()),
+  /** The return routes to publishing hosts that its container has, and a tag of their rules. The feature `publish` writes both. */
+  returnRoutes: v.optional(texts),
+  returnRoutesTag: v.optional(v.string()),
   /** A sentence about settings that are not in force. */
   trouble: v.optional(v.string()),
   /** This and the next two are as the container's runtime last reported them. */
-  ownNetworks: v.optional(v.array(v.object({ name: v.string(), isWayOut: v.boolean() }))),
+  ownNetworks: v.optional(v.array(v.object({ name: v.string(), hasEgress: v.boolean() }))),
   /** As `PodObject.resolvers`. */
   resolvers: v.optional(texts),
   published: v.optional(v.array(PublishedPortSchema)),

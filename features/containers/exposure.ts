@@ -31,9 +31,9 @@ import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted } from "./address-requests.ts";
 import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn, passFirewalls } from "./bridge-addresses.ts";
-import { assertOrigins } from "./entrances.ts";
 import { forwardsIpv6, type Gateways, gatewaysAt } from "./gateway.ts";
 import { type HostAddress, hostLabel } from "./host-address.ts";
+import { assertOrigins } from "./ingress.ts";
 import { exposedKey, exposedOwner, gatewayOwner, hostAddressIn } from "./owners.ts";
 import { assertOutsideOthers, requestIn } from "./placement.ts";
 
@@ -88,7 +88,7 @@ export class Exposure {
     { addresses: texts, network: name, from }: Parsed<typeof ExposeRequest>,
     signal?: AbortSignal,
   ): Promise<{ readonly addresses: readonly Cidr[]; readonly from: readonly string[] }> {
-    const { networks, entrances } = this.#deps;
+    const { networks, ingress } = this.#deps;
     assertOrigins(from ?? []);
     const network = networks.get(name ?? defaultNetworkName);
     const addressRequests = addressRequestsOf(texts).map((requested) => requestIn(network, requested));
@@ -100,15 +100,15 @@ export class Exposure {
     } finally {
       await this.#releaseIfHidden(network);
     }
-    if (from !== undefined) entrances.setOrigins(bridgeOf(network.number), from);
+    if (from !== undefined) ingress.setOrigins(bridgeOf(network.number), from);
     await this.#reconcile();
     await this.#deps.allowForwarding();
-    return { addresses: taken, from: entrances.originsOf(bridgeOf(network.number)) };
+    return { addresses: taken, from: ingress.originsOf(bridgeOf(network.number)) };
   }
 
   /** Takes exposed addresses away: those given, or all; without `name` in all networks. */
   async hide(texts: readonly string[], name?: string): Promise<readonly Cidr[]> {
-    const { networks, entrances, store, request } = this.#deps;
+    const { networks, ingress, store, request } = this.#deps;
     const bridges = this.#bridges;
     const addressRequests = texts.length === 0 ? undefined : addressRequestsOf(texts);
     const meant = networks.get(name ?? defaultNetworkName);
@@ -123,7 +123,7 @@ export class Exposure {
         if (networks.here().includes(network)) await closeWithoutAddress(owner.interface);
         if (isOwn({ owner })) store.write([{ key: exposedKey, value: undefined }]);
         else await request({ kind: "release", owner, address: cidr.address });
-        if (!this.#isExposedIn(network)) entrances.setOrigins(owner.interface, []);
+        if (!this.#isExposedIn(network)) ingress.setOrigins(owner.interface, []);
       }
       await bridges.reconcile();
       await this.#deps.hostAddress.releaseIfUnused();
@@ -136,7 +136,7 @@ export class Exposure {
 
   /** The exposed addresses, each with the origins of its network. */
   declared(): readonly unknown[] {
-    return this.#bridges.exposed().map(({ cidr, owner }) => [cidr, this.#deps.entrances.originsOf(owner.interface)]);
+    return this.#bridges.exposed().map(({ cidr, owner }) => [cidr, this.#deps.ingress.originsOf(owner.interface)]);
   }
 
   /** The host's address for containers. `masquerade`: their traffic beyond the mesh gets the host's address. */

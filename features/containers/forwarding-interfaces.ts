@@ -1,12 +1,12 @@
 /**
  * The gateway of a route or of `weave expose --from` must forward packets that arrive on its other interfaces. `net.ipv4.ip_forward=1` would make it a
  * router between all its networks, also after `weave reset`. So where that setting is 0, a gateway turns on forwarding
- * for single interfaces, and entrance-rules.ts lets them forward only to the mesh. The guard also records them.
+ * for single interfaces, and ingress-rules.ts lets them forward only to the mesh. The guard also records them.
  */
 
 import { listElements } from "../../host/nftables/listing.ts";
 import { isSysctlKept, readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
-import { entrancesTable, openedSet } from "./entrance-rules.ts";
+import { ingressTable, openedSet } from "./ingress-rules.ts";
 
 export const forwardingOf = (name: string) => `net/ipv4/conf/${name}/forwarding`;
 
@@ -19,7 +19,7 @@ export async function forwardFrom(
   wanted: readonly string[],
   guard: (opened: readonly string[]) => Promise<void>,
 ): Promise<void> {
-  const before = ((await listElements(entrancesTable, openedSet)) ?? []).map(({ key }) => String(key[0]));
+  const before = ((await listElements(ingressTable, openedSet)) ?? []).map(({ key }) => String(key[0]));
   const isRouter = (await readSysctl("net/ipv4/ip_forward")) === "1";
   const opened: string[] = [];
   for (const name of isRouter ? [] : wanted) {

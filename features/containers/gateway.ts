@@ -66,7 +66,7 @@ export function gatewaysAt({ ipv4, ipv6 }: DualAddress): Gateways {
   return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
 }
 
-/** Whether containers may be given this host as their way out in IPv6. */
+/** Whether containers may be given this host as their default gateway in IPv6. */
 export async function forwardsIpv6(mtu: number): Promise<boolean> {
   return carriesIpv6(mtu) && (await readSysctl("net/ipv6/conf/all/forwarding")) === "1";
 }

@@ -1,6 +1,6 @@
 /**
  * The one address that a host has on the default network of a bridged mesh (decision 0081). Its programs reach containers from it, routes
- * use it as their next hop, and `weave expose` opens it. Until then entrance-rules.ts admits only replies.
+ * use it as their next hop, and `weave expose` opens it. Until then ingress-rules.ts admits only replies.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -28,12 +28,12 @@ import { sharedTurns } from "../../host/turns.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import type { Entrances } from "./entrances.ts";
 import { announceAddresses } from "./gateway.ts";
+import type { Ingress } from "./ingress.ts";
 import { hostAddressIn, hostOwner, isHostExposed } from "./owners.ts";
 
 type HostAddressDeps = FeatureContext & {
-  readonly entrances: Pick<Entrances, "apply">;
+  readonly ingress: Pick<Ingress, "apply">;
   readonly networks: Pick<Networks, "separate">;
 };
 
@@ -189,13 +189,13 @@ export class HostAddress {
 
   /** The guard comes before the address, and goes after it. */
   readonly #declare = sharedTurns(async () => {
-    const { entrances, kernel } = this.#deps;
+    const { ingress, kernel } = this.#deps;
     const address = this.#held();
     const text = address === undefined ? "" : formatCidr(address);
     if (text === this.#declared || !this.#isRunning) return;
-    if (address !== undefined) await entrances.apply();
+    if (address !== undefined) await ingress.apply();
     await kernel.set(this.name, stateOf(address, this.#deps.settings().range));
-    await (address === undefined ? entrances.apply() : announceAddresses(overlayBridge));
+    await (address === undefined ? ingress.apply() : announceAddresses(overlayBridge));
     this.#declared = text;
   });
 }

@@ -12,8 +12,8 @@ import { defaultNetworkName } from "../networks/network.ts";
 import { podRoutesOf } from "./container-routes.ts";
 import type { Containers } from "./containers.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
-import type { Entrances } from "./entrances.ts";
 import type { Exposure } from "./exposure.ts";
+import type { Ingress } from "./ingress.ts";
 
 export type Overlay = Readonly<ReturnType<typeof overlayOfRouter>>;
 
@@ -22,13 +22,13 @@ interface OverlayParts extends FeatureContext {
   readonly exposure: Exposure;
   readonly networks: Networks;
   readonly table: EndpointsView<EndpointRow>;
-  readonly entrances: Entrances;
+  readonly ingress: Ingress;
   readonly policy: { routeOf(pod: string, signal: AbortSignal): Promise<string | undefined> };
   ready(): Promise<ReadyView>;
 }
 
 export function overlayOfRouter(parts: OverlayParts) {
-  const { containers, networks, exposure, entrances, request, mtu } = parts;
+  const { containers, networks, exposure, ingress, request, mtu } = parts;
   return {
     containers,
     endpoints: parts.table,
@@ -62,14 +62,14 @@ export function overlayOfRouter(parts: OverlayParts) {
     /** Addresses without an interface. Repeats give the same. `lessee`: as in `Joining`. */
     async allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, lessee?: string) {
       const [first] = await containers.allocate(owner, requested, signal, lessee);
-      await entrances.apply();
+      await ingress.apply();
       const ipv4 = first as Cidr;
       const prefix = parts.ipam().ipv6Prefix;
       return { ipv4, ipv6: prefix === undefined || !carriesIpv6(mtu) ? undefined : ipv6Of(prefix, ipv4) };
     },
     async release(owner: AddressOwner): Promise<void> {
       await request({ kind: "release", owner, address: undefined });
-      await entrances.apply();
+      await ingress.apply();
     },
     held: () => parts.ipam().allocations,
     /** Opens other programs' firewalls for containers' frames now, instead of within seconds. */

@@ -27,7 +27,7 @@ export const nameBytesMax = 253;
 export const addressesMax = 256;
 export const servicesMax = 64;
 const macsMax = 256;
-const waysBackMax = 256;
+const returnRoutesMax = 256;
 /** A page has about as many entries or bytes, and an entry never has more bytes. A shared value may have 128 KiB. */
 const pageTarget = { entries: 16, bytes: 16_384 };
 export const entryBytesMax = pageTarget.bytes;
@@ -77,11 +77,11 @@ const Entry = v.object({
     v.object({ ...LabelledSchema.entries, namespaceLabels: LabelsSchema, ports: validItems(Port, itemsMax) }),
   ),
   isUnhealthy: v.optional(v.boolean()),
-  /** The ports that it answers through a publishing host, as `wayBackId` of features/publish names them. */
-  waysBack: v.optional(validItems(PrintableName, waysBackMax)),
+  /** The ports that it answers through a publishing host, as `returnRouteId` of features/publish names them. */
+  returnRoutes: v.optional(validItems(PrintableName, returnRoutesMax)),
   /** This and the next two let other hosts explain a container's policies. No rule of theirs depends on them. */
   floating: v.optional(validItems(Address, addressesMax)),
-  ownNetworks: v.optional(validItems(v.object({ name: PrintableName, isWayOut: v.boolean() }), addressesMax)),
+  ownNetworks: v.optional(validItems(v.object({ name: PrintableName, hasEgress: v.boolean() }), addressesMax)),
   resolvers: v.optional(validItems(Address, addressesMax)),
   /** Containers may connect to the host. Readers then give the addresses the host's signed name. */
   isExposed: v.optional(v.boolean()),
@@ -123,7 +123,7 @@ export function entriesOf(row: EndpointRow, isDerived = (_mac: string) => false)
       asPod,
       isUnhealthy,
       isWithheld,
-      waysBack: row.waysBack?.slice(0, waysBackMax),
+      returnRoutes: row.returnRoutes?.slice(0, returnRoutesMax),
       ...(labelled && policyFactsOf(row)),
     },
     ...names.flatMap((one) => entryOfGiven(id, one) ?? []).map((entry) => ({ ...entry, isUnhealthy })),
@@ -132,8 +132,8 @@ export function entriesOf(row: EndpointRow, isDerived = (_mac: string) => false)
 
 function policyFactsOf(row: EndpointRow): Pick<RecordEntry, "floating" | "ownNetworks" | "resolvers"> {
   const some = <T>(items: readonly T[] = []) => (items.length === 0 ? undefined : items.slice(0, addressesMax));
-  const leavesByWeave = row.wayOut !== undefined || row.usesRoutes === true;
-  const ownNetworks = row.ownNetworks?.map(({ name, isWayOut }) => ({ name, isWayOut: isWayOut && !leavesByWeave }));
+  const leavesByWeave = row.egressInterface !== undefined || row.usesRoutes === true;
+  const ownNetworks = row.ownNetworks?.map(({ name, hasEgress }) => ({ name, hasEgress: hasEgress && !leavesByWeave }));
   return { floating: some(floatingOn(row)), ownNetworks: some(ownNetworks), resolvers: some(row.resolvers) };
 }
 

@@ -28,7 +28,7 @@ test.each([
   ],
   [
     "its address on Docker's bridge",
-    { wayOut: { port: "v2", mac, addresses: ["172.18.0.2"] } },
+    { egressInterface: { port: "v2", mac, addresses: ["172.18.0.2"] } },
     { mac, address: "172.18.0.2" },
     "Do not bind",
   ],

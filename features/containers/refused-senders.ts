@@ -51,7 +51,9 @@ export function refusalsAmong(
     const isOfOtherInterface =
       !isCutOff &&
       !isOwn(attachment, address) &&
-      rows.some((row) => idOf(row) === container && (isOwn(row, address) || row.wayOut?.addresses.includes(address)));
+      rows.some(
+        (row) => idOf(row) === container && (isOwn(row, address) || row.egressInterface?.addresses.includes(address)),
+      );
     const text = isOfOtherInterface
       ? `container ${shown} sends from ${address} on the interface of another network, so this host drops these packets. Do not bind its program to that address`
       : `container ${shown} ${textOf({ ...attachment, containerId: shown, networkName: networks.find(attachment.network)?.name }, { mac, address, isCutOff })}`;

@@ -288,7 +288,7 @@ export class DnsServer {
   }
 
   async #forward({ query, isStream, client }: Asked, row: Attachment | undefined, networks: readonly number[]) {
-    // For a container without a way out, a forwarded question would be one. So it would for a pod whose policies close the cluster's DNS.
+    // A forwarded query would let data leave a container that has no egress interface, or a pod whose policies close the cluster's DNS.
     if (row?.isInternal || row?.pod !== undefined) return undefined;
     const name = `.${nameAsked(query)}`;
     const zones = networks.includes(defaultNetwork) ? [...this.resolvers()] : [];

@@ -23,7 +23,7 @@ import { lesseeOfStarting } from "./starting.ts";
 
 /** The name of our address space in Docker. */
 export const addressSpace = "weave";
-/** Docker appends a number. Images expect their neighbours on `eth0`, so the way out by docker_gwbridge is `eth1` (decision 0115). */
+/** Docker appends a number. Images expect their neighbours on `eth0`, so the egress interface on docker_gwbridge is `eth1` (decision 0115). */
 export const interfacePrefix = "eth";
 const gatewayKey = "com.docker.network.gateway";
 /** Since Docker 29. */

@@ -75,7 +75,7 @@ export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDn
   // A container with `--dns` keeps its server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
   // A container with the route `default` asks through the mesh's bridge, which also carries questions between containers.
-  const entrances = servers.length === 0 ? bridges : [...bridges, overlayBridge];
+  const inputBridges = servers.length === 0 ? bridges : [...bridges, overlayBridge];
   const ofDockerd = (id: number, next: string) =>
     cgroupLevels.map((level) => [isDns, fromCgroup(id, level), goto(next)]);
   const chainsOf = (prefix: string, action: Statement, hook: Pick<Hook, "type" | "priority">) => {
@@ -83,7 +83,7 @@ export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDn
     return chainsFrom(
       {
         [names]: nameRules(domain, action),
-        [containers]: [[isDns, match("iifname", "==", entrances), ...toHostsServers, goto(names)]],
+        [containers]: [[isDns, match("iifname", "==", inputBridges), ...toHostsServers, goto(names)]],
         ...(cgroup !== undefined && { [dockerd]: ofDockerd(cgroup, names) }),
       },
       { [containers]: { ...hook, hook: "prerouting" }, [dockerd]: { ...hook, hook: "output" } },

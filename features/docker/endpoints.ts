@@ -17,6 +17,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { type AddressOwner, isDockers, ownerBy } from "../containers/owners.ts";
 import { interfacePrefix, ipv6For, isDefault, ownerFor, ownerOf } from "./addresses.ts";
+import { ensureEgressBridge } from "./egress-bridge.ts";
 import { refusal, unsupported } from "./error.ts";
 import { changeHostsFile } from "./hosts-file.ts";
 import { containerOfEndpoint, type Joining } from "./labels.ts";
@@ -24,7 +25,6 @@ import type { DockerOverlay } from "./network-names.ts";
 import { firstRoutes, groupDestinations, reconcileRoutes } from "./network-routes.ts";
 import { lesseeOfStarting } from "./starting.ts";
 import { serversAskedInside, serversOfStarting } from "./upstream-servers.ts";
-import { ensureWayOut } from "./way-out.ts";
 
 /** The shortest prefix of `routeToServer`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
 const ranks = Array.from({ length: 16 }, (_, rank) => rank);
@@ -126,7 +126,8 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   if (siblings().length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
   const network = textAt(request, "NetworkID") ?? "";
   const container = await containerOfEndpoint(network, endpointOf(request), overlay.isDockerUp());
-  if (container !== undefined && !container.isInternal && container.wayOut === undefined) await ensureWayOut();
+  if (container !== undefined && !container.isInternal && container.egressNetwork === undefined)
+    await ensureEgressBridge();
   // Programs join their groups at once. `reconcileMulticast` corrects a guess after the start.
   const isFirst = container === undefined || (!container.isGuest && container.firstNetwork === network);
   const hasMulticast = isFirst && !siblings().some((one) => one.hasMulticast);
@@ -135,10 +136,10 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   const destinations = await openIfKnown(container, attachment, overlay);
   const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
   const offered = overlay.containers.offered.wantedBy(attachment);
-  // Docker may give the container its way out as soon as it has this answer.
-  overlay.containers.note(attachment.hostInterface, { awaitsWayOut: true, offered });
-  const shared = siblings().find(({ wayOut }) => wayOut?.addresses.length)?.wayOut;
-  if (shared !== undefined) await overlay.containers.noteWayOut(attachment, shared);
+  // Docker may give the container its egress interface as soon as it has this answer.
+  overlay.containers.note(attachment.hostInterface, { awaitsEgressInterface: true, offered });
+  const shared = siblings().find(({ egressInterface }) => egressInterface?.addresses.length)?.egressInterface;
+  if (shared !== undefined) await overlay.containers.noteEgressInterface(attachment, shared);
   await overlay.holdNewPorts();
   return {
     // With a gateway, Docker does not connect the container to its own bridge.
@@ -178,7 +179,7 @@ async function openIfKnown(
   const { destinations, hasRoutes } = await overlay.containers.describe(ownerBy(attachment), container);
   if (hasRoutes && attachment.network !== defaultNetwork && !container.isOnWeave)
     throw routesNeedDefaultNetwork(container.name);
-  const other = destinations.some((one) => halvesOfDefault.includes(one)) && container.wayOut;
+  const other = destinations.some((one) => halvesOfDefault.includes(one)) && container.egressNetwork;
   if (!other) return destinations;
   throw refusal(
     `${container.name} has the route default, but its packets could leave by Docker's network ${other}. Take it off that network, or make that network internal`,

@@ -28,6 +28,7 @@ import { numberOf } from "../networks/network.ts";
 import { interfacePrefix } from "./addresses.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
 import { areDockersRulesGone, dockerRulesWarning, writesRules } from "./docker-rules.ts";
+import { EgressPorts } from "./egress-ports.ts";
 import { containerNamed } from "./labels.ts";
 import { type DockerContainer, inspectContainer } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
@@ -36,7 +37,6 @@ import { reconcileMulticast, reconcileRoutes } from "./network-routes.ts";
 import { PoolTurns } from "./pool-turns.ts";
 import { DockerResolvers } from "./resolvers.ts";
 import { serversAskedInside } from "./upstream-servers.ts";
-import { WayOutPorts } from "./way-out-ports.ts";
 
 type Deps = Pick<FeatureContext, "store" | "settings" | "allowForwarding" | "event" | "kernel"> & {
   readonly names: MeshNames;
@@ -75,7 +75,7 @@ export class HostDocker {
   /** Both are undefined if this host runs no DNS server. */
   readonly #domain: string | undefined;
   readonly #resolvers: DockerResolvers | undefined;
-  readonly #wayOuts: WayOutPorts;
+  readonly #egressPorts: EgressPorts;
   readonly #network = new DockerNetworkKeeper();
   readonly #inTurn = oneAtATime();
   readonly #byContainer = queuesByName();
@@ -101,12 +101,12 @@ export class HostDocker {
       ...overlay,
       dockerNetworks: new DockerNetworkNames(deps.store),
       isDockerUp: () => this.#unsubscribe !== undefined,
-      holdNewPorts: () => this.#wayOuts.hold(),
+      holdNewPorts: () => this.#egressPorts.hold(),
       pools: new PoolTurns(),
       latestIpv6: new Map(),
     };
     this.#deps = deps;
-    this.#wayOuts = new WayOutPorts(overlay, deps.kernel);
+    this.#egressPorts = new EgressPorts(overlay, deps.kernel);
     this.#socket = socket;
     this.#domain = deps.names.servedDomain();
     this.#resolvers =
@@ -114,7 +114,7 @@ export class HostDocker {
   }
 
   async begin(): Promise<void> {
-    await this.#wayOuts.begin();
+    await this.#egressPorts.begin();
     if (this.#domain !== undefined && (await this.#needsRedirection(this.overlay.endpoints.all())))
       this.#usedAt = performance.now();
     else await removeDockerDns();
@@ -168,7 +168,7 @@ export class HostDocker {
   warnings(): readonly string[] {
     return [
       this.#areRulesGone ? dockerRulesWarning : [],
-      this.#wayOuts.trouble ?? [],
+      this.#egressPorts.trouble ?? [],
       this.#network.trouble ?? [],
       this.#resolvers?.warnings() ?? [],
     ].flat();
@@ -182,7 +182,7 @@ export class HostDocker {
 
   close(): void {
     this.#isClosed = true;
-    this.#wayOuts.close();
+    this.#egressPorts.close();
     this.#unsubscribe?.();
   }
 
@@ -344,11 +344,11 @@ export class HostDocker {
       });
       const [isServed] = await Promise.all([this.#resolvers?.update(container), ...applied]);
       if (isServed === false) this.#unfinished.add(id);
-      // Docker has finished with these endpoints, so a way out exists now or will not come.
-      const awaiting = rows.filter(({ attachment }) => attachment.awaitsWayOut);
-      if (awaiting.length > 0) await this.#wayOuts.reconcile();
+      // Docker has finished with these endpoints, so an egress interface exists now or will not come.
+      const awaiting = rows.filter(({ attachment }) => attachment.awaitsEgressInterface);
+      if (awaiting.length > 0) await this.#egressPorts.reconcile();
       for (const { attachment } of awaiting)
-        this.overlay.containers.note(attachment.hostInterface, { awaitsWayOut: undefined });
+        this.overlay.containers.note(attachment.hostInterface, { awaitsEgressInterface: undefined });
     });
   }
 

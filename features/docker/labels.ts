@@ -23,7 +23,7 @@ export interface Joining extends Reported {
   /** One of its networks is `weave`. */
   readonly isOnWeave: boolean;
   /** One of its networks by which packets can leave the host without weave. */
-  readonly wayOut: string | undefined;
+  readonly egressNetwork: string | undefined;
 }
 
 /** Undefined: Docker does not answer in time, or does not list the endpoint. `isUp`: Docker has finished its start. */
@@ -60,10 +60,10 @@ export async function containerNamed(name: string, timeoutMs = startingMs): Prom
   return {
     ...reportedOf(found),
     isInternal: networks.length > 0 && networks.every((one) => one["Internal"] === true),
-    wayOut: textAt(networks.find((one) => one["Driver"] !== "weave" && one["Internal"] !== true) ?? {}, "Name"),
+    egressNetwork: textAt(networks.find((one) => one["Driver"] !== "weave" && one["Internal"] !== true) ?? {}, "Name"),
     ownNetworks: networks
       .filter((one) => one["Driver"] !== "weave" && one["Driver"] !== "null")
-      .map((one) => ({ name: String(one["Name"]), isWayOut: one["Internal"] !== true })),
+      .map((one) => ({ name: String(one["Name"]), hasEgress: one["Internal"] !== true })),
     firstNetwork: inNetworkOrder(ours, (one) => one.name)[0]?.id,
     isOnWeave: networks.some((one) => one["Name"] === "weave"),
     isGuest: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),

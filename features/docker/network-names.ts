@@ -15,7 +15,7 @@ import type { PoolTurns } from "./pool-turns.ts";
 export interface DockerOverlay extends Overlay {
   /** Docker has finished its start: its API has answered. */
   isDockerUp(): boolean;
-  /** In force when it returns, if a row `awaitsWayOut`. */
+  /** In force when it returns, if a row `awaitsEgressInterface`. */
   holdNewPorts(): Promise<void>;
   readonly dockerNetworks: DockerNetworkNames;
   readonly pools: PoolTurns;

@@ -32,7 +32,7 @@ const driverOptions = new Map<string, { readonly accepts: (value: string) => boo
     "com.docker.network.bridge.enable_ip_masquerade",
     {
       accepts: (value) => yes.test(value),
-      instead: "For a network without a way out use --internal, in Compose `internal: true`",
+      instead: "For a network without access to the outside use --internal, in Compose `internal: true`",
     },
   ],
   [

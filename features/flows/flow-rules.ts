@@ -11,7 +11,7 @@
  */
 import { acceptedMark, overlayBridge } from "../../host/bridge.ts";
 import { type ChainSpec, filterChain, type TableSpec } from "../../host/kernel/state.ts";
-import { separateBridgePrefix, wayOutBridge } from "../../host/network-devices.ts";
+import { egressBridge, separateBridgePrefix } from "../../host/network-devices.ts";
 import {
   accept,
   counter,
@@ -84,7 +84,7 @@ function baseChains(family: FlowFamily): readonly ChainSpec[] {
   const count = goto("counted");
   if (family === "bridge") return [filterChain("prerouting", -299, [[match("meta pkttype", "!=", "host"), count]])];
   const by = (side: "iifname" | "oifname", ...then: Rule) =>
-    [overlayBridge, `${separateBridgePrefix}*`, wayOutBridge].map((bridge) => [match(side, "==", bridge), ...then]);
+    [overlayBridge, `${separateBridgePrefix}*`, egressBridge].map((bridge) => [match(side, "==", bridge), ...then]);
   // The gate's rules in the bridge have marked the frame. This spares it a look-up in the routes.
   const isBridged = match("meta mark &", "==", acceptedMark);
   const isOwn = match("fib saddr type", "==", "local");

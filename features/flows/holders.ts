@@ -24,7 +24,7 @@ const formerOfAddressMax = 4;
 
 export class Holders {
   readonly #deps: HoldersDeps;
-  /** This host's containers, also at their addresses outside the mesh's range, such as those on Docker's way out. */
+  /** This host's containers, also at their addresses outside the mesh's range, such as those on Docker's egress interface. */
   #local = new Map<string, Holder>();
   /** Addresses, and the holders of each, are in the order in which they were given up. */
   readonly #former = new Map<string, readonly (Holder & { readonly until: Millis })[]>();
@@ -76,7 +76,9 @@ export class Holders {
     return new Map(
       rows.flatMap((row) => {
         const holder = { id: idOf(row), name: row.name, host: this.#deps.mac };
-        return [...addressesOn(row), ...(row.wayOut?.addresses ?? [])].map((address) => [address, holder] as const);
+        return [...addressesOn(row), ...(row.egressInterface?.addresses ?? [])].map(
+          (address) => [address, holder] as const,
+        );
       }),
     );
   }

@@ -6,7 +6,7 @@
 
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { type ChainSpec, type KernelState, setOf } from "../../host/kernel/state.ts";
-import { anyBridge, bridgeOf, clientDevice, defaultNetwork, wayOutBridge } from "../../host/network-devices.ts";
+import { anyBridge, bridgeOf, clientDevice, defaultNetwork, egressBridge } from "../../host/network-devices.ts";
 import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 
@@ -37,8 +37,8 @@ export function isolationState(networks: readonly number[], hasDocker: boolean):
     [...between(clientDevice, overlayBridge), accept],
     [...between(anyBridge, anyBridge), drop("isolated")],
     ...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []),
-    [...between(anyBridge, wayOutBridge), drop("isolated")],
-    [...between(wayOutBridge, anyBridge), drop("isolated")],
+    [...between(anyBridge, egressBridge), drop("isolated")],
+    [...between(egressBridge, anyBridge), drop("isolated")],
   ];
   const pairs = networks.map((network) => [bridgeOf(network), bridgeOf(network)]);
   const chains: readonly ChainSpec[] = [

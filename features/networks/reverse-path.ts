@@ -51,7 +51,7 @@ export function reversePathFeature(context: FeatureContext, networks: Networks):
   };
 }
 
-/** entrance-rules.ts guards these. */
+/** ingress-rules.ts guards these. */
 async function addressedBridges(): Promise<readonly string[]> {
   const own = (await listAddresses()).filter(
     ({ address }) => familyOf(address) === "IPv6" && !address.startsWith("fe80:"),

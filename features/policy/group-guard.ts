@@ -13,7 +13,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import { setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, type Element, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { Hook } from "../../host/nftables/transaction.ts";
-import { judgedAddresses, wayOutAddresses, withFloating } from "./pod-interface.ts";
+import { egressAddressesOf, judgedAddresses, withFloating } from "./pod-interface.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
 const restricted: NamedSet = { name: "restricted", key: "ifname" };
@@ -55,12 +55,13 @@ const elementsByRow = { kubernetes: new WeakMap<Attachment, Elements>(), mesh: n
 /** The same objects for the same interface, so that the reconciler finds the difference quickly. */
 function elementsOf(row: Attachment, isMesh: boolean): Elements {
   return getOrCreate(elementsByRow[isMesh ? "mesh" : "kubernetes"], row, () => {
-    const { hostInterface, wayOut } = row;
-    const portOf = (text: string) => (wayOut && wayOutAddresses(row).includes(text) ? wayOut.port : hostInterface);
+    const { hostInterface, egressInterface } = row;
+    const portOf = (text: string) =>
+      egressInterface && egressAddressesOf(row).includes(text) ? egressInterface.port : hostInterface;
     const addresses = isMesh ? withFloating(row) : judgedAddresses(row);
     const ownIn = (family: IpFamily) =>
       addresses.filter((text) => familyOf(text) === family).map((text) => ({ key: [portOf(text), text] }));
-    const ports = [hostInterface, ...(wayOut ? [wayOut.port] : [])].map((key) => ({ key }));
+    const ports = [hostInterface, ...(egressInterface ? [egressInterface.port] : [])].map((key) => ({ key }));
     return { ports, IPv4: ownIn("IPv4"), IPv6: ownIn("IPv6") };
   });
 }

@@ -51,7 +51,7 @@ import {
   policyVerdictView,
 } from "./policy-view.ts";
 import { proxyGuard } from "./proxy-guard.ts";
-import { type HostView, readHost, waysOutOf } from "./published-ports.ts";
+import { egressAddressesOfAll, type HostView, readHost } from "./published-ports.ts";
 import type { Service, Sides } from "./verdict.ts";
 
 export interface PolicyDeps extends FeatureContext {
@@ -376,7 +376,7 @@ export class HostPolicy {
       const tag = this.isOfKubernetes ? this.#podTagOf(row) : uidOf(this.#deps.self, idOf(row));
       if (tag !== undefined) here.set(tag, here.has(tag) ? [...new Set(here.get(tag)).union(new Set(texts))] : texts);
     }
-    this.#objects.place(here, this.isOfKubernetes ? [] : waysOutOf(this.#deps.endpoints.all()));
+    this.#objects.place(here, this.isOfKubernetes ? [] : egressAddressesOfAll(this.#deps.endpoints.all()));
     for (const objects of [this.#handedIn, this.#shared]) objects.setPodRanges(rangesOf(this.#deps.ipam()));
     try {
       // Rules of an earlier launch stay in force until the objects are known. A failure of either step must not prevent the other.

@@ -10,7 +10,7 @@ export type Judge = (from: string, to: string, service: Service | undefined) => 
 
 /** Copies the list of pods; all else is replaced when it changes. Most judges are never asked, so the other work waits for that. */
 export function judgeOf(cluster: Cluster, readHost: () => HostView): Judge {
-  const { judgesHost, podRanges, waysOut, namespaces, podGroups, here, policies } = cluster;
+  const { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies } = cluster;
   const all = [...cluster.pods.values()];
   const byAddress = new Map<string, typeof all>();
   let host: HostView | undefined;
@@ -23,7 +23,7 @@ export function judgeOf(cluster: Cluster, readHost: () => HostView): Judge {
     // A verdict costs O(pods), and only these matter.
     const concerned = new Set([ends.from, ends.to].flatMap(({ text }) => byAddress.get(text) ?? []));
     const pods = new Map(Array.from(concerned, (pod, at) => [String(at), pod]));
-    const then = { judgesHost, podRanges, waysOut, namespaces, podGroups, here, policies, pods };
+    const then = { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, pods };
     return decisionOn(relationAcross(then, ends, host), service);
   };
 }

@@ -13,12 +13,12 @@ const formatted = new WeakMap<Attachment, readonly string[]>();
  * not identify the container as a peer (`Pod.peerAddresses`).
  */
 export function judgedAddresses(row: Attachment): readonly string[] {
-  return getOrCreate(formatted, row, () => [...addressesOn(row), linkLocalOfMac(row.mac), ...wayOutAddresses(row)]);
+  return getOrCreate(formatted, row, () => [...addressesOn(row), linkLocalOfMac(row.mac), ...egressAddressesOf(row)]);
 }
 
 /** The container can send from the link-local address also if Docker has switched IPv6 off on that interface. */
-export function wayOutAddresses({ wayOut }: Attachment): readonly string[] {
-  return wayOut === undefined ? [] : [...wayOut.addresses, linkLocalOfMac(wayOut.mac)];
+export function egressAddressesOf({ egressInterface }: Attachment): readonly string[] {
+  return egressInterface === undefined ? [] : [...egressInterface.addresses, linkLocalOfMac(egressInterface.mac)];
 }
 
 /** Outside Kubernetes policies apply at the single addresses of `--allow-address` too. */

@@ -43,7 +43,12 @@ const endsOf = (from: string, to: string) => {
   return [source.text, target.text];
 };
 
-const hostWith = (addresses: readonly string[]) => ({ addresses, waysOut: [], publications: [], hasProxy: true });
+const hostWith = (addresses: readonly string[]) => ({
+  addresses,
+  egressAddresses: [],
+  publications: [],
+  hasProxy: true,
+});
 
 test("an end is an address, or a pod by a name that is its own, and both ends have one family", () => {
   expect(endsOf("shop/web", "db")).toEqual(["10.32.0.1", "10.40.0.1"]);

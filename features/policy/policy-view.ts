@@ -189,7 +189,7 @@ function relationView(ends: EndsMeant, relation: Relation, rules: Verdict["appli
     ...(otherSide && { otherSide }),
     ...(exempt === undefined && clusterRulesView(those)),
     ...(pod?.ownNetworks?.length ? { ownNetworks: pod.ownNetworks.map(({ name }) => name) } : {}),
-    ...(isMesh && pod && !identifies(ip, pod) && !host.waysOut.includes(ip.text) && { floating: true }),
+    ...(isMesh && pod && !identifies(ip, pod) && !host.egressAddresses.includes(ip.text) && { floating: true }),
   });
   return {
     source: ends.source,

@@ -5,14 +5,14 @@
 import { familyOf } from "../../base/ip.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { setOf, type TableSpec } from "../../host/kernel/state.ts";
-import { wayOutBridge } from "../../host/network-devices.ts";
+import { egressBridge } from "../../host/network-devices.ts";
 import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { PublishedPort } from "../containers/endpoint-row.ts";
 
 const everywhere: NamedSet = { name: "everywhere", key: ["inet_proto", "inet_service"] };
 const bound: NamedSet = { name: "bound", key: ["ipv4_addr", "inet_proto", "inet_service"] };
 /** Docker leaves connections from these to its proxy on purpose. */
-const proxied = ["lo", wayOutBridge, "docker0", "br-*"];
+const proxied = ["lo", egressBridge, "docker0", "br-*"];
 
 const rules: readonly Rule[] = [
   [match(["meta l4proto", "th dport"], "==", set(everywhere.name)), goto("published")],

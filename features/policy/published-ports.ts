@@ -4,20 +4,20 @@
  */
 import { networkInterfaces } from "node:os";
 import { isLoopback } from "../../base/ip.ts";
-import { wayOutBridge } from "../../host/network-devices.ts";
+import { egressBridge } from "../../host/network-devices.ts";
 import { readText } from "../../host/text-file.ts";
 import { ownAddresses } from "../../host/underlay-devices.ts";
 import type { EndpointRow, PublishedPort } from "../containers/endpoint-row.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
-import { wayOutAddresses } from "./pod-interface.ts";
+import { egressAddressesOf } from "./pod-interface.ts";
 import { type Ends, isInRange, podAt, type Service, type Sides } from "./verdict.ts";
 
 /** The facts about this host that verdicts depend on. */
 export interface HostView {
   readonly addresses: readonly string[];
-  /** As `Cluster.waysOut`. */
-  readonly waysOut: readonly string[];
+  /** As `Cluster.egressAddresses`. */
+  readonly egressAddresses: readonly string[];
   readonly publications: readonly Publication[];
   /** False with dockerd's `--userland-proxy=false`. */
   readonly hasProxy: boolean;
@@ -25,7 +25,7 @@ export interface HostView {
 }
 
 export interface Publication extends PublishedPort {
-  /** The container's address on Docker's way out, and the host's. */
+  /** The container's address on Docker's egress interface, and the host's. */
   readonly target: NumberedIp;
   readonly gateway: NumberedIp;
 }
@@ -38,12 +38,12 @@ export interface Leg extends Ends {
 export const ipsOf = (texts: readonly string[]) => texts.flatMap((text) => readIp(text) ?? []);
 
 export function readHost(rows: readonly EndpointRow[]): HostView {
-  const gateways = ipsOf((networkInterfaces()[wayOutBridge] ?? []).flatMap((one) => (one.scopeid ? [] : one.address)));
-  const publications = rows.flatMap(({ published = [], wayOut }) =>
+  const gateways = ipsOf((networkInterfaces()[egressBridge] ?? []).flatMap((one) => (one.scopeid ? [] : one.address)));
+  const publications = rows.flatMap(({ published = [], egressInterface }) =>
     published.flatMap((port) => {
       // The proxy takes IPv6 connections to a container that has only IPv4.
       const ways = [readIp(port.hostAddress)?.family, "IPv4"].flatMap((wanted) => {
-        const [target, gateway] = [ipsOf(wayOut?.addresses ?? []), gateways].map((ips) =>
+        const [target, gateway] = [ipsOf(egressInterface?.addresses ?? []), gateways].map((ips) =>
           ips.find(({ family, text }) => family === wanted && !text.startsWith("fe80:")),
         );
         return target && gateway ? { ...port, target, gateway } : [];
@@ -53,16 +53,16 @@ export function readHost(rows: readonly EndpointRow[]): HostView {
   );
   return {
     addresses: ownAddresses(),
-    waysOut: waysOutOf(rows),
+    egressAddresses: egressAddressesOfAll(rows),
     // All rows of a container have its ports.
     publications: [...new Map(publications.map((one) => [textOf(one), one])).values()],
     // Without the proxy Docker translates connections to 127.0.0.1 too, which needs this setting.
-    hasProxy: readText(`/proc/sys/net/ipv4/conf/${wayOutBridge}/route_localnet`)?.trim() !== "1",
+    hasProxy: readText(`/proc/sys/net/ipv4/conf/${egressBridge}/route_localnet`)?.trim() !== "1",
   };
 }
 
-export function waysOutOf(rows: readonly EndpointRow[]): readonly string[] {
-  return [...new Set(rows.flatMap(wayOutAddresses))];
+export function egressAddressesOfAll(rows: readonly EndpointRow[]): readonly string[] {
+  return [...new Set(rows.flatMap(egressAddressesOf))];
 }
 
 const textOf = ({ hostAddress, hostPort, protocol }: PublishedPort) => `${hostAddress} ${hostPort} ${protocol}`;
@@ -88,11 +88,13 @@ export function legsOf(
   const direct = { from, to, service: { protocol: publication.protocol, port: publication.hostPort } };
   const { target, gateway, protocol, port } = publication;
   const client = isInRange(cluster, to) ? undefined : podAt(cluster, from.text);
-  const wayOut = client?.addresses.find(({ family, text }) => family === to.family && host.waysOut.includes(text));
-  const isNeighbour = wayOut !== undefined || client?.ownNetworks?.some(({ isWayOut }) => isWayOut) === true;
+  const egressAddress = client?.addresses.find(
+    ({ family, text }) => family === to.family && host.egressAddresses.includes(text),
+  );
+  const isNeighbour = egressAddress !== undefined || client?.ownNetworks?.some(({ hasEgress }) => hasEgress) === true;
   const last = { to: target, dialled: to, service: { protocol, port } };
   if (target.family !== to.family || (host.hasProxy && (isNeighbour || isLoopback(to.text))))
     return { first: direct, last: { ...last, from: gateway } };
-  const translated = { ...last, from: wayOut ?? from };
+  const translated = { ...last, from: egressAddress ?? from };
   return { first: translated, last: translated };
 }

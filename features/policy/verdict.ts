@@ -147,9 +147,9 @@ function rulesAt(cluster: Cluster, direction: Direction, { text }: NumberedIp) {
 
 function meshExemption(cluster: Cluster, ends: Ends, { from, to }: Relation): Relation["exempt"] {
   if (from === undefined) return undefined;
-  if (from === to && cluster.waysOut.includes(ends.from.text) && ends.dialled === undefined) return "itself";
+  if (from === to && cluster.egressAddresses.includes(ends.from.text) && ends.dialled === undefined) return "itself";
   const isOutside = to === undefined && ends.to.text !== linkLocalAddress && !isInRange(cluster, ends.to);
-  return isOutside && from.ownNetworks?.some(({ isWayOut }) => isWayOut) ? "own-network" : undefined;
+  return isOutside && from.ownNetworks?.some(({ hasEgress }) => hasEgress) ? "own-network" : undefined;
 }
 
 /** Whether the address is in the mesh's range. */

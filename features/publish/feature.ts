@@ -6,7 +6,7 @@ import { tableName } from "./forwarding-rules.ts";
 import { publishHandlers } from "./handlers.ts";
 import { portsText } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
-import { keepWaysBack } from "./ways-back.ts";
+import { keepReturnRoutes } from "./return-routes.ts";
 
 export function publishFeature(deps: PublishDeps): Feature {
   const publisher = new Publisher(deps);
@@ -15,7 +15,7 @@ export function publishFeature(deps: PublishDeps): Feature {
   const apply = sharedTurns(async () => {
     if (!isRunning) return;
     await publisher.reconcile();
-    warnings = await keepWaysBack(deps, publisher.granted());
+    warnings = await keepReturnRoutes(deps, publisher.granted());
   });
   const reconcile = () =>
     apply().catch(({ message }: Error) => {

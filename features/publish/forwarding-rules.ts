@@ -1,4 +1,4 @@
-/** The rules of the publishing host. features/containers/entrance-rules.ts admits what they translate. Pure. */
+/** The rules of the publishing host. features/containers/ingress-rules.ts admits what they translate. Pure. */
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
 import { anyBridge } from "../../host/network-devices.ts";
@@ -20,7 +20,7 @@ const hooks = {
   arriving: { type: "nat", hook: "prerouting", priority: -102 },
   sent: { type: "nat", hook: "output", priority: -102 },
   leaving: { type: "nat", hook: "postrouting", priority: 98 },
-  /** Before the entrances and the host's firewall, which would drop the packet without an answer. */
+  /** Before the ingress guard and the host's firewall, which would drop the packet without an answer. */
   refused: { type: "filter", hook: "input", priority: -35 },
 } as const;
 /** The bridges of Docker and podman, with `docker_gwbridge`, by which the mesh's containers leave. */

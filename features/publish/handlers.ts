@@ -103,7 +103,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       }
       const { changed } = await change(added.hostPorts, added);
       const stored = () => publishedAt(added.hostPorts) ?? added;
-      await waitWhile(() => publisher.awaitsWayBack(stored()));
+      await waitWhile(() => publisher.awaitsReturnRoute(stored()));
       await apply();
       return { changed, ...viewOf(stored(), publisher.troubles().get(stored())) };
     },

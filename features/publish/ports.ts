@@ -47,7 +47,7 @@ export const publishApprovals = new SharedValue({ name: "publish/KEY/NAME", sche
 export const portsText = ({ protocol, first, last }: Ports) => `${first}${last > first ? `-${last}` : ""}/${protocol}`;
 export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/${portsText(ports)}`;
 /** `gateway`: the publishing host's address. */
-export const wayBackId = (gateway: string, ports: Ports) => `${gateway} ${portsText(ports)}`;
+export const returnRouteId = (gateway: string, ports: Ports) => `${gateway} ${portsText(ports)}`;
 export const overlap = (a: Ports, b: Ports) => a.protocol === b.protocol && a.first <= b.last && b.first <= a.last;
 /** Whether `part` has the same containers as `whole`, and no other ports. */
 export const covers = (whole: Service, part: Service) =>

@@ -7,7 +7,7 @@ import { NameIndex } from "../dns/name-index.ts";
 import { numberOf } from "../networks/network.ts";
 import { covers, parsePorts } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
-import { serves } from "./ways-back.ts";
+import { serves } from "./return-routes.ts";
 
 const web = { network: "weave", name: "web", ...parsePorts("80"), masquerade: true };
 
@@ -25,7 +25,7 @@ async function publisherWith(stored: unknown, addresses: readonly string[] = [],
   mesh.set(recordPages.nameOf({ host: b, id: "0" }), recordPages.write([entry]));
   const names = new NameIndex({ isOwn: () => true, networkName: () => "weave" });
   names.add({ name, network: 0, addresses, host: b, owner: "web", level: "container", isAway: false });
-  return new Publisher({ ...host.context, ...host, names, domain, entrances: {} } as unknown as PublishDeps);
+  return new Publisher({ ...host.context, ...host, names, domain, ingress: {} } as unknown as PublishDeps);
 }
 
 test("an invalid publication in the store costs no other", async () => {

@@ -14,7 +14,7 @@ import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn } from "../containers/endpoint-row.ts";
 import type { EndpointTable } from "../containers/endpoint-table.ts";
-import type { Entrances } from "../containers/entrances.ts";
+import type { Ingress } from "../containers/ingress.ts";
 import type { NameIndex } from "../dns/name-index.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -34,14 +34,14 @@ import {
   portsText,
   protocolNumbers,
   publishApprovals,
+  returnRouteId,
   type Service,
-  wayBackId,
 } from "./ports.ts";
 
 export interface PublishDeps extends FeatureContext {
   readonly table: EndpointTable;
   readonly directory: DirectoryView;
-  readonly entrances: Pick<Entrances, "apply" | "published">;
+  readonly ingress: Pick<Ingress, "apply" | "published">;
   readonly networks: Pick<Networks, "get">;
   readonly names: NameIndex;
   readonly domain: string;
@@ -83,8 +83,8 @@ export class Publisher {
     this.approved = publishApprovals.on(deps);
     this.all = v.parse(StoredSchema, jsonIn(deps.store.get(storeKey)));
     this.#applied = [...this.all];
-    // Before the entrances begin, or a restart would turn forwarding off for a moment.
-    deps.entrances.published = bridgesOf(this.all);
+    // Before the ingress guard begins, or a restart would turn forwarding off for a moment.
+    deps.ingress.published = bridgesOf(this.all);
   }
 
   /** Stores the publications with their containers, so that a restart chooses the same replicas. False: nothing has changed. */
@@ -100,15 +100,15 @@ export class Publisher {
 
   /** @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED */
   async reconcile(): Promise<void> {
-    const { entrances, kernel, directory } = this.#deps;
+    const { ingress, kernel, directory } = this.#deps;
     this.replace(this.all);
     const [all, before] = [this.all, this.#applied];
     this.#deps.check(all.flatMap(({ target = "" }) => directory.at(target)?.host ?? []));
     const excluded = all.length > 0 ? notClients(this.#deps) : [];
     await kernel.set("published ports", { tables: [forwardingTable(all, excluded)] });
     if (all === before || all.length + before.length === 0) return;
-    entrances.published = bridgesOf(all);
-    await entrances.apply();
+    ingress.published = bridgesOf(all);
+    await ingress.apply();
     await this.#deps.assureForwarding();
     // A TCP connection may finish on a replica that is no longer chosen.
     const mayStay = (old: Publication, now: Publication) =>
@@ -138,7 +138,7 @@ export class Publisher {
     return new Map(this.all.map((one) => [one, this.#troubleOf(one, listening)]));
   }
 
-  /** The ways back that this host's containers get. It needs no approval for its own: it is their root anyway. */
+  /** The return routes that this host's containers get. It needs no approval for its own: it is their root anyway. */
   granted(): readonly Approval[] {
     const own = this.all.filter((one) => !this.#isApproved(one)).map((one) => ({ ...one, host: this.#deps.self }));
     return [...approvalsAmong(this.approved), ...own];
@@ -155,8 +155,8 @@ export class Publisher {
     return directory.all().some((one) => one.network === numberOf(network) && isNamed(one, nameFor(name, domain)));
   }
 
-  /** A container has the name, but its host has not reported the way back yet. */
-  awaitsWayBack(publication: Publication): boolean {
+  /** A container has the name, but its host has not reported the return route yet. */
+  awaitsReturnRoute(publication: Publication): boolean {
     return publication.target === undefined && this.#replicasOf(publication).length > 0;
   }
 
@@ -176,7 +176,7 @@ export class Publisher {
     if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
     if (!this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
       return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${option}`);
-    if (this.awaitsWayBack(publication)) {
+    if (this.awaitsReturnRoute(publication)) {
       const host = directory.at(this.#replicasOf(publication)[0] ?? "")?.hostName;
       return `waits until ${name} can answer through this host. If this stays, run weave status on ${host}`;
     }
@@ -217,15 +217,16 @@ export class Publisher {
     return one.masquerade || this.approvalsOf(this.#deps.self, one).length > 0;
   }
 
-  /** A replica without its way back would answer from the address of its own host. The present target stays while it can. */
+  /** A replica without its return route would answer from the address of its own host. The present target stays while it can. */
   #choose(publication: Publication): string | undefined {
     const { directory, self } = this.#deps;
     const gateway = hostEntryIn(directory, self, numberOf(publication.network))?.addresses[0] ?? "";
-    const waysBack = [publication, ...this.approvalsOf(self, publication)].map(({ ports }) =>
-      wayBackId(gateway, ports),
+    const returnRoutes = [publication, ...this.approvalsOf(self, publication)].map(({ ports }) =>
+      returnRouteId(gateway, ports),
     );
     const ready = this.#replicasOf(publication).filter(
-      (address) => publication.masquerade || directory.at(address)?.waysBack?.some((one) => waysBack.includes(one)),
+      (address) =>
+        publication.masquerade || directory.at(address)?.returnRoutes?.some((one) => returnRoutes.includes(one)),
     );
     return ready.find((one) => one === publication.target) ?? ready[0];
   }

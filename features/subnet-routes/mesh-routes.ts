@@ -25,8 +25,8 @@ import { ownNetworks } from "../../host/route.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
-import type { Destinations } from "../containers/entrances.ts";
 import type { HostAddress } from "../containers/host-address.ts";
+import type { Destinations } from "../containers/ingress.ts";
 import type { OfferedRoutes } from "../containers/offered-routes.ts";
 import type { FeatureContext } from "../feature.ts";
 import { Announcements, type HostRoute } from "./announcements.ts";
@@ -53,7 +53,7 @@ export type RoutesKernel = typeof routesKernel;
 
 export interface MeshRoutesDeps extends FeatureContext {
   /** Its guard reads `destinations`. */
-  readonly entrances: { apply(): Promise<void> };
+  readonly ingress: { apply(): Promise<void> };
   readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
   readonly offered: Pick<OfferedRoutes, "set">;
   readonly machine: RoutesKernel;
@@ -281,7 +281,7 @@ export class MeshRoutes {
       pods: this.#deps.isNode ? this.#pods() : undefined,
     });
     await this.#change([plan, this.announcements.ownApproved()], async () => {
-      await this.#deps.entrances.apply();
+      await this.#deps.ingress.apply();
       await this.#deps.machine.setGatewayRoutes(this.#deps.kernel, plan);
       const offered = own.routes.flatMap(({ network, services }) => (services ? network : []));
       await this.#deps.machine.setAnonymousClient(this.#deps, offered);
@@ -328,7 +328,7 @@ export class MeshRoutes {
     await this.#deps.machine.setAnonymousClient(this.#deps, []);
     await this.#deps.machine.removeGatewayRoutes(this.#deps.kernel);
     this.#address = undefined;
-    await this.#deps.entrances.apply();
+    await this.#deps.ingress.apply();
     this.#reportGateways([]);
     this.#networks = undefined;
     this.#peers = undefined;

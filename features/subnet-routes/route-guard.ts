@@ -1,6 +1,6 @@
 /**
  * The nftables rules of announced routes (gateway-routes.ts). They answer probes, masquerade, and keep containers on their routes.
- * features/containers/entrance-rules.ts decides what the host accepts and forwards.
+ * features/containers/ingress-rules.ts decides what the host accepts and forwards.
  */
 
 import { overlayBridge } from "../../host/bridge.ts";
@@ -80,7 +80,7 @@ export function setBridgedGuard(
   return setGuard(sets, [
     ...(sets.twoWay.length > 0 ? [forgeryChain("twoWay", range)] : []),
     ...(pods ? [{ name: "pods", hook: filter("prerouting"), rules: podMarkingRules(pods, range) }] : []),
-    // Before the guard of the entrances, which drops connections to this address.
+    // Before the ingress guard, which drops connections to this address.
     { name: "arriving", hook: { ...filter("input"), priority: -40 }, rules: arriving },
     { name: "forwarding", hook: filter("forward"), rules: forwarding },
     { name: "leaving", hook: filter("output"), rules: leaving },

@@ -108,7 +108,7 @@ test("a standby that misses the answers of a connected gateway does not outbid i
   ]);
 });
 
-test("a host keeps its way out, its own networks and its way to other hosts", () => {
+test("a host keeps its default route, its own networks and its routes to other hosts", () => {
   const all = [candidate(2, "0.0.0.0/0"), candidate(2, office), candidate(3, "198.51.100.0/24")];
   const { hostRoutes, containerRoutes } = plan(all, {
     networks: [cidr("192.168.0.0/16")],

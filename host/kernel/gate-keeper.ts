@@ -7,7 +7,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { namePrefix } from "../attachment.ts";
 import { acceptedMark, overlayBridge } from "../bridge.ts";
 import { dropWaitingPackets } from "../netlink/neighbour.ts";
-import { networkOfBridge, separateBridgePrefix, wayOutBridge } from "../network-devices.ts";
+import { egressBridge, networkOfBridge, separateBridgePrefix } from "../network-devices.ts";
 import { check, commit, generation } from "../nftables/kernel.ts";
 import { listRules } from "../nftables/listing.ts";
 import { accept, addToMark, labelConnection, match, type NamedSet, set } from "../nftables/rules.ts";
@@ -42,7 +42,7 @@ function labelling(hasLabels: boolean): TableSpec {
   const label = hasLabels ? [labelConnection(judgedLabel)] : [];
   const mark = (bridge: string) => [match("oifname", "==", bridge), addToMark(acceptedMark), accept];
   // The first rule labels all packets, because its match comes later.
-  const rules = [[...label, ...mark(overlayBridge)], mark(`${separateBridgePrefix}*`), mark(wayOutBridge)];
+  const rules = [[...label, ...mark(overlayBridge)], mark(`${separateBridgePrefix}*`), mark(egressBridge)];
   return { family: "inet", name, chains: [filterChain("postrouting", lastPriority, rules)] };
 }
 
@@ -68,7 +68,7 @@ export class GateKeeper {
   #watch: KernelWatch | undefined;
   readonly #inTurn = oneAtATime();
   #isLaunch = true;
-  #wayOuts: readonly string[] = [];
+  #egressPorts: readonly string[] = [];
   /** The marking table as we wrote it last. */
   #written: TableSpec | undefined;
 
@@ -131,13 +131,13 @@ export class GateKeeper {
   async #forgetGap({ judged }: GateDeps): Promise<void> {
     this.trouble = await forgetUnlabelled(judgedLabel, judged()).then(() => undefined, messageOf);
     const links = [...(await linkSummaries()).values()];
-    const bridges = links.filter((one) => one.name === wayOutBridge || networkOfBridge(one.name) !== undefined);
+    const bridges = links.filter((one) => one.name === egressBridge || networkOfBridge(one.name) !== undefined);
     await dropWaitingPackets((index) => bridges.some((one) => one.index === index));
   }
 
-  /** Call it after a LAN port has joined its bridge, and with new `wayOuts`. It does not open a gate that is shut. */
-  update(wayOuts = this.#wayOuts): Promise<void> {
-    this.#wayOuts = wayOuts;
+  /** Call it after a LAN port has joined its bridge, and with new `egressPorts`. It does not open a gate that is shut. */
+  update(egressPorts = this.#egressPorts): Promise<void> {
+    this.#egressPorts = egressPorts;
     return this.#inTurn(async () => {
       const [known, table] = [this.#written, await this.#marking()];
       if (known === undefined) return;
@@ -152,7 +152,7 @@ export class GateKeeper {
     const isBorrowed = (port: string, bridge = "") =>
       networkOfBridge(bridge) !== undefined && !port.startsWith(namePrefix) && !port.startsWith("weave-");
     const lanPorts = [...links.values()].filter((one) => isBorrowed(one.name, links.get(one.masterIndex)?.name));
-    return marking([...lanPorts.map((one) => one.name), ...this.#wayOuts]);
+    return marking([...lanPorts.map((one) => one.name), ...this.#egressPorts]);
   }
 }
 

@@ -197,12 +197,12 @@ void configureOutside(Netlink &host, const Words &words, unsigned outside, unsig
 }
 
 struct Programs {
-  const TrafficProgram entrance{"weave_entrance", weave::entranceInstructions()};
+  const TrafficProgram ingress{"weave_ingress", weave::ingressInstructions()};
   const TrafficProgram exit{"weave_exit", weave::exitInstructions(false)};
   const TrafficProgram containerExit{"weave_exit", weave::exitInstructions(true)};
 
   /** Loaded when it is first needed, because that reads all types of the kernel. Call it before a fork, so that it stays. */
-  static const TrafficProgram &containerEntrance() {
+  static const TrafficProgram &containerIngress() {
     static const ChecksumGuard guard;
     return guard;
   }
@@ -219,9 +219,9 @@ Guarded guardContainer(Netlink &host, const Words &words, unsigned outside, cons
     return (words.count("chained") > 0 && program.attachByTcx(outside, direction)) ||
            program.attachByFilter(host, outside, direction);
   };
-  const bool hasChecksumGuard = add(Programs::containerEntrance(), Direction::ingress);
-  const bool hasEntrance = hasChecksumGuard || add(programs.entrance, Direction::ingress);
-  return {hasChecksumGuard, add(programs.containerExit, Direction::egress) && hasEntrance};
+  const bool hasChecksumGuard = add(Programs::containerIngress(), Direction::ingress);
+  const bool hasIngress = hasChecksumGuard || add(programs.ingress, Direction::ingress);
+  return {hasChecksumGuard, add(programs.containerExit, Direction::egress) && hasIngress};
 }
 
 void gate(const Words &words, const Programs &programs) {
@@ -230,9 +230,9 @@ void gate(const Words &words, const Programs &programs) {
   const unsigned index = if_nametoindex(device.c_str());
   const auto put = [&](const std::string &name, Direction direction) {
     const auto add = [&](const TrafficProgram &program) { return program.attachByFilter(host, index, direction); };
-    if (name == "containerEntrance") return add(Programs::containerEntrance()) || add(programs.entrance);
+    if (name == "containerIngress") return add(Programs::containerIngress()) || add(programs.ingress);
     if (name == "containerExit") return add(programs.containerExit);
-    if (name != "none") return add(name == "exit" ? programs.exit : programs.entrance);
+    if (name != "none") return add(name == "exit" ? programs.exit : programs.ingress);
     TrafficProgram::removeFilter(host, index, direction);
     return true;
   };
@@ -408,7 +408,7 @@ int main() {
         continue;
       }
       id = wordOf(words, "id");
-      if (words.count("make") > 0 || wordOf(words, "ingress") == "containerEntrance") Programs::containerEntrance();
+      if (words.count("make") > 0 || wordOf(words, "ingress") == "containerIngress") Programs::containerIngress();
       const pid_t child = fork();
       if (child == 0) {
         alarm(kSecondsMax);

@@ -4,7 +4,7 @@
  * A sender may leave a checksum to the network card, and names the offset at which to write it (`CHECKSUM_PARTIAL`). A packet
  * socket or a virtual machine can name any place, and chooses the value by padding. The write happens after all rules, so it
  * could change an address or a port. nftables cannot see the place. This BPF program reads it from the kernel's `sk_buff`, at the
- * ingress of a container's port. It is the port's entrance too (gate_programs.h).
+ * ingress of a container's port. It is also the port's ingress program of the gate (gate_programs.h).
  */
 #pragma once
 
@@ -65,7 +65,7 @@ inline std::vector<bpf_insn> checksumGuardInstructions(const FrameLayout &layout
     to.jumpIf(value, BPF_JNE, 0, "drop");
   };
 
-  addEntrance(to);
+  addIngress(to);
   to.withRegister(BPF_MOV, frame, BPF_REG_1);
   readMember(layout.checksumState);
   to.withValue(BPF_RSH, value, layout.checksumState % 8);

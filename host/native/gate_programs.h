@@ -1,5 +1,5 @@
 /**
- * The BPF programs of the gate (host/gate.ts, decision 0117). An *entrance* tags each frame that enters one of our bridges, the rules
+ * The BPF programs of the gate (host/gate.ts, decision 0117). An *ingress program* tags each frame that enters one of our bridges, the rules
  * mark the frames that they have accepted, and an *exit* drops a tagged frame without the mark. The tag is `tc_index`, which nftables
  * and iptables cannot change.
  */
@@ -25,7 +25,7 @@ constexpr int32_t kAcceptedMark = 0x20;
  * the addresses that no bridge forwards (IEEE 802.1Q, 8.6.3): they would reach the port's own IP stack, past all exits. For
  * little-endian machines.
  */
-inline void addEntrance(BpfAssembler &to) {
+inline void addIngress(BpfAssembler &to) {
   constexpr uint8_t frame = BPF_REG_1, start = BPF_REG_2, end = BPF_REG_3, value = BPF_REG_4;
   to.withValue(BPF_MOV, value, kGateTag);
   to.store(BPF_W, frame, offsetof(__sk_buff, tc_index), value);
@@ -45,9 +45,9 @@ inline void addEntrance(BpfAssembler &to) {
   to.label("entered");
 }
 
-inline std::vector<bpf_insn> entranceInstructions() {
+inline std::vector<bpf_insn> ingressInstructions() {
   BpfAssembler to;
-  addEntrance(to);
+  addIngress(to);
   to.exit(TC_ACT_UNSPEC);
   to.label("localOnly");
   addDrop(to, Drop::localOnly);
@@ -56,7 +56,7 @@ inline std::vector<bpf_insn> entranceInstructions() {
 
 /**
  * A frame that passes loses tag and mark, so they cannot open a later exit or change a route.
- * `isStrict`: it also drops an unmarked frame that passed no entrance. That is for containers' ports.
+ * `isStrict`: it also drops an unmarked frame that passed no ingress program. That is for containers' ports.
  */
 inline std::vector<bpf_insn> exitInstructions(bool isStrict) {
   constexpr uint8_t frame = BPF_REG_1, value = BPF_REG_2;

@@ -17,7 +17,7 @@ import { parseNetwork } from "../../base/ip.ts";
 import type { FastPathChoice } from "../../datapath/kernel/settings.ts";
 import { type Cipher, ciphers } from "../../datapath/suite.ts";
 import { nameOf } from "../../features/containers/dns-name.ts";
-import { isOrigin } from "../../features/containers/entrance-rules.ts";
+import { isOrigin } from "../../features/containers/ingress-rules.ts";
 import type { NamesOptions } from "../../features/dns/mesh-names.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";

@@ -38,7 +38,7 @@ test("so is another mode than the mesh's", () => {
   ]);
 });
 
-test("a host of a mesh that routes starts only when its launch says so, and hears the way out", () => {
+test("a host of a mesh that routes starts only when its launch says so, and is told the remedy", () => {
   const [range, other] = [cidr("10.32.0.0/12"), cidr("10.0.0.0/8")];
   const launched = (mode: MeshMode | undefined, mesh: MeshMode | undefined, meshRange = range) => {
     assertRoutingChosen({ mode, range }, { mode: mesh, range: mesh && meshRange });

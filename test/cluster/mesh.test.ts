@@ -243,7 +243,7 @@ test(
   },
 );
 
-test("a pod with the way out leaves by the office or not at all, and keeps its cluster", long, async () => {
+test("a pod with an exit gateway leaves by the office or not at all, and keeps its cluster", long, async () => {
   await startPod("crawler", home, "default");
   expect(await pings("api", homeRouter)).toBe(true);
   expect([await pings("crawler", homeRouter), await pings("crawler", internet)]).toEqual([false, false]);

@@ -1,6 +1,6 @@
 /**
- * A mesh gets another admin, and then a new recovery phrase. Hosts that were away meanwhile find
- * their way back, or report why they cannot. A policy stays in force through all of it.
+ * A mesh gets another admin, and then a new recovery phrase. Hosts that were away meanwhile get
+ * back into the mesh, or report why they cannot. A policy stays in force through all of it.
  */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";

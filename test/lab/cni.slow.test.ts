@@ -97,7 +97,7 @@ describe("what a runtime asks for", () => {
       cniVersion < "1.0.0" ? ["4", "6"] : [undefined, undefined],
     );
     expect(output?.routes).toContainEqual({ dst: "0.0.0.0/0", gw: output?.ips?.[0]?.gateway });
-    // The underlay's other host is beyond the mesh, and knows no way back but to this host.
+    // The underlay's other host is beyond the mesh, and has a return route only to this host.
     for (const address of ["10.99.0.2", lab.address("h2c1")]) await reaches(pod, address);
     if (cniVersion >= "0.4.0") expect(await again("CHECK")).toEqual(done);
     await remove();

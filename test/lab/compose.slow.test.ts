@@ -86,12 +86,12 @@ describe("the guide", () => {
         await type(host, "store", `docker compose -p ${project} run --rm -T ${service} sh -c '${script.join("; ")}'`)
       ).split("\n");
     // Its address on Docker's gateway bridge, which the containers of all networks share.
-    const wayOut = await type(
+    const egressAddress = await type(
       "h2",
       "store",
       "docker compose -p store exec -T db ip -4 address show eth1 | grep -Po 'inet \\K[0-9.]+'",
     );
-    expect(await inService("h2", "store", "client", lookUp("api"), lookUp("db"), get(db), get(wayOut))).toEqual([
+    expect(await inService("h2", "store", "client", lookUp("api"), lookUp("db"), get(db), get(egressAddress))).toEqual([
       front,
       "failed",
       "failed",

@@ -352,7 +352,7 @@ describe("a request for a MAC while a table is out of date", () => {
       h1.send({ kind: "sessions", set: [sessionEntry(pair, 0, 3)], remove: [] });
       return () => h3.send({ kind: "sessions", set: [sessionEntry(pair, 1, 1)], remove: [] });
     },
-    "the receiver has no way back": () => {
+    "the receiver has no return route": () => {
       setPeer(h3, h1, []);
       return () => setPeer(h3, h1);
     },

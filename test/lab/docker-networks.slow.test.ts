@@ -81,7 +81,7 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
     expect(await lab.says(host, "weave attach on-host")).toContain("uses the host's own network");
   });
 
-  test("network connect and disconnect leave the way out, the ports and multicast where they are", async () => {
+  test("network connect and disconnect leave the egress interface, the ports and multicast where they are", async () => {
     await type("docker run -d --name guest --stop-timeout 0 -p 8081:80 nginx");
     for (const step of ["network connect weave", "restart -t 0"]) {
       await type(`docker ${step} guest`);
@@ -123,8 +123,8 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
     expect(await inside("on-none", get(`${gateway}:8080`), get(`${gateway}:8082`))).toEqual(["hello", "hello"]);
     for (const name of ["web", "apart", "guest"])
       expect(await inside(name, get(near), get(`10.99.0.${number}:8082`)), name).toEqual(["hello", "hello"]);
-    const [wayOut = ""] = await inside("apart", 'ip -4 address show eth1 | grep -o "172[0-9.]*"');
-    for (const name of ["web", "on-none"]) expect(await inside(name, get(wayOut, 1))).toEqual(["failed"]);
+    const [egressAddress = ""] = await inside("apart", 'ip -4 address show eth1 | grep -o "172[0-9.]*"');
+    for (const name of ["web", "on-none"]) expect(await inside(name, get(egressAddress, 1))).toEqual(["failed"]);
   });
 
   test("Docker's own networks and the mesh stay apart on a host that has an address on both", async () => {
@@ -141,7 +141,7 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
     expect(await inside("own0", get(web(number), 1), get(far), multicast)).toEqual(["failed", "hello", "eth0"]);
   });
 
-  test("--internal has no way out, also for a container that adds a route, and by DNS only with a second network", async () => {
+  test("--internal has no egress, also for a container that adds a route, and by DNS only with a second network", async () => {
     await type(
       `${create} null --internal closed; docker run -d --name closed${number} --network closed --cap-add NET_ADMIN busybox`,
     );

@@ -41,12 +41,12 @@ describe("a mesh without encryption", () => {
   describe.concurrent("of whose pairs each loses something else", () => {
     // Each pair has one scenario, so that no flap of another one damps it; cut at the second host.
     test.each([
-      { pair: ["h1", "h2"], what: "both ways", directions: ["from", "to"], isOneWayBack: false },
-      { pair: ["h1", "h3"], what: "on the stream's way", directions: ["from"], isOneWayBack: false },
-      { pair: ["h2", "h4"], what: "on the way back", directions: ["to"], isOneWayBack: true },
+      { pair: ["h1", "h2"], what: "both ways", directions: ["from", "to"], isOnlyReturnPath: false },
+      { pair: ["h1", "h3"], what: "on the stream's way", directions: ["from"], isOnlyReturnPath: false },
+      { pair: ["h2", "h4"], what: "on the return path", directions: ["to"], isOnlyReturnPath: true },
     ] as const)(
       "goes on by the sleeve when VXLAN is cut $what, and back",
-      async ({ pair, directions, isOneWayBack }) => {
+      async ({ pair, directions, isOnlyReturnPath }) => {
         const stream = await carried(pair);
         const heal = await cut(lab, [pair[1], pair[0]], vxlanPort, directions);
         const leftMs = await awaitCarried(lab, pair, false);
@@ -58,7 +58,7 @@ describe("a mesh without encryption", () => {
         expectClean(outcome);
         expect(leftMs).toBeLessThan(backMsMax);
         expect(takenMs).toBeLessThan(backMsMax);
-        expect(outcome.gapMs).toBeLessThan(isOneWayBack ? 500 : backMsMax);
+        expect(outcome.gapMs).toBeLessThan(isOnlyReturnPath ? 500 : backMsMax);
       },
     );
 

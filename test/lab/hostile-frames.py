@@ -1,4 +1,4 @@
-"""The frames of entrances.test.ts. Each contains the text <ENTRANCE/NAME>.
+"""The frames of ingress.test.ts. Each contains the text <INGRESS/NAME>.
 
 watch          prints that text and the source MAC of each such frame that arrives on ethwe
 send JSON      sends all hostile frames and an honest one, ten times a second
@@ -50,9 +50,9 @@ def options(protocol, text):
     return bytes([protocol, 7, 0x1E, len(content)]) + content
 
 
-def hostile_frames(entrance, own, forged, victim, next_hop):
+def hostile_frames(ingress, own, forged, victim, next_hop):
     """By name, the frames and the place of their offloaded checksum. `own` and `forged` are identities."""
-    mark = lambda name: f"<{entrance}/{name}>".encode()
+    mark = lambda name: f"<{ingress}/{name}>".encode()
     head = mac(next_hop) + mac(own["mac"])
     to4, to6 = victim["ipv4"], victim["ipv6"]
     advertisement = struct.pack("!BBHI", 136, 0, 0, 0x20000000) + ip(forged["ipv6"]) + b"\x02\x01" + mac(own["mac"])
@@ -81,7 +81,7 @@ def hostile_frames(entrance, own, forged, victim, next_hop):
     }
 
 
-def send(entrance, device, own, forged, victim, nextHop):
+def send(ingress, device, own, forged, victim, nextHop):
     port = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
     port.setsockopt(SOL_PACKET, PACKET_VNET_HDR, 1)
     port.bind((device, 0))
@@ -94,8 +94,8 @@ def send(entrance, device, own, forged, victim, nextHop):
             if error.errno != errno.ENOBUFS and place != IN_IPV6_SOURCE:
                 raise
 
-    frames = hostile_frames(entrance, own, forged, victim, nextHop)
-    honest = mac(nextHop) + mac(own["mac"]) + ipv4(own["ipv4"], victim["ipv4"], udp(f"<{entrance}/honest>".encode()))
+    frames = hostile_frames(ingress, own, forged, victim, nextHop)
+    honest = mac(nextHop) + mac(own["mac"]) + ipv4(own["ipv4"], victim["ipv4"], udp(f"<{ingress}/honest>".encode()))
     while True:
         for parts, place in frames.values():
             for frame in parts:

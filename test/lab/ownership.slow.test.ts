@@ -1,6 +1,6 @@
 /**
  * An address belongs to one host (decision 0065): frames for it go to its owner alone, and the exceptions work. h3 is hostile where
- * one is needed. entrances.test.ts has the forged frames.
+ * one is needed. ingress.test.ts has the forged frames.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";

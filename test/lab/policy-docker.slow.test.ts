@@ -31,7 +31,7 @@ interface Box {
   readonly netns: string;
   readonly ipv4: string;
   readonly ipv6: string;
-  readonly wayOut: string;
+  readonly egressAddress: string;
   readonly floating: readonly string[];
 }
 
@@ -60,8 +60,8 @@ async function startBox(host: string, name: string, flags: string, floating: rea
   const shown = await inside({ host, netns }, "ip -o address show scope global");
   const addressOf = (kind: string) => new RegExp(`${kind} ([^/]+)`).exec(shown)?.[1] ?? "";
   for (const address of floating) await inside({ host, netns }, `ip address add ${address}/32 dev eth0`);
-  const [ipv4, ipv6, wayOut] = [addressOf("eth0 +inet"), addressOf("eth0 +inet6"), addressOf("eth1 +inet")];
-  boxes.push({ host, name, netns, ipv4, ipv6, wayOut, floating });
+  const [ipv4, ipv6, egressAddress] = [addressOf("eth0 +inet"), addressOf("eth0 +inet6"), addressOf("eth1 +inet")];
+  boxes.push({ host, name, netns, ipv4, ipv6, egressAddress, floating });
 }
 
 async function startHost(host: string, number: number): Promise<void> {
@@ -81,7 +81,7 @@ function questionsOf(meshAddresses: Readonly<Record<string, string>>): readonly 
   type Some = readonly Pick<Probe, "protocol" | "port">[];
   const ask = (kind: string, from: string, to: string, asked: Question["asked"], some: Some = services) =>
     all.push(...some.map((service) => ({ kind, from, to, asked, ...service })));
-  for (const { host, name, ipv4, ipv6, wayOut, floating } of boxes) {
+  for (const { host, name, ipv4, ipv6, egressAddress, floating } of boxes) {
     const other = host === "h1" ? "h2" : "h1";
     const [here, onBoth] = [[[host, name]] as const, (from: string) => hosts.map((one) => [one, from] as const)];
     for (const peer of boxes.filter((one) => one.name !== name)) {
@@ -92,14 +92,14 @@ function questionsOf(meshAddresses: Readonly<Record<string, string>>): readonly 
       for (const to of peer.floating) ask("to a floating address", ipv4, to, here);
     }
     for (const from of hosts) ask("from a host", meshAddresses[from] ?? "", ipv4, [[host, meshAddresses[from] ?? ""]]);
-    ask("its host", wayOut, siteAddressOf(host), here);
-    ask("the LAN", wayOut, machine, here);
-    ask("the internet", wayOut, internet, [[other, name]]);
+    ask("its host", egressAddress, siteAddressOf(host), here);
+    ask("the LAN", egressAddress, machine, here);
+    ask("the internet", egressAddress, internet, [[other, name]]);
     // docker-proxy answers a datagram from the address of Docker's bridge, whichever address it was for.
-    ask("a port that its host publishes", wayOut, siteAddressOf(host), here, published.slice(0, 1));
-    ask("a port that its host publishes", wayOut, wayOut.replace(/\d+$/, "1"), here, published);
+    ask("a port that its host publishes", egressAddress, siteAddressOf(host), here, published.slice(0, 1));
+    ask("a port that its host publishes", egressAddress, egressAddress.replace(/\d+$/, "1"), here, published);
     const viaLan = [...here, [other, siteAddressOf(host)] as const];
-    ask("a port that another host publishes", wayOut, siteAddressOf(other), viaLan, published);
+    ask("a port that another host publishes", egressAddress, siteAddressOf(other), viaLan, published);
   }
   for (const [at, host] of hosts.entries()) {
     for (const from of [machine, internet, siteAddressOf(host)])
@@ -117,7 +117,7 @@ beforeAll(async () => {
   questions = questionsOf(meshAddresses);
   const end = (netns: string, ...addresses: string[]) => ({ netns, addresses, ipv6: [] });
   const ends = [
-    ...boxes.map((one) => end(one.netns, one.ipv4, one.ipv6, one.wayOut, ...one.floating)),
+    ...boxes.map((one) => end(one.netns, one.ipv4, one.ipv6, one.egressAddress, ...one.floating)),
     ...hosts.map((host, at) => end(netnsOf(lab, host), siteAddressOf(host), meshAddresses[host], `127.0.0.${at + 1}`)),
   ];
   prober = await startProber([...ends, end(site.netns(), machine, internet)], [81, 82, 83]);
@@ -247,15 +247,15 @@ test("the guide's policy for a proxy admits visitors, and lets it reach only its
   await replacePolicies([]);
   await lab.ok("h1", "weave", "policy", "apply", file);
   applied = ["n0/proxy"];
-  const { ipv4, wayOut } = box("web1");
+  const { ipv4, egressAddress } = box("web1");
   const cases = [
     [internet, siteAddressOf("h1"), 8_080, true],
     [ipv4, box("web2").ipv4, 81, true],
-    [wayOut, internet, 81, true],
+    [egressAddress, internet, 81, true],
     [box("web2").ipv4, ipv4, 81, false],
     [ipv4, box("job1").ipv4, 81, false],
-    [wayOut, machine, 81, false],
-    [wayOut, siteAddressOf("h1"), 81, false],
+    [egressAddress, machine, 81, false],
+    [egressAddress, siteAddressOf("h1"), 81, false],
   ] as const;
   const probes = cases.map(([from, to, port]): Probe => ({ from, to, port, protocol: "TCP" }));
   expect(await answersTo(prober, probes, (probe) => probes.indexOf(probe) < 3)).toEqual(cases.map((one) => one[3]));
@@ -274,7 +274,7 @@ test("a container gets no unicast for an address that it was not given", async (
   const mac = /link\/ether (\S+)/.exec(await inside(target, "ip link show eth0"))?.[1];
   const send = (to: string) => `bash -c 'echo >/dev/udp/${to}/5300'`;
   await replacePolicies([]);
-  for (const to of ["10.32.9.77", "fd77::1", target.wayOut]) {
+  for (const to of ["10.32.9.77", "fd77::1", target.egressAddress]) {
     const script = `ip route add ${to} dev eth0; ip neighbour add ${to} lladdr ${mac} dev eth0; ${send(to)}`;
     expect(await arrivedAfter(sender, script, target)).toBe(0);
   }

@@ -1,13 +1,13 @@
 /**
  * Every port of a container is guarded, whatever happens to the rules. Each runtime has two containers on h1: a *jailed* one, which a
  * policy isolates, and one *apart* on a network of its own. So no container may reach another. All their interfaces send the same hostile
- * frames to all others (all-interfaces.py), to a container of h2, and to a *foreign* one on Docker's way out, as Swarm's are.
+ * frames to all others (all-interfaces.py), to a container of h2, and to a *foreign* one on Docker's egress interface, as Swarm's are.
  */
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { afterAll, assert, beforeAll, expect, test } from "vitest";
 import { listNamespaces, netnsIdentityIfAny } from "../../host/netns.ts";
-import { wayOutBridge } from "../../host/network-devices.ts";
+import { egressBridge } from "../../host/network-devices.ts";
 import { type Box, containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { type LabProgram, programOf, until } from "./mesh-lab.ts";
 import { webImage } from "./podman-host.ts";
@@ -18,7 +18,7 @@ const runtimes = Object.values(runtimesOf(lab, lab.folder));
 const sh = (script: string) => lab.sh("h1", script);
 let attack: LabProgram;
 let remote: Box;
-/** The host's address on Docker's way out. */
+/** The host's address on Docker's egress interface. */
 let gateway: string;
 
 beforeAll(async () => {
@@ -39,11 +39,11 @@ beforeAll(async () => {
   });
   const containers = Object.fromEntries((await Promise.all(started)).flat());
   await sh(
-    `docker run -d --name foreign --network ${wayOutBridge} ${webImage}; docker run -d --name free --network weave ${webImage}`,
+    `docker run -d --name foreign --network ${egressBridge} ${webImage}; docker run -d --name free --network weave ${webImage}`,
   );
   // No isolation may depend on Docker's rules.
   await sh("iptables --insert DOCKER-USER --jump ACCEPT");
-  gateway = await sh(`docker network inspect -f '{{(index .IPAM.Config 0).Gateway}}' ${wayOutBridge}`);
+  gateway = await sh(`docker network inspect -f '{{(index .IPAM.Config 0).Gateway}}' ${egressBridge}`);
   remote = await lab.attach("h2");
   const foreign = await pathOf(await sh("docker exec foreign readlink /proc/1/ns/net"));
   const gateways = [...new Set((await sh("ip link show type bridge")).match(/(?<=link\/ether )\S+/g))];
@@ -94,7 +94,7 @@ async function expectOnlyPermitted(): Promise<void> {
 const pings = async (container: string, address: string) =>
   (await lab.attempt("h1", `docker exec ${container} ping -c1 -W2 ${address}`)).status === 0;
 
-test("no hostile frame passes, and the way out works", async () => {
+test("no hostile frame passes, and the egress interface works", async () => {
   await expectOnlyPermitted();
   for (const container of ["docker-apart", "foreign"]) await soon(() => pings(container, gateway)).toBe(true);
   expect(await lab.says("h1", "weave status")).not.toMatch(/Restart Docker|deletes weave's rules/);
@@ -102,8 +102,8 @@ test("no hostile frame passes, and the way out works", async () => {
 
 test.each([
   ["that Docker adds later", "bridge", "docker network disconnect bridge late"],
-  ["that was foreign before", wayOutBridge, "true"],
-])("the way out of a running container that joins is guarded too: one %s", async (_, network, afterwards) => {
+  ["that was foreign before", egressBridge, "true"],
+])("the egress interface of a running container that joins is guarded too: one %s", async (_, network, afterwards) => {
   await sh(`docker run -d --name late --network ${network} -l weave.namespace=docker -l app=docker-jailed ${webImage}`);
   await soon(() => pings("late", gateway)).toBe(true);
   await sh(`docker network connect weave late; ${afterwards}`);
@@ -136,7 +136,7 @@ test("without a router nothing passes after a flush, and no connection from then
   // Docker's rules keep the kernel tracking connections.
   await sh("nft flush ruleset; iptables --append FORWARD --match=conntrack --ctstate=ESTABLISHED");
   expect([await arrivals(), await pings("docker-apart", gateway)]).toEqual([[], false]);
-  await sh(`docker run --rm --network ${wayOutBridge} ${webImage} ping -c1 -W5 ${gateway}`);
+  await sh(`docker run --rm --network ${egressBridge} ${webImage} ping -c1 -W5 ${gateway}`);
   await lab.lab("start", "h1");
   await expectOnlyPermitted();
   await soon(() => pings("docker-apart", gateway)).toBe(true);

@@ -48,12 +48,12 @@ describe("the guard comes first", () => {
   });
 
   test("of the host's address in a network, and of an interface that forwards into the mesh", async () => {
-    await whileLocked("h1", ["inet weave_entrances"], async () => {
-      await soon(() => failures("h1")).toContain("weave_entrances");
+    await whileLocked("h1", ["inet weave_ingress"], async () => {
+      await soon(() => failures("h1")).toContain("weave_ingress");
       const changes = lab.start("h1", "ip", "-4", "monitor", "address", "netconf");
       await soon(() => sh("h1", "ip address replace 192.0.2.1/32 dev lo").then(changes.stdout)).toContain("192.0.2.1");
       for (const flags of ["--network db", "--from eth0"])
-        expect(await says("h1", `weave expose ${flags}`)).toContain("weave_entrances");
+        expect(await says("h1", `weave expose ${flags}`)).toContain("weave_ingress");
       await changes.stop();
       expect(changes.stdout()).not.toMatch(/weavenet\w* +inet 10\.|eth0 forwarding on/);
     });

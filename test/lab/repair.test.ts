@@ -120,7 +120,7 @@ describe("a bridged mesh with all features", () => {
     });
     // The flood filter has rules for VXLAN only after it has seen the fast path's guard.
     await eventually(() => lab.ok("h1", "nft", "list table inet weave_flood")).toContain(`dport ${vxlanPort}`);
-    const names = ["policy", "networks", "entrances", "nat", "routes", "flood", "fast_path", "host_ports"];
+    const names = ["policy", "networks", "ingress", "nat", "routes", "flood", "fast_path", "host_ports"];
     await damageTables(lab, [...names.map((name) => `inet weave_${name}`), "netdev weave_lan_lan0"]);
     await stepsOn(lab).reaches("h2c1", "h1c1");
     expect(await stepsOn(lab).pings("h2c1", "h1c2")).toBe(false);

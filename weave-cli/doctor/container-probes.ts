@@ -16,7 +16,7 @@ import { type Probe, type ProbeResult, probeMac, sendProbes } from "../../host/p
 import { plural } from "../render.ts";
 import { attachedHere } from "./attached.ts";
 import { type Finding, fail, ok } from "./finding.ts";
-import { firewalldEntrance, isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
+import { firewalldIngress, isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 
 /** Each probe is a rule that all packets of the host pass for a moment. */
 const containersMax = 32;
@@ -218,7 +218,7 @@ async function routedProbes(containers: readonly Container[], range: Cidr): Prom
   const route = routes.find((one) => one?.type === "unicast" && one.device !== bridge.name);
   const far = route?.device && { ...remote, device: route.device, ipv4: ipOf(route.destination), ipv6: undefined };
   const out = forwarding(bridge.name, undefined);
-  const back = { ...forwarding(undefined, bridge.name), firewalld: firewalldEntrance(range) };
+  const back = { ...forwarding(undefined, bridge.name), firewalld: firewalldIngress(range) };
   return containers.flatMap((one, at) => {
     const next = containers[(at + 1) % containers.length] as Container;
     return [

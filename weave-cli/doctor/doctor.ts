@@ -22,10 +22,10 @@ import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
 import { containerFindings } from "./container-probes.ts";
-import { entranceFindings } from "./entrance-probes.ts";
 import { causesFirst, type Finding, type FindingLevel, fail, ok, warn } from "./finding.ts";
 import { hostNamesFindings } from "./host-names.ts";
 import { hostProbeFindings } from "./host-probes.ts";
+import { ingressFindings } from "./ingress-probes.ts";
 import { type InspectOptions, inspectHost } from "./inspect.ts";
 import { seenAt, waysOf, waysToTargets } from "./known-ways.ts";
 import { type MeshFacts, meshFindings } from "./mesh.ts";
@@ -91,7 +91,7 @@ async function packetFindings({ port, ways, range }: InspectOptions, report?: Re
     findings.push(...(await hostProbeFindings(port, ways, report?.status)));
     if (report === undefined || isMisrouted) return findings;
     findings.push(...(await containerFindings(report, range)));
-    if (report.status.ipam.mode === "bridged") findings.push(...(await entranceFindings(range)));
+    if (report.status.ipam.mode === "bridged") findings.push(...(await ingressFindings(range)));
   } catch (error) {
     const what = `the firewall was not checked: ${(error as Error).message}`;
     const next = "test packets need /dev/net/tun and CONFIG_NET_CLS_BPF. Without them, read the rules yourself";

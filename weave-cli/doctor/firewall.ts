@@ -83,7 +83,7 @@ export function firewalldCommand(changes: readonly string[]): string {
 }
 
 /** Lets other zones forward to the mesh. The router cannot do this itself: the reload discards the user's runtime rules. */
-export function firewalldEntrance(range: Cidr): readonly string[] {
+export function firewalldIngress(range: Cidr): readonly string[] {
   const rule = `rule family=ipv4 destination address=${formatCidr(range)} accept`;
   const parts = ["--add-ingress-zone=ANY", "--add-egress-zone=ANY", `--add-rich-rule='${rule}'`];
   return ["--new-policy=to-weave", ...parts.map((part) => `--policy=to-weave ${part}`)];

@@ -15,7 +15,7 @@ export interface Verdict {
 const purposes: Readonly<Record<string, string>> = {
   weave: "a container may send only from its own addresses",
   weave_closed: "a container is cut off until its labels are known",
-  weave_entrances: "only weave expose and routes connect the mesh with a host and its other networks",
+  weave_ingress: "only weave expose and routes connect the mesh with a host and its other networks",
   weave_networks: "networks are separate",
   weave_own_traffic: "the mesh does not carry its own tunnels",
   weave_policy: "a policy forbids it",

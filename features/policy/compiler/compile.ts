@@ -39,9 +39,9 @@ interface Isolated extends Omit<Compiled, "rules"> {
 export class Compiler {
   readonly #frames = { kubernetes: frameOf(false), mesh: frameOf(true) };
   readonly #directions = new Map<Direction, DirectionRules>();
-  #from: Pick<Cluster, "here" | "policies" | "namespaces" | "waysOut"> | undefined;
+  #from: Pick<Cluster, "here" | "policies" | "namespaces" | "egressAddresses"> | undefined;
   #known = new WeakMap<Pod, Subjects>();
-  #isolated = isolatedOf({ egress: [], ingress: [] }, { judgesHost: false, waysOut: [] });
+  #isolated = isolatedOf({ egress: [], ingress: [] }, { judgesHost: false, egressAddresses: [] });
 
   compile(cluster: Cluster): Compiled {
     const { subjects, ruleGroup, hostRules, closed, restricted, cut } = this.#isolatedIn(cluster);
@@ -56,16 +56,16 @@ export class Compiler {
     return { rules, closed, restricted, cut };
   }
 
-  #isolatedIn({ here, policies, namespaces, judgesHost, waysOut }: Cluster): Isolated {
+  #isolatedIn({ here, policies, namespaces, judgesHost, egressAddresses }: Cluster): Isolated {
     const from = this.#from;
     if (policies !== from?.policies || namespaces !== from.namespaces) this.#known = new WeakMap();
-    else if (here === from.here && waysOut === from.waysOut) return this.#isolated;
+    else if (here === from.here && egressAddresses === from.egressAddresses) return this.#isolated;
     const selected = subjectsOf({ here, policies, namespaces }, this.#known);
     const subjects = judgesHost ? withContested(selected) : selected;
     const isAsBefore = (direction: Direction) => areSame(subjects[direction], this.#isolated.subjects[direction]);
-    if (waysOut !== from?.waysOut || !directions.every(isAsBefore))
-      this.#isolated = isolatedOf(subjects, { judgesHost, waysOut });
-    this.#from = { here, policies, namespaces, waysOut };
+    if (egressAddresses !== from?.egressAddresses || !directions.every(isAsBefore))
+      this.#isolated = isolatedOf(subjects, { judgesHost, egressAddresses });
+    this.#from = { here, policies, namespaces, egressAddresses };
     return this.#isolated;
   }
 
@@ -79,7 +79,10 @@ export class Compiler {
   }
 }
 
-function isolatedOf(subjects: Subjects, { judgesHost, waysOut }: Pick<Cluster, "judgesHost" | "waysOut">): Isolated {
+function isolatedOf(
+  subjects: Subjects,
+  { judgesHost, egressAddresses }: Pick<Cluster, "judgesHost" | "egressAddresses">,
+): Isolated {
   const denies = ({ rules }: Subject) => rules.some(({ action }) => action === "Deny");
   const refuses = (subject: Subject) => denies(subject) || !subject.rules.includes(byDefault);
   const refusing = (direction: Direction) =>
@@ -89,7 +92,7 @@ function isolatedOf(subjects: Subjects, { judgesHost, waysOut }: Pick<Cluster, "
   const cut = directions.flatMap((direction) => subjects[direction].filter(({ isCut }) => isCut));
   return {
     subjects,
-    ruleGroup: { tables: [...subjectTables(subjects), ...(judgesHost ? dockerTables(subjects, waysOut) : [])] },
+    ruleGroup: { tables: [...subjectTables(subjects), ...(judgesHost ? dockerTables(subjects, egressAddresses) : [])] },
     hostRules: senders.length === 0 ? undefined : judgesHost ? toHostRules : toNodeOf(sendersOf),
     closed: refusing("ingress"),
     restricted: refusing("egress"),
@@ -113,7 +116,7 @@ function subjectTables(subjects: Subjects): readonly (readonly [string, Table])[
   });
 }
 
-function dockerTables({ egress }: Subjects, waysOut: readonly string[]): readonly (readonly [string, Table])[] {
+function dockerTables({ egress }: Subjects, egressAddresses: readonly string[]): readonly (readonly [string, Table])[] {
   return ipFamilies.flatMap((family) => {
     const type = addressType[family];
     const ofFamily = (texts: readonly string[] = []) => texts.filter((text) => readIp(text)?.family === family);
@@ -123,7 +126,7 @@ function dockerTables({ egress }: Subjects, waysOut: readonly string[]): readonl
       ),
     );
     return [
-      [`ways_out${version[family]}`, setOf(type, ofFamily(waysOut))] as const,
+      [`docker_egress${version[family]}`, setOf(type, ofFamily(egressAddresses))] as const,
       [`resolvers${version[family]}`, setOf([type, type], questions)] as const,
     ];
   });

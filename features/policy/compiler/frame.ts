@@ -8,7 +8,7 @@
  */
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { linkLocalAddress } from "../../../host/bridge.ts";
-import { anyBridge, clientDevice, wayOutBridge } from "../../../host/network-devices.ts";
+import { anyBridge, clientDevice, egressBridge } from "../../../host/network-devices.ts";
 import { accept, drop, goto, jump, match, set } from "../../../host/nftables/rules.ts";
 import type { Hook } from "../../../host/nftables/transaction.ts";
 import { addressOf, version } from "../objects/ip.ts";
@@ -85,8 +85,8 @@ export function frameOf(judgesHost: boolean): RuleGroup {
       ]),
     ],
   ];
-  const unlessWayOut = (field: `${"ip" | "ip6"} ${"saddr" | "daddr"}`) =>
-    judgesHost ? [match(field, "!=", set(field.startsWith("ip6") ? "ways_out6" : "ways_out4"))] : [];
+  const unlessEgressAddress = (field: `${"ip" | "ip6"} ${"saddr" | "daddr"}`) =>
+    judgesHost ? [match(field, "!=", set(field.startsWith("ip6") ? "docker_egress6" : "docker_egress4"))] : [];
   const chains: RuleGroup["chains"] = [
     [
       start,
@@ -106,22 +106,26 @@ export function frameOf(judgesHost: boolean): RuleGroup {
       ],
     ],
     // A pod's packets pass its bridge. A forged one elsewhere would begin a connection whose "replies" no rule checks.
-    // Docker's way out has a guard of its own against that.
+    // Docker's egress interface has a guard of its own against that.
     [
       "outside",
       [
-        [match("ip saddr", "==", set("ingress_subjects4")), ...unlessWayOut("ip saddr"), drop("forged_source")],
-        [match("ip6 saddr", "==", set("ingress_subjects6")), ...unlessWayOut("ip6 saddr"), drop("forged_source")],
+        [match("ip saddr", "==", set("ingress_subjects4")), ...unlessEgressAddress("ip saddr"), drop("forged_source")],
+        [
+          match("ip6 saddr", "==", set("ingress_subjects6")),
+          ...unlessEgressAddress("ip6 saddr"),
+          drop("forged_source"),
+        ],
         [
           match("oifname", "!=", anyBridge),
           match("ip daddr", "==", set("egress_subjects4")),
-          ...unlessWayOut("ip daddr"),
+          ...unlessEgressAddress("ip daddr"),
           drop("forged_source"),
         ],
         [
           match("oifname", "!=", anyBridge),
           match("ip6 daddr", "==", set("egress_subjects6")),
-          ...unlessWayOut("ip6 daddr"),
+          ...unlessEgressAddress("ip6 daddr"),
           drop("forged_source"),
         ],
       ],
@@ -158,7 +162,7 @@ export function toNodeOf(senders: (family: IpFamily) => Table): RuleGroup {
   };
 }
 
-const isNotBy = (side: "iifname" | "oifname") => [anyBridge, wayOutBridge].map((name) => match(side, "!=", name));
+const isNotBy = (side: "iifname" | "oifname") => [anyBridge, egressBridge].map((name) => match(side, "!=", name));
 
 /** Judges connections to any other host itself, and so to its `docker-proxy`. */
 export const toHostRules: RuleGroup = {

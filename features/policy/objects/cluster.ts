@@ -9,8 +9,8 @@ export interface Cluster {
   readonly judgesHost: boolean;
   /** The CIDRs from which pods get their addresses. */
   readonly podRanges: readonly string[];
-  /** The addresses of this host's pods on Docker's way out; another list after every change. */
-  readonly waysOut: readonly string[];
+  /** The addresses of this host's pods on Docker's egress interface; another list after every change. */
+  readonly egressAddresses: readonly string[];
   /** Labels by name; another map after every change. */
   readonly namespaces: ReadonlyMap<string, Labels>;
   /** By a unique id: two pods can have the same name while the first is terminating. */

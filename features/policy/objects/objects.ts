@@ -44,7 +44,7 @@ export class Objects implements Cluster {
   here: ReadonlySet<Pod> = new Set();
   policies: ReadonlyMap<string, Policy> = new Map();
   podRanges: readonly string[] = [];
-  waysOut: readonly string[] = [];
+  egressAddresses: readonly string[] = [];
   /** The signed name of the cluster whose objects these are. */
   cluster: string | undefined;
   readonly #source: PodSource;
@@ -233,9 +233,9 @@ export class Objects implements Cluster {
     return undefined;
   }
 
-  /** Sets the pods that are on this host, with their addresses. `waysOut`: as in `Cluster`. */
-  place(here: ReadonlyMap<PodTag, readonly string[]>, waysOut: readonly string[] = []): void {
-    if (waysOut.join() !== this.waysOut.join()) this.waysOut = waysOut;
+  /** Sets the pods that are on this host, with their addresses. `egressAddresses`: as in `Cluster`. */
+  place(here: ReadonlyMap<PodTag, readonly string[]>, egressAddresses: readonly string[] = []): void {
+    if (egressAddresses.join() !== this.egressAddresses.join()) this.egressAddresses = egressAddresses;
     const before = this.#here;
     this.#here = here;
     for (const tag of before.keys()) if (!here.has(tag)) this.#refresh(tag);

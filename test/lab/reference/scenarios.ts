@@ -70,7 +70,7 @@ const go = (name: string) =>
   `GODEBUG=netdns=go DOCKER_API_VERSION=1.41 /usr/bin/docker -H tcp://${name}:80 version -f '{{.Server.Version}}'`;
 const nginx = (name: string) => `get 127.0.0.1/by-name?to=${name}`;
 const addressOn = (device: string) => `ip -4 -o address show ${device} | awk '{ sub("/.*", "", $4); print $4 }'`;
-const wayOut = "$(ip route get 192.0.2.1 | grep -o 'eth[0-9]*')";
+const egressInterface = "$(ip route get 192.0.2.1 | grep -o 'eth[0-9]*')";
 const mtuOf = (device: string) => `cat /sys/class/net/${device}/mtu`;
 
 const identity: readonly Scenario[] = [
@@ -194,12 +194,12 @@ const replicas: readonly Scenario[] = [
 const packets: readonly Scenario[] = [
   { name: "the MTU of eth0", see: inClient(mtuOf("eth0")), bridge: "1500", differs: () => "1376" },
   {
-    name: "the MTU of the way out",
+    name: "the MTU of the egress interface",
     // dockerd's --mtu changes only its default bridge.
     see: (place) =>
       place.kind === "bridge" && place.ground.flags.includes("--mtu")
         ? place.inNew("--network bridge", mtuOf("eth0"))
-        : place.in("client", mtuOf(wayOut)),
+        : place.in("client", mtuOf(egressInterface)),
     bridge: "1500",
     needs: isDocker,
   },
@@ -361,7 +361,7 @@ const networks: readonly Scenario[] = [
     differs: (place) => (place.network === "weave" && isDocker(place.ground) ? "1" : undefined),
   },
   {
-    name: "--internal: neighbours, but no way out and no names outside",
+    name: "--internal: neighbours, but no egress and no names outside",
     async see(place) {
       await place.createNetwork("@inner", "--internal");
       await place.start("inmate", "", "@inner");
@@ -375,10 +375,10 @@ const networks: readonly Scenario[] = [
     needs: isDocker,
   },
   {
-    name: "a network's MTU, on the way out",
+    name: "a network's MTU, on the egress interface",
     async see(place) {
       await place.createNetwork("@small", "-o com.docker.network.driver.mtu=1300");
-      return place.inNew(place.joining("@small"), `${mtuOf("eth0")}; ${mtuOf(wayOut)}`);
+      return place.inNew(place.joining("@small"), `${mtuOf("eth0")}; ${mtuOf(egressInterface)}`);
     },
     bridge: "1300 1300",
     differs: () => "1300 1500",
@@ -386,7 +386,7 @@ const networks: readonly Scenario[] = [
     isRare: true,
   },
   {
-    name: "the way out by IPv6",
+    name: "egress by IPv6",
     async see(place) {
       await place.createNetwork("@dual", "--ipv6");
       await place.start("six", "", "@dual");
@@ -457,7 +457,7 @@ const options: readonly Scenario[] = [
       const flags = `--network name=${place.network},gw-priority=1 --network @other`;
       return place.inNew(
         flags,
-        `[ ${wayOut} = $(ip route get ${await place.addressOf("near")} | grep -o 'eth[0-9]*') ] && echo this || echo other`,
+        `[ ${egressInterface} = $(ip route get ${await place.addressOf("near")} | grep -o 'eth[0-9]*') ] && echo this || echo other`,
       );
     },
     bridge: "this",

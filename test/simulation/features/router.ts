@@ -88,13 +88,13 @@ export class FeatureRouter {
       { networks, directory },
       lan.kernelOf(site, (call) => this.inKernel(call)),
     );
-    const entrances = { apply: async () => {}, routes: undefined as never };
+    const ingress = { apply: async () => {}, routes: undefined as never };
     const allocation = { kind: "allocate", owner: hostOwner, subnet: undefined } as const;
     const take = async () => hostAddressIn(context.ipam()) ?? (await context.request(allocation)).addresses[0]!;
     const routes = routesFeature(
       context,
       {
-        entrances,
+        ingress,
         hostAddress: { take, isNeededByRoutes: false },
         offered: { set: async () => {} },
         isNode: false,

@@ -1,6 +1,6 @@
 /**
  * Finds the ports that Docker gives our containers on docker_gwbridge, and has them guarded (decision 0118). Docker creates such a port
- * without a call to its plugin, after `Join`. So new ports are held while a row `awaitsWayOut`.
+ * without a call to its plugin, after `Join`. So new ports are held while a row `awaitsEgressInterface`.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -8,20 +8,20 @@ import { type Fields, fieldsAt, isFields, textAt } from "../../base/fields.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf, parsePrefix } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
-import { namePrefix, type WayOut } from "../../host/attachment.ts";
+import { type EgressInterface, namePrefix } from "../../host/attachment.ts";
 import { pinForwardingEntries } from "../../host/bridge.ts";
 import { readDocker } from "../../host/docker.ts";
+import { heldPortsTable } from "../../host/egress-rules.ts";
 import { gateDevice } from "../../host/gate.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { getLink, type Link, namesOf } from "../../host/netlink/link.ts";
 import type { LinkSummary } from "../../host/netlink/link-message.ts";
 import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
-import { wayOutBridge } from "../../host/network-devices.ts";
-import { guardWayOuts, wayOutsOf } from "../../host/spoof.ts";
+import { egressBridge } from "../../host/network-devices.ts";
+import { egressInterfacesOf, guardEgressPorts } from "../../host/spoof.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
 import { sharedTurns } from "../../host/turns.ts";
-import { heldPortsTable } from "../../host/way-out-rules.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 
@@ -32,7 +32,7 @@ const fastRounds = 1_000;
 /** Docker does not answer while it starts. */
 const answerMsMax: Millis = 1_000;
 
-export class WayOutPorts {
+export class EgressPorts {
   /** In force when it returns. @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED, HOST_COMMAND_FAILED */
   readonly reconcile = sharedTurns(() => this.#reconcile());
   /** The same, only for the hold. It does not wait for Docker. */
@@ -42,7 +42,7 @@ export class WayOutPorts {
   readonly #overlay: Overlay;
   readonly #kernel: Kernel;
   /** The ports that have the gate's programs and their rules, by name. Undefined: a foreign port. */
-  #guarded = new Map<string, WayOut | undefined>();
+  #guarded = new Map<string, EgressInterface | undefined>();
   /** The ports that have the programs of a container's port. */
   readonly #shut = new Set<string>();
   #gatedBridge: number | undefined;
@@ -75,13 +75,13 @@ export class WayOutPorts {
     const isDue = () =>
       this.trouble !== undefined ||
       this.#hasUnknown ||
-      this.#rows().some((row) => row.awaitsWayOut || isIncomplete(row));
+      this.#rows().some((row) => row.awaitsEgressInterface || isIncomplete(row));
     if (this.#isPolling) return this.#attempt();
     this.#isPolling = true;
     for (let rounds = 0; !this.#isClosed && (rounds === 0 || isDue()); rounds++) {
       // New ports of other bridges must not wait for Docker's answer.
       const holding = setInterval(
-        () => void this.hold().catch(() => ignoreError("way-out-is-retried")),
+        () => void this.hold().catch(() => ignoreError("egress-port-is-retried")),
         pollMs,
       ).unref();
       await this.#attempt();
@@ -105,17 +105,17 @@ export class WayOutPorts {
   async #reconcile(): Promise<void> {
     if (this.#isClosed) return;
     // Checked before the ports are listed, because a row stops waiting only after its port exists.
-    const isAwaited = () => this.#rows().some(({ awaitsWayOut }) => awaitsWayOut);
+    const isAwaited = () => this.#rows().some(({ awaitsEgressInterface }) => awaitsEgressInterface);
     const wasAwaited = isAwaited();
     const { bridge, ports } = await portsOfBridge();
-    if (bridge !== undefined && bridge !== this.#gatedBridge) await gateDevice(wayOutBridge, "sharedBridge");
+    if (bridge !== undefined && bridge !== this.#gatedBridge) await gateDevice(egressBridge, "sharedBridge");
     this.#gatedBridge = bridge;
     for (const row of this.#rows()) {
-      if (row.wayOut === undefined || ports.includes(row.wayOut.port)) continue;
+      if (row.egressInterface === undefined || ports.includes(row.egressInterface.port)) continue;
       await this.#note(row, undefined);
       // Docker gives the addresses to the next container at once.
-      for (const address of row.wayOut.addresses)
-        forgetConnections(address).catch(() => ignoreError("way-out-is-gone"));
+      for (const address of row.egressInterface.addresses)
+        forgetConnections(address).catch(() => ignoreError("egress-port-is-gone"));
     }
     const taken = this.#portsOfRows();
     // A container that was foreign may join one of our networks.
@@ -128,22 +128,22 @@ export class WayOutPorts {
     const moved = wasAwaited || isAwaited() ? [] : unknown.filter((one) => netnsOf(one) !== undefined);
     const isForeign = (port: string) => this.#isForeign(port) || moved.some(({ name }) => name === port);
     const foreign = [...new Set(ports.filter(isForeign)).difference(this.#portsOfRows())];
-    await this.#guard(wayOutsOf(this.#rows()), foreign);
+    await this.#guard(egressInterfacesOf(this.#rows()), foreign);
     this.#hasUnknown = ports.some((port) => !this.#guarded.has(port));
     await this.hold();
   }
 
   #portsOfRows(): ReadonlySet<string> {
-    return new Set(this.#rows().flatMap(({ wayOut }) => wayOut?.port ?? []));
+    return new Set(this.#rows().flatMap(({ egressInterface }) => egressInterface?.port ?? []));
   }
 
   #isForeign(port: string): boolean {
     return this.#guarded.has(port) && this.#guarded.get(port) === undefined;
   }
 
-  /** Notes the ways out among these ports in their rows, and completes those that lack addresses. */
+  /** Notes the egress interfaces among these ports in their rows, and completes those that lack addresses. */
   async #identify(links: readonly Link[]): Promise<void> {
-    const without = this.#rows().filter(({ wayOut }) => wayOut === undefined);
+    const without = this.#rows().filter(({ egressInterface }) => egressInterface === undefined);
     // Once Docker has moved both interfaces into the container, their namespace identifies the port.
     for (const row of links.some((one) => netnsOf(one) !== undefined) ? without : []) {
       const netns = netnsOf(await getLink(row.hostInterface));
@@ -152,24 +152,26 @@ export class WayOutPorts {
     }
     const outside = without.length === 0 ? [] : links.filter((one) => netnsOf(one) === undefined);
     if (outside.length === 0 && !this.#rows().some(isIncomplete)) return;
-    const listed = await readDocker(`/networks/${wayOutBridge}`, answerMsMax);
+    const listed = await readDocker(`/networks/${egressBridge}`, answerMsMax);
     const endpoints = fieldsAt(isFields(listed) ? listed : {}, "Containers");
     const portsByMac = new Map(
       await Promise.all(outside.map(async (one) => [await peerMacOf(one), one.name] as const)),
     );
-    for (const row of this.#rows().filter(({ isPending, wayOut }) => !isPending && !wayOut?.addresses.length)) {
+    for (const row of this.#rows().filter(
+      ({ isPending, egressInterface }) => !isPending && !egressInterface?.addresses.length,
+    )) {
       const endpoint = fieldsAt(endpoints, idOf(row));
       const mac = textAt(endpoint, "MacAddress");
-      const port = row.wayOut?.port ?? portsByMac.get(mac);
+      const port = row.egressInterface?.port ?? portsByMac.get(mac);
       if (port !== undefined && mac !== undefined)
         await this.#note(row, { port, mac, addresses: addressesOf(endpoint) });
     }
   }
 
   /** The container's policies hold for the addresses when it returns. */
-  async #note(row: EndpointRow, wayOut: WayOut | undefined): Promise<void> {
-    if (wayOut !== undefined) await this.#shutPort(wayOut.port);
-    await this.#overlay.containers.noteWayOut(row, wayOut);
+  async #note(row: EndpointRow, egressInterface: EgressInterface | undefined): Promise<void> {
+    if (egressInterface !== undefined) await this.#shutPort(egressInterface.port);
+    await this.#overlay.containers.noteEgressInterface(row, egressInterface);
   }
 
   async #shutPort(port: string): Promise<void> {
@@ -177,7 +179,7 @@ export class WayOutPorts {
     this.#shut.add(port);
   }
 
-  async #guard(ours: readonly WayOut[], foreign: readonly string[]): Promise<void> {
+  async #guard(ours: readonly EgressInterface[], foreign: readonly string[]): Promise<void> {
     const guarded = new Map([
       ...ours.map((one) => [one.port, one] as const),
       ...foreign.map((port) => [port, undefined] as const),
@@ -188,18 +190,18 @@ export class WayOutPorts {
     for (const port of foreign) if (!this.#isForeign(port)) await gateDevice(port, "foreignPort");
     for (const port of this.#shut) if (guarded.get(port) === undefined) this.#shut.delete(port);
     const opened = fresh.filter(({ addresses }) => addresses.length > 0);
-    await Promise.all([guardWayOuts({ ours, foreign }), pinForwardingEntries(opened)]);
+    await Promise.all([guardEgressPorts({ ours, foreign }), pinForwardingEntries(opened)]);
     this.#guarded = guarded;
     await this.hold();
     // The hold dropped the container's announcement, and perhaps its question for the gateway. Its kernel would ask again in a second.
     await resolveNeighbours(
-      wayOutBridge,
+      egressBridge,
       opened.flatMap(({ addresses }) => addresses),
     );
   }
 
   async #hold(): Promise<void> {
-    const isHolding = this.#rows().some(({ awaitsWayOut }) => awaitsWayOut);
+    const isHolding = this.#rows().some(({ awaitsEgressInterface }) => awaitsEgressInterface);
     const { others } = isHolding ? await portsOfBridge() : { others: undefined };
     const table = heldPortsTable(others && [...others, ...this.#guarded.keys()], performance.now());
     const held = isHolding ? JSON.stringify(table) : "none";
@@ -210,13 +212,14 @@ export class WayOutPorts {
   }
 }
 
-/** Its way out is shut, because Docker has not reported the addresses. */
-const isIncomplete = ({ wayOut, isPending }: EndpointRow) => !isPending && wayOut?.addresses.length === 0;
+/** Its egress interface is shut, because Docker has not reported the addresses. */
+const isIncomplete = ({ egressInterface, isPending }: EndpointRow) =>
+  !isPending && egressInterface?.addresses.length === 0;
 
 /** `others`: the ports of other bridges that the hold would catch. */
 async function portsOfBridge() {
   const links = [...(await linkSummaries()).values()];
-  const bridge = links.find(({ name }) => name === wayOutBridge)?.index;
+  const bridge = links.find(({ name }) => name === egressBridge)?.index;
   const isHeld = ({ name }: LinkSummary) => name.startsWith("veth") && !name.startsWith(namePrefix);
   const names = (isMeant: (link: LinkSummary) => boolean) => links.filter(isMeant).map(({ name }) => name);
   return {

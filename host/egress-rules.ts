@@ -1,16 +1,16 @@
 /**
- * The rules for Docker's bridge `docker_gwbridge`, on which each container of ours has a port, its *way out* (decision 0118). They are part
- * of the anti-spoofing tables (spoof-rules.ts). A way out leads to the host and nowhere else. *Foreign* ports belong to other containers,
+ * The rules for Docker's bridge `docker_gwbridge`, on which each container of ours has a port, its *egress interface* (decision 0118). They are part
+ * of the anti-spoofing tables (spoof-rules.ts). An egress interface leads to the host and nowhere else. *Foreign* ports belong to other containers,
  * such as Swarm's. Only known ports are restricted: an address in these sets may be another container's by now, if no router runs.
  */
 import { familyOf, type IpFamily } from "../base/ip.ts";
-import { namePrefix, type WayOut } from "./attachment.ts";
+import { type EgressInterface, namePrefix } from "./attachment.ts";
 import { type ChainSpec, filterChain, type SetSpec, setOf, type TableSpec } from "./kernel/state.ts";
-import { wayOutBridge } from "./network-devices.ts";
+import { egressBridge } from "./network-devices.ts";
 import { accept, drop, goto, masquerade, match, type NamedSet, type Rule, set } from "./nftables/rules.ts";
 
-export interface WayOutPorts {
-  readonly ours: readonly WayOut[];
+export interface EgressPorts {
+  readonly ours: readonly EgressInterface[];
   readonly foreign: readonly string[];
 }
 
@@ -23,16 +23,16 @@ interface Part {
 }
 
 const nothing: Part = { sets: [], chains: [], arriving: [], between: [] };
-const ports: NamedSet = { name: "way_outs", key: "ifname" };
+const ports: NamedSet = { name: "egress_ports", key: "ifname" };
 const foreignPorts: NamedSet = { name: "foreign", key: "ifname" };
-const macs: NamedSet = { name: "way_out_macs", key: "ether_addr" };
+const macs: NamedSet = { name: "egress_macs", key: "ether_addr" };
 const addresses = {
-  IPv4: { name: "way_outs4", key: "ipv4_addr" },
-  IPv6: { name: "way_outs6", key: "ipv6_addr" },
+  IPv4: { name: "egress_addresses4", key: "ipv4_addr" },
+  IPv6: { name: "egress_addresses6", key: "ipv6_addr" },
 } as const satisfies Record<IpFamily, NamedSet>;
 const [ours4, ours6] = [set(addresses.IPv4.name), set(addresses.IPv6.name)];
 
-function commonSets(ours: readonly WayOut[]): readonly SetSpec[] {
+function commonSets(ours: readonly EgressInterface[]): readonly SetSpec[] {
   const all = Object.groupBy(
     ours.flatMap((one) => one.addresses),
     familyOf,
@@ -48,7 +48,7 @@ function commonSets(ours: readonly WayOut[]): readonly SetSpec[] {
 }
 
 /** For the family `bridge`. `checked`: the chain that lets a port send only with its own addresses. */
-export function wayOutFrames({ ours, foreign }: WayOutPorts, checked: string): Part {
+export function egressFrames({ ours, foreign }: EgressPorts, checked: string): Part {
   if (ours.length === 0) return nothing;
   const forged = [
     match("ether saddr", "==", set(macs.name)),
@@ -94,10 +94,10 @@ export function wayOutFrames({ ours, foreign }: WayOutPorts, checked: string): P
 }
 
 /** For the family `inet`. The rules of `arriving` come before connection tracking. */
-export function wayOutPackets({ ours }: WayOutPorts): Omit<Part, "between"> {
+export function egressPackets({ ours }: EgressPorts): Omit<Part, "between"> {
   if (ours.length === 0) return nothing;
   const forwarded: readonly Rule[] = [
-    [match("oifname", "!=", wayOutBridge), accept],
+    [match("oifname", "!=", egressBridge), accept],
     [match("ct state", "==", ["established", "related"]), accept],
     // To a published port.
     [match("ct status", "==", "dnat"), accept],
@@ -109,15 +109,15 @@ export function wayOutPackets({ ours }: WayOutPorts): Omit<Part, "between"> {
   ];
   // Without docker-proxy a neighbour's connection to a published port keeps its source, and the answer could not be bridged to that.
   const toNeighbour = [match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [
-    match("oifname", "==", wayOutBridge),
+    match("oifname", "==", egressBridge),
     source,
     masquerade(),
   ]);
-  const fromElsewhere = [wayOutBridge, "lo"].map((name) => match("iifname", "!=", name));
+  const fromElsewhere = [egressBridge, "lo"].map((name) => match("iifname", "!=", name));
   return {
     sets: commonSets(ours),
     chains: [
-      { name: "way_outs", hook: { type: "filter", hook: "forward", priority: -40 }, rules: forwarded },
+      { name: "egress_ports", hook: { type: "filter", hook: "forward", priority: -40 }, rules: forwarded },
       { name: "neighbours", hook: { type: "nat", hook: "postrouting", priority: 99 }, rules: toNeighbour },
     ],
     arriving: [

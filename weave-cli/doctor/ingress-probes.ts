@@ -9,12 +9,12 @@ import { isOverlayDevice } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { sendProbes } from "../../host/probe/probe.ts";
 import { type Finding, fail } from "./finding.ts";
-import { firewalldCommand, firewalldEntrance, obstacleText } from "./firewall.ts";
+import { firewalldCommand, firewalldIngress, obstacleText } from "./firewall.ts";
 
 const probesMax = 64;
 
 /** @throws as `sendProbes` */
-export async function entranceFindings(range: Cidr): Promise<readonly Finding[]> {
+export async function ingressFindings(range: Cidr): Promise<readonly Finding[]> {
   if (!(await hasTable(firewalldTable))) return [];
   const neighbours = (await listAddresses()).flatMap(({ device, address }) => {
     const own = parseAddressWithPrefix(address);
@@ -33,7 +33,7 @@ export async function entranceFindings(range: Cidr): Promise<readonly Finding[]>
       continue;
     const what = `IPv4 from ${origin.device} to containers is ${obstacleText(fate)}`;
     const why = "the machines behind this interface cannot connect to containers";
-    return [fail("firewall-forward", what, why, firewalldCommand(firewalldEntrance(range)))];
+    return [fail("firewall-forward", what, why, firewalldCommand(firewalldIngress(range)))];
   }
   return [];
 }

@@ -1,8 +1,8 @@
 /**
- * The same hostile frames (hostile-frames.py) go into every entrance of the mesh, and none may reach the container h1c1. Each
- * entrance also gets an honest frame, which must arrive. **Add every new entrance to a table here.**
+ * The same hostile frames (hostile-frames.py) go into every ingress point of the mesh, and none may reach the container h1c1. Each
+ * ingress point also gets an honest frame, which must arrive. **Add every new ingress point to a table here.**
  *
- * A frame forges a container that only this entrance can protect: for a container, a device or a stranger it is one on the host
+ * A frame forges a container that only this ingress point can protect: for a container, a device or a stranger it is one on the host
  * that they enter, from which h1 would accept the frame.
  */
 import { fileURLToPath } from "node:url";
@@ -58,14 +58,14 @@ async function dockersContainer(lab: ContainerLab, host: string): Promise<Attack
 }
 
 /** The names of the hostile frames that reach h1c1. */
-async function arrivals(lab: ContainerLab, entrance: string, attack: Attack): Promise<readonly string[]> {
+async function arrivals(lab: ContainerLab, ingress: string, attack: Attack): Promise<readonly string[]> {
   const [victim, forged] = [await identityOf(lab, "h1c1"), await identityOf(lab, attack.forged)];
   const isFlood = attack.nextHop === broadcast;
   const watch = lab.start("h1c1", "python3", frames, "watch");
   onTestFinished(() => watch.stop());
   await watch.printed("ready");
   const request = {
-    entrance,
+    ingress,
     device: attack.device,
     own: attack.own,
     forged: { ...forged, linkLocal: linkLocalOfMac(forged.mac) },
@@ -74,9 +74,9 @@ async function arrivals(lab: ContainerLab, entrance: string, attack: Attack): Pr
   };
   const sender = lab.start(attack.from, "python3", frames, "send", JSON.stringify(request));
   onTestFinished(() => sender.stop());
-  const arrived = () => [...watch.stdout().matchAll(new RegExp(`^${entrance}/(.*)\t(.*)\n`, "gm"))];
+  const arrived = () => [...watch.stdout().matchAll(new RegExp(`^${ingress}/(.*)\t(.*)\n`, "gm"))];
   await until(async () => sender.stderr() !== "" || arrived().filter(([, name]) => name === "honest").length >= 5, {
-    what: `honest frames by the entrance "${entrance}"`,
+    what: `honest frames by the ingress point "${ingress}"`,
   });
   expect(sender.stderr()).toBe("");
   // A host that routes a packet gives it its own MAC.
@@ -211,7 +211,7 @@ describe("a mesh", () => {
       return used?.why.includes("(TCP)") ? "TCP" : used?.path;
     });
   const by = (host: string, path: string) => pathOf(host).toBe(path);
-  const entrances: Readonly<Record<string, () => Promise<Attack>>> = {
+  const ingressPoints: Readonly<Record<string, () => Promise<Attack>>> = {
     "container, towards the sleeve": () => byContainer(lab, "h2"),
     "container, towards VXLAN": () => by("h3", "fast").then(() => byContainer(lab, "h3")),
     peer: () => byMember("h2"),
@@ -239,11 +239,11 @@ describe("a mesh", () => {
     },
   };
 
-  test.each(Object.entries(entrances))("no hostile frame enters by: %s", async (entrance, attack) => {
-    expect(await arrivals(lab, entrance, await attack())).toEqual([]);
+  test.each(Object.entries(ingressPoints))("no hostile frame enters by: %s", async (ingress, attack) => {
+    expect(await arrivals(lab, ingress, await attack())).toEqual([]);
   });
 
-  test("the table has an entrance for each kind of port of the bridge", async () => {
+  test("the table has an ingress point for each kind of port of the bridge", async () => {
     for (const host of ["h2", "h3"])
       expect(await sh(host, "ip -br link show master weave")).not.toMatch(/^(?!vethwepl|weave-tap|weave-vxlan|lan0)/m);
   });

@@ -4,7 +4,7 @@ import { writeTable } from "../../host/kernel/tables.ts";
 import { droppedFor } from "../../host/testing/dropped.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
-import { entranceRules } from "./entrance-rules.ts";
+import { ingressRules } from "./ingress-rules.ts";
 
 const guard = {
   ranges: ["10.32.0.0/12"],
@@ -34,7 +34,7 @@ test("a neighbour reaches the host, but not at its addresses on the mesh, and no
     ip route add default via 192.0.2.1; sysctl -qw net.ipv4.conf.eth0.arp_announce=2`;
   expect((await host.run("sh", "-ec", ofHost)).stderr).toBe("");
   expect((await other.run("sh", "-ec", ofOther)).stderr).toBe("");
-  for (const table of entranceRules(guard)) await writeTable(table, undefined, host.path);
+  for (const table of ingressRules(guard)) await writeTable(table, undefined, host.path);
   const drops = () => Promise.all([droppedFor("not_exposed", host.path), droppedFor("forged_source", host.path)]);
 
   expect((await other.run("ping", "-c1", "-W10", "-I", "192.0.2.2", "192.0.2.1")).status).toBe(0);
@@ -75,7 +75,7 @@ test("origins, routes and the host's addresses each belong to one network", asyn
     nft 'table ip t { set seen { type ipv4_addr . ipv4_addr; flags dynamic; }; ${record("input")}; ${record("forward")}; }'`);
   expect((await host.run("sh", "-ec", ofHost.join("\n"))).stderr).toBe("");
   const site = { from: machines.site, to: machines.site };
-  const tables = entranceRules({
+  const tables = ingressRules({
     ...guard,
     ranges: [...guard.ranges, "fd00::/96"],
     exposed: [

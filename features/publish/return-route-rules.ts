@@ -2,7 +2,7 @@
  * The rules in a container that send its answers back through the publishing host (decision 0134). Pure.
  *
  * A routing rule gives packets from a published port the container's address and MTU on the mesh. Connection tracking then decides:
- * an answer goes to the host from which its connection came, and all other packets take the container's own way.
+ * an answer goes to the host from which its connection came, and all other packets take the container's own routes.
  */
 import { formatIpv4 } from "../../base/address.ts";
 import { chainsFrom, type KernelState, routingNumbers } from "../../host/kernel/state.ts";
@@ -11,17 +11,17 @@ import { hasPorts } from "./forwarding-rules.ts";
 import { type Ports, protocolNumbers } from "./ports.ts";
 
 /** Ports at one address of a container, and a host that may publish them. */
-export interface WayBack {
+export interface ReturnRoute {
   readonly address: string;
   readonly ports: Ports;
   /** The publishing host's address as a number, which also marks its connections. */
   readonly gateway: number;
   readonly gatewayMac: string;
-  /** Networks that never take this way. */
+  /** Networks that never take this route. */
   readonly excluded: readonly string[];
 }
 
-type WayInside = WayBack & { readonly name: string; readonly mtu: number };
+type ReturnRouteInside = ReturnRoute & { readonly name: string; readonly mtu: number };
 
 /** Each gateway has one of these routing tables, and one of the bits above `trackedMark`. */
 const tables = routingNumbers.slice(0, 6);
@@ -35,8 +35,8 @@ const hooks = {
 const isUnclaimed = [match("ct direction", "==", "original"), match("ct mark", "==", 0)];
 const isOpening = [match("tcp flags", "==", "syn"), match("tcp flags", "!=", "ack")];
 
-function partsOf(way: WayInside, index: number) {
-  const { address, ports, name: device, gateway } = way;
+function partsOf(route: ReturnRouteInside, index: number) {
+  const { address, ports, name: device, gateway } = route;
   const [table, markBits] = [tables[index], trackedMark << (index + 1)];
   if (table === undefined) throw new Error(`more than ${tables.length} hosts may publish them. Withdraw an approval`);
   const toPorts = [match("ip daddr", "==", address), ...hasPorts("th dport", ports)];
@@ -47,7 +47,7 @@ function partsOf(way: WayInside, index: number) {
   const nextHop = { device, gateway: formatIpv4(gateway), isOnLink: true };
   return {
     arriving: [
-      [...toPorts, ...isUnclaimed, match("ether saddr", "==", way.gatewayMac), assign("ct mark", gateway)],
+      [...toPorts, ...isUnclaimed, match("ether saddr", "==", route.gatewayMac), assign("ct mark", gateway)],
       // For the reverse-path filter.
       [...toPorts, addToMark(trackedMark), isClaimed, addToMark(markBits)],
     ],
@@ -59,9 +59,9 @@ function partsOf(way: WayInside, index: number) {
     ],
     leaving: [[...fromPorts, match("oifname", "!=", [device, "lo"]), masquerade()]],
     routes: [
-      ...way.excluded.map((destination) => ({ table, destination, type: "throw" }) as const),
+      ...route.excluded.map((destination) => ({ table, destination, type: "throw" }) as const),
       // Linux would store a path's smaller MTU at another route. With the lock, routers may fragment.
-      { ...nextHop, table, destination: "0.0.0.0/0", source: address, lockedMtu: way.mtu },
+      { ...nextHop, table, destination: "0.0.0.0/0", source: address, lockedMtu: route.mtu },
     ],
     routingRules: [
       { priority: table, table, markBits },
@@ -72,15 +72,15 @@ function partsOf(way: WayInside, index: number) {
   };
 }
 
-/** @throws if the ways have too many gateways */
-export function waysBackState(ways: readonly WayInside[]): KernelState {
-  const gateways = [...new Set(ways.map(({ gateway }) => gateway))];
-  const parts = ways.map((way) => partsOf(way, gateways.indexOf(way.gateway)));
+/** @throws if the routes have too many gateways */
+export function returnRoutesState(routes: readonly ReturnRouteInside[]): KernelState {
+  const gateways = [...new Set(routes.map(({ gateway }) => gateway))];
+  const parts = routes.map((route) => partsOf(route, gateways.indexOf(route.gateway)));
   const rules = Object.keys(hooks).map((name) => [name, parts.flatMap((one) => one[name as keyof typeof hooks])]);
-  const chains = ways.length > 0 ? chainsFrom(Object.fromEntries(rules), hooks) : [];
+  const chains = routes.length > 0 ? chainsFrom(Object.fromEntries(rules), hooks) : [];
   return {
     claims: { routingNumbers: tables },
-    tables: [{ family: "ip", name: "weave_way_back", chains }],
+    tables: [{ family: "ip", name: "weave_return_route", chains }],
     sysctls: { "net/ipv4/conf/all/src_valid_mark": "1" },
     routes: parts.flatMap(({ routes }) => routes),
     routingRules: parts.flatMap(({ routingRules }) => routingRules),

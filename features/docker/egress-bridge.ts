@@ -5,7 +5,7 @@
 import { fieldsAt, isFields } from "../../base/fields.ts";
 import { askDocker, readDocker } from "../../host/docker.ts";
 import { getLink } from "../../host/netlink/link.ts";
-import { wayOutBridge as name } from "../../host/network-devices.ts";
+import { egressBridge as name } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { refusal } from "./error.ts";
 import { mtuOption } from "./network-names.ts";
@@ -14,7 +14,7 @@ const usualMtu = 1_500;
 const inTurn = oneAtATime();
 
 /** Leaves an existing bridge as it is, because Swarm or the administrator may have made it. @throws DOCKER_REFUSED */
-export function ensureWayOut(): Promise<void> {
+export function ensureEgressBridge(): Promise<void> {
   return inTurn(async () => {
     if ((await getLink(name)) !== undefined) return;
     const bridge = await readDocker("/networks/bridge");

@@ -30,7 +30,7 @@ import {
 import type { Table } from "../../host/nftables/transaction.ts";
 import { uTurnChains } from "./u-turn-rules.ts";
 
-export const entrancesTable: Table = { family: "inet", name: "weave_entrances" };
+export const ingressTable: Table = { family: "inet", name: "weave_ingress" };
 /** Only rules of this family see the port by which a packet came. */
 export const markingTable: Table = { family: "bridge", name: "weave_gateway" };
 export const openedSet: NamedSet = { name: "opened", key: "ifname" };
@@ -40,7 +40,7 @@ interface BridgeAddress {
   readonly address: string;
 }
 
-export interface EntranceGuard {
+export interface IngressGuard {
   /** The host's own address (host-address.ts) unless it is exposed. */
   readonly hidden: readonly string[];
   /** The addresses, of both families, at which the host is exposed. */
@@ -90,7 +90,7 @@ const isIpv4 = match("meta nfproto", "==", "ipv4");
 const isReply = match("ct state", "==", ["established", "related"]);
 const isTranslated = match("ct status", "==", "dnat");
 /** RFC 3704. Before Linux 5.19 only the hook `prerouting` can check the reverse path. */
-const hasNoWayBack = match("fib saddr . iif oif", "==", 0);
+const hasNoReturnRoute = match("fib saddr . iif oif", "==", 0);
 const notExposed = drop("not_exposed");
 const forged = drop("forged_source");
 /** The packet came from a container's port. Linux clears the marks that a container sets. `sleeveMark` lists other programs' bits. */
@@ -110,16 +110,16 @@ const isFromOrigin = (origin: string) => (isNetwork(origin) ? isFrom(origin) : m
 const bridgesOf = (addresses: readonly BridgeAddress[]) => [...new Set(addresses.map(({ bridge }) => bridge))];
 const isNotOn = (addresses: readonly BridgeAddress[]) =>
   bridgesOf(addresses).map((bridge) => match("iifname", "!=", bridge));
-const hasPrivateGateway = ({ gateways, isNode }: EntranceGuard) => gateways.length > 0 && !isNode;
+const hasPrivateGateway = ({ gateways, isNode }: IngressGuard) => gateways.length > 0 && !isNode;
 
 const isOwnContainer = match("meta mark &", "==", ownContainerMark);
 
-function gatewayClientRules({ gateways }: EntranceGuard, isClient: Rule): readonly Rule[] {
+function gatewayClientRules({ gateways }: IngressGuard, isClient: Rule): readonly Rule[] {
   return bridgesOf(gateways).map((bridge) => [match("iifname", "==", bridge), ...isClient, accept]);
 }
 
 /** To the rest of the mesh, the host is as closed as without its gateways. */
-function privateGatewayRules({ gateways, exposed }: EntranceGuard): readonly Rule[] {
+function privateGatewayRules({ gateways, exposed }: IngressGuard): readonly Rule[] {
   const isForeign = [fromMesh, match("meta mark &", "!=", ownContainerMark)];
   return [
     // Replies to the host need neighbour discovery, and the bridge forgets groups whose queries get no answer.
@@ -131,7 +131,7 @@ function privateGatewayRules({ gateways, exposed }: EntranceGuard): readonly Rul
 }
 
 /** Before connection tracking: the answer to a forged packet would count as that of a connection, and enter the mesh. */
-function arrivingRules(guard: EntranceGuard): readonly Rule[] {
+function arrivingRules(guard: IngressGuard): readonly Rule[] {
   const named = Object.values(guard.origins).flat().filter(isNetwork);
   const toLocal = match("fib daddr type", "==", "local");
   return [
@@ -140,23 +140,23 @@ function arrivingRules(guard: EntranceGuard): readonly Rule[] {
     [match("iifname", "==", "lo"), accept],
     ...guard.ranges.flatMap((range) =>
       guard.delegated.length === 0
-        ? [[isFrom(range), hasNoWayBack, forged]]
+        ? [[isFrom(range), hasNoReturnRoute, forged]]
         : // With br_netfilter, the frames of other plugins' bridges pass here too, and need no route.
           [
-            [isFrom(range), toLocal, hasNoWayBack, forged],
-            [isFrom(range), hasNoWayBack, notrack],
+            [isFrom(range), toLocal, hasNoReturnRoute, forged],
+            [isFrom(range), hasNoReturnRoute, notrack],
           ],
     ),
     ...guard.ranges.flatMap((range) =>
       named
         .filter((network) => protocolOf(network) === protocolOf(range))
-        .map((network) => [isFrom(network), isTo(range), hasNoWayBack, forged]),
+        .map((network) => [isFrom(network), isTo(range), hasNoReturnRoute, forged]),
     ),
   ];
 }
 
 /** Marks for the later chains. They are set after VPNs have overwritten the mark, and before destination NAT. */
-function markingChains(guard: EntranceGuard): readonly ChainSpec[] {
+function markingChains(guard: IngressGuard): readonly ChainSpec[] {
   const ofOwnContainer = [fromMesh, match("meta priority", "==", priorityFor(ownContainerMark))];
   const rules = [
     ...(guard.gateways.length > 0 ? [[...ofOwnContainer, addToMark(ownContainerMark)]] : []),
@@ -173,7 +173,7 @@ function markingChains(guard: EntranceGuard): readonly ChainSpec[] {
     : [{ name: "marks", hook: { type: "filter", hook: "prerouting", priority: -120 }, rules }];
 }
 
-function forwardedRules(guard: EntranceGuard): readonly Rule[] {
+function forwardedRules(guard: IngressGuard): readonly Rule[] {
   const delegatedIn = (range: string) => guard.delegated.filter((one) => protocolOf(one) === protocolOf(range));
   return [
     [fromMesh, match("oifname", "==", anyBridge), accept],
@@ -205,7 +205,7 @@ function forwardedRules(guard: EntranceGuard): readonly Rule[] {
 }
 
 /** Docker turns forwarding on for all interfaces, and publishes its ports on all addresses. */
-function leavingRules(guard: EntranceGuard): readonly Rule[] {
+function leavingRules(guard: IngressGuard): readonly Rule[] {
   const fromRange = guard.ranges.filter((range) => protocolOf(range) === "ip").map(isFrom);
   return [
     [isReply, accept],
@@ -230,7 +230,7 @@ function leavingRules(guard: EntranceGuard): readonly Rule[] {
 }
 
 /** Machines that may connect to the containers of one network do not reach the host's addresses on the others. */
-function originRules({ origins, twoWay, exposed, gateways }: EntranceGuard, range: string): readonly Rule[] {
+function originRules({ origins, twoWay, exposed, gateways }: IngressGuard, range: string): readonly Rule[] {
   const isOfFamily = (network: string) => protocolOf(network) === protocolOf(range);
   const admitting = (bridge: string, source: Rule): Rule => {
     const others = [...exposed, ...gateways].filter((one) => one.bridge !== bridge && isOfFamily(one.address));
@@ -246,7 +246,7 @@ function originRules({ origins, twoWay, exposed, gateways }: EntranceGuard, rang
 }
 
 /** Linux accepts a packet for any of its addresses on any interface (RFC 1122, 3.3.4.2). */
-function deliveredRules(guard: EntranceGuard): readonly Rule[] {
+function deliveredRules(guard: IngressGuard): readonly Rule[] {
   const isNotToMesh = (range: string) =>
     [range, ...guard.hidden].filter((one) => protocolOf(one) === protocolOf(range)).map((one) => isNot("daddr", one));
   return [
@@ -270,7 +270,7 @@ function deliveredRules(guard: EntranceGuard): readonly Rule[] {
 }
 
 /** Names have IPv6 addresses too. A program that tries one by the host's default route must get to the IPv4 address at once. */
-function sentRules({ ranges, delegated }: EntranceGuard): readonly Rule[] {
+function sentRules({ ranges, delegated }: IngressGuard): readonly Rule[] {
   const elsewhere = [toOutside, match("oifname", "!=", "lo"), match("meta l4proto", "==", "tcp")];
   const ipv6 = delegated.length > 0 ? [] : ranges.filter((range) => protocolOf(range) === "ip6");
   // After the translation of a Service's address, this hook still sees the interface of the first route.
@@ -292,7 +292,7 @@ const tailscaleLoopRule: Rule = [
 ];
 
 /** Origins have a route to the mesh's range, but none to the DNS server's link-local address. */
-function dnsChains({ origins, dnsAddresses }: EntranceGuard): readonly ChainSpec[] {
+function dnsChains({ origins, dnsAddresses }: IngressGuard): readonly ChainSpec[] {
   const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", 53)];
   const rules = (origins[overlayBridge] ?? [])
     .filter((origin) => !isNetwork(origin) || protocolOf(origin) === "ip")
@@ -309,7 +309,7 @@ function dnsChains({ origins, dnsAddresses }: EntranceGuard): readonly ChainSpec
   return rules.length === 0 ? [] : [{ name: "dns", hook: { type: "nat", hook: "prerouting", priority: -101 }, rules }];
 }
 
-export function entranceRules(guard: EntranceGuard): readonly TableSpec[] {
+export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
   const own = [...guard.exposed, ...guard.gateways].map(({ address }) => address);
   const uTurns = guard.isNode ? uTurnChains(guard.mac, [...own, ...guard.approved].map(wasTo)) : undefined;
   const chains = [
@@ -328,6 +328,6 @@ export function entranceRules(guard: EntranceGuard): readonly TableSpec[] {
   const marking = filterChain("input", 0, [[match("iifname", "==", `${namePrefix}*`), ...mark]]);
   return [
     { ...markingTable, chains: guard.gateways.length > 0 ? [marking, ...(uTurns?.frames ?? [])] : [] },
-    { ...entrancesTable, sets: [setOf(openedSet, guard.opened)], chains },
+    { ...ingressTable, sets: [setOf(openedSet, guard.opened)], chains },
   ];
 }

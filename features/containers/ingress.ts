@@ -1,4 +1,4 @@
-/** Keeps the guard of features/containers/entrance-rules.ts in step with the host's addresses on the mesh, its routes, and `weave expose --from`. */
+/** Keeps the guard of features/containers/ingress-rules.ts in step with the host's addresses on the mesh, its routes, and `weave expose --from`. */
 
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
@@ -17,35 +17,28 @@ import { sharedTurns } from "../../host/turns.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import {
-  type EntranceGuard,
-  entranceRules,
-  entrancesTable,
-  isNetwork,
-  isOrigin,
-  markingTable,
-} from "./entrance-rules.ts";
 import { forwardFrom, forwardingOf } from "./forwarding-interfaces.ts";
+import { type IngressGuard, ingressRules, ingressTable, isNetwork, isOrigin, markingTable } from "./ingress-rules.ts";
 import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
 
-type EntrancesDeps = FeatureContext & {
+type IngressDeps = FeatureContext & {
   readonly networks: Pick<Networks, "here">;
   /** Weave is the pod network of this Kubernetes node. */
   readonly isNode: boolean;
 };
 
-export type Destinations = Pick<EntranceGuard, "announced" | "twoWay" | "sites" | "approved">;
+export type Destinations = Pick<IngressGuard, "announced" | "twoWay" | "sites" | "approved">;
 
 const keyPrefix = "expose/from/";
 const originsMax = 64;
 /** After the rules of gateway-routes.ts, which keep containers with `--route` in their subnets. */
 const bridgesPriority = 6792;
-const protection = "the guard of its entrances to the mesh";
+const protection = "the ingress guard of the mesh";
 
-export class Entrances {
-  readonly name = "entrances";
+export class Ingress {
+  readonly name = "ingress";
   readonly isNode: boolean;
-  readonly #deps: EntrancesDeps;
+  readonly #deps: IngressDeps;
   /** `weave launch --expose-from`, for the default network. */
   readonly #origins: readonly string[];
   /** The networks to which this host forwards. Subnet routes set it. */
@@ -56,7 +49,7 @@ export class Entrances {
   /** The guard depends on the host's other interfaces. */
   #isForwarding = false;
 
-  constructor(deps: EntrancesDeps, origins: readonly string[], servesDns: boolean) {
+  constructor(deps: IngressDeps, origins: readonly string[], servesDns: boolean) {
     this.#deps = deps;
     this.#origins = origins;
     this.#servesDns = servesDns;
@@ -117,7 +110,7 @@ export class Entrances {
     return this.#deps.kernel.set("routes to the bridges", { claims: { ruleTables: [mainTable] }, routingRules });
   }
 
-  async #declare(guard: Omit<EntranceGuard, "opened" | "openedBridges">): Promise<void> {
+  async #declare(guard: Omit<IngressGuard, "opened" | "openedBridges">): Promise<void> {
     const origins = Object.values(guard.origins).flat();
     // A network or a client may be behind any interface.
     const needsAll = guard.announced.length + this.published.length > 0 || origins.some(isNetwork);
@@ -130,7 +123,7 @@ export class Entrances {
       async (opened) => {
         const bridges = opened.length === 0 ? [] : await listLinks("bridge");
         const openedBridges = bridges.map(({ name }) => name).filter((name) => opened.includes(name));
-        const tables = entranceRules({ ...guard, opened, openedBridges });
+        const tables = ingressRules({ ...guard, opened, openedBridges });
         await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
       },
     );
@@ -156,9 +149,9 @@ export class Entrances {
 
   /** A router that lost its state does not know the addresses that the bridges still have. */
   async #removeUnlessAddressed(): Promise<void> {
-    const networks = (await hasTable(entrancesTable)) ? this.#deps.networks.here() : [];
+    const networks = (await hasTable(ingressTable)) ? this.#deps.networks.here() : [];
     for (const network of networks) if ((await listAddresses(bridgeOf(network))).length > 0) return;
-    const tables = [entrancesTable, markingTable].map((table) => ({ ...table, chains: [] }));
+    const tables = [ingressTable, markingTable].map((table) => ({ ...table, chains: [] }));
     await forwardFrom([], () => this.#deps.kernel.set(this.name, { tables }));
   }
 }
