@@ -54,7 +54,7 @@ export const ContainerView = v.object({
   hostInterface: about(v.nullable(v.string()), "Null: the interface is gone."),
   closed: v.optional(about(v.boolean(), "No packet passes until the container's labels are known.")),
   mac: v.nullable(v.string()),
-  addresses: about(v.array(v.string()), "With the prefix length: `10.32.0.1/12`."),
+  addresses: about(v.array(v.string()), "With the prefix length: `10.32.0.1/13`."),
   ipv6: v.array(v.string()),
 });
 

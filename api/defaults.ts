@@ -8,8 +8,11 @@ export const defaultMetricsPort = 6782;
 export const defaultMapPort = 6785;
 /** In bytes. Fits an underlay of 1,500 bytes after adding `tunnelBytes`, and equals Weave Net's default. */
 export const defaultMtu = 1_376;
-/** 1,048,576 addresses that few sites use; Weave's own, so that habits and firewall rules fit. */
-export const defaultRange = "10.32.0.0/12";
+/**
+ * 524,288 addresses that few sites use. It is the lower half of Weave Net's 10.32.0.0/12, so firewall rules for that range
+ * still fit. The upper half contains the pods (10.42.0.0/16) and the Services (10.43.0.0/16) of k3s.
+ */
+export const defaultRange = "10.32.0.0/13";
 export const defaultStateDirectory = "/var/lib/weave";
 export const defaultLogFile = "/var/log/weave/router.log";
 export const defaultCniFolders = { binDir: "/opt/cni/bin", confDir: "/etc/cni/net.d" } as const;

@@ -860,7 +860,7 @@ paths:
                   hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
                   closed: {type: boolean, description: No packet passes until the container's labels are known.}
                   mac: {anyOf: [{type: string}, {type: "null"}]}
-                  addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/12`."}
+                  addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
                   ipv6: {type: array, items: {type: string}}
                   warnings: {type: array, items: {type: string}}
                   changed: {type: boolean, description: "False: it was already so."}
@@ -2056,7 +2056,7 @@ components:
         hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
         closed: {type: boolean, description: No packet passes until the container's labels are known.}
         mac: {anyOf: [{type: string}, {type: "null"}]}
-        addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/12`."}
+        addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
         ipv6: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}}
       required: [id, interface, hostInterface, mac, addresses, ipv6, warnings]
@@ -2161,7 +2161,7 @@ components:
         hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
         closed: {type: boolean, description: No packet passes until the container's labels are known.}
         mac: {anyOf: [{type: string}, {type: "null"}]}
-        addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/12`."}
+        addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
         ipv6: {type: array, items: {type: string}}
       required: [id, interface, hostInterface, mac, addresses, ipv6]
     DatapathPeerView:

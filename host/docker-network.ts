@@ -39,7 +39,7 @@ export async function dockerNetworkSubnet(): Promise<string | undefined> {
   return found?.status === 200 ? subnetOf(found) : undefined;
 }
 
-/** Makes the network, or replaces ours of another subnet. `subnet`: the mesh's default one, as `10.32.0.0/12`. */
+/** Makes the network, or replaces ours of another subnet. `subnet`: the mesh's default one, as `10.32.0.0/13`. */
 export async function ensureDockerNetwork(subnet: string): Promise<DockerNetwork> {
   const found = await askDocker(`/networks/${weave}`);
   if (found === undefined) return { state: "absent" };

@@ -67,7 +67,8 @@ const ephemeralGiftMin = 16;
 
 /**
  * The addresses of an ephemeral host return only a day after it has vanished. With half of the free space for each, twenty
- * such hosts would use up a /12. So it gets a small block, and then at most as many addresses as it has in `window`.
+ * such hosts would use up the default range. So it gets a small block, and then at most as many addresses as it has in
+ * `window`.
  */
 export function ephemeralGiftMax(itsRanges: readonly Range[], window: Range): number {
   return Math.max(ephemeralGiftMin, 2 ** Math.floor(Math.log2(sizeOf(within(itsRanges, window)))));

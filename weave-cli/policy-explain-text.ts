@@ -12,7 +12,7 @@ import { table } from "./render.ts";
 
 /**
  * @example
- * shop/web (10.32.0.1) may not connect to shop/db (10.40.0.1) on TCP port 80
+ * shop/web (10.32.0.1) may not connect to shop/db (10.36.0.1) on TCP port 80
  *   egress of shop/web  isolated by no policy
  *   ingress of shop/db  isolated by shop/db, which does not allow it
  */
@@ -45,7 +45,7 @@ function clusterRuleText({ tier, rule, name }: NonNullable<PolicyEndView["cluste
 
 /**
  * @example
- * shop/web (10.32.0.1) may connect to shop/db (10.40.0.1) on these ports only
+ * shop/web (10.32.0.1) may connect to shop/db (10.36.0.1) on these ports only
  *   TCP 5432        by shop/db ingress 1
  *   every UDP port  by shop/web egress 1, shop/db ingress 2
  *   egress of shop/web  isolated by shop/web

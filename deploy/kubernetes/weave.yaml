@@ -55,7 +55,7 @@ metadata:
   namespace: weave
 data:
   weave.conf: |
-    ipalloc-range = 10.32.0.0/12
+    ipalloc-range = 10.32.0.0/13
 ---
 # Source: weave/templates/access.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -217,7 +217,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: weave }
       # Routers read their options when they start, so new options need new pods.
-      annotations: { checksum/options: ab67ac983794e1339e1f6465a296b63d5971965eef0302f1a477d48805767e87 }
+      annotations: { checksum/options: 35eb43cb1d58a661828fc7366be81eed60915ff06dc378cedbe3c7ac96c85805 }
     spec:
       serviceAccountName: weave
       priorityClassName: system-node-critical
@@ -439,4 +439,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum e15e04963b9e1ea72a7c1d4d874acc0c189e618c1ece89266677d26a87b5b005
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum d36c15ce0b86959539a475fc141d2a36964193d8c9bd4f82d4832a57091393f6

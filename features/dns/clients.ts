@@ -9,7 +9,7 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import { addressesOn } from "../containers/endpoint-row.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 
-/** A separate network's subnet in one family: `10.44.0.0/24`. */
+/** A separate network's subnet in one family: `10.38.0.0/24`. */
 export interface Subnet {
   readonly network: number;
   readonly range: Prefix;

@@ -121,7 +121,7 @@ export class DnsServer {
 
   /**
    * Listens on exactly these addresses. `listening` has the result. Another call retries those that failed.
-   * `ranges`: the mesh's, such as `10.32.0.0/12`; the names of other addresses are not served.
+   * `ranges`: the mesh's, such as `10.32.0.0/13`; the names of other addresses are not served.
    */
   listen(addresses: readonly string[], ranges: readonly Prefix[]): void {
     this.#ranges = ranges;

@@ -204,7 +204,7 @@ export class HostDocker {
       this.#areRulesGone = await areDockersRulesGone();
   }
 
-  /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
+  /** The subnet of the network `weave`, as `10.32.0.0/13`; undefined: a routed mesh has no such network. */
   #subnet(): string | undefined {
     const { isRouted, defaultSubnet } = this.#deps.settings();
     return isRouted ? undefined : formatCidr(defaultSubnet);

@@ -249,7 +249,7 @@ function checkCipher(setting: Setting, open: boolean): Cipher {
 function checkRange({ value, source }: Setting): Cidr {
   const range = parseCidr(value);
   if (range === undefined)
-    throw invalidSetting(source, `${value} is not a network such as 10.32.0.0/12 (no host bits)`);
+    throw invalidSetting(source, `${value} is not a network such as 10.32.0.0/13 (no host bits)`);
   // A ring needs room for an address a host; the route to a wider range would count as a piece of a VPN's default route.
   if (range.prefixLength < 8 || range.prefixLength > 29)
     throw invalidSetting(source, `${value} has the wrong size; use a range from /8 to /29`);

@@ -24,7 +24,7 @@ async function labelServer(): Promise<void> {
   await kubectl("label", "node", outside, "node-role.kubernetes.io/control-plane=true");
 }
 
-test("the agents refuse the default range, and all works with the one that they name", {
+test("the agents refuse a range that contains the Services, and all works with the one that they name", {
   timeout: 1_800_000,
 }, async () => {
   await labelServer();

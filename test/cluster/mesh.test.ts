@@ -54,7 +54,7 @@ const shop = cluster({
     },
   },
   images: async (folder) => [await programImage(folder, dnsImage, join(root, "build/kubernetes/coredns/bin/coredns"))],
-  proxy: { clusterCIDR: "10.32.0.0/12" },
+  proxy: { clusterCIDR: "10.32.0.0/13" },
   // With this period a kubelet forgets an unused ConfigMap after one minute instead of five.
   kubelet: { clusterDNS: [dnsAddress], clusterDomain: "cluster.local", resolvConf: "", syncFrequency: "10s" },
   flags: { "kube-apiserver": ["--kubelet-preferred-address-types=InternalIP"], kubelet: ["--cloud-provider=external"] },

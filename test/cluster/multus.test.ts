@@ -11,7 +11,7 @@ import { root } from "./images.ts";
 import { attachmentDefinition, attachmentKind, multusConfiguration, plainPod, talkingPod } from "./multus.ts";
 
 const multus = process.env["WEAVE_TEST_MULTUS"];
-const fixed = { ips: ["10.40.1.9/24"], mac: "02:00:00:00:01:09" };
+const fixed = { ips: ["10.36.1.9/24"], mac: "02:00:00:00:01:09" };
 /** By network, the pods and their nodes. */
 const members = { cameras: { c1: "h1", c2: "h2", c3: "h3" }, sensors: { s1: "h1", s2: "h2" } };
 const patience = { timeoutMs: 180_000, everyMs: 1_000 };
@@ -52,7 +52,7 @@ function besideMultus(program: string): void {
     await apply([
       { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "nothing" }, spec },
       attachmentDefinition("cameras"),
-      attachmentDefinition("sensors", { capabilities: { ips: true, mac: true }, ipam: { subnet: "10.40.1.0/24" } }),
+      attachmentDefinition("sensors", { capabilities: { ips: true, mac: true }, ipam: { subnet: "10.36.1.0/24" } }),
       ...Object.entries(members.cameras).map(([name, node]) => talkingPod(name, node, "cameras")),
       talkingPod("s1", members.sensors.s1, "sensors"),
       talkingPod("s2", members.sensors.s2, JSON.stringify([{ name: "sensors", ...fixed }])),
@@ -96,7 +96,7 @@ function besideMultus(program: string): void {
     expect(await conditionOf("NetworkUnavailable")).toEqual(nodes.map(() => undefined));
     for (const node of nodes) {
       expect(await lab.ok(node, "ls", "/etc/cni/net.d")).toBe("00-multus.conf\n");
-      expect(await lab.ok(node, "ip", "route", "show", "root", "10.32.0.0/12")).toBe("");
+      expect(await lab.ok(node, "ip", "route", "show", "root", "10.32.0.0/13")).toBe("");
     }
   });
 

@@ -59,7 +59,7 @@ async function manifestsOpenToApiServer({ folder, addressOf }: Cluster): Promise
 
 /** The API server proxies to pods, and its host is not a node. h1 forwards for it, and masquerades so that answers return there. */
 async function routeApiServerToPods({ lab, addressOf }: Cluster): Promise<void> {
-  const [iptables, pods] = isIPv6(addressOf(outside)) ? ["ip6tables", "fd00::/8"] : ["iptables", "10.32.0.0/12"];
+  const [iptables, pods] = isIPv6(addressOf(outside)) ? ["ip6tables", "fd00::/8"] : ["iptables", "10.32.0.0/13"];
   await lab.ok(outside, "ip", "route", "add", pods, "via", addressOf("h1"));
   const match = ["-s", addressOf(outside), "-o", "weave", "-m", "conntrack", "!", "--ctstate", "DNAT"];
   await lab.ok("h1", iptables, "-t", "nat", "-I", "POSTROUTING", ...match, "-j", "MASQUERADE");

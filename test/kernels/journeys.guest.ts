@@ -62,9 +62,9 @@ test("the encrypted sleeve carries TCP", async () => {
 });
 
 test("a container cannot forge its address", async () => {
-  await lab.ok("h1c2", ..."ip address add 10.32.9.9/12 dev ethwe".split(" "));
+  await lab.ok("h1c2", ..."ip address add 10.32.9.9/13 dev ethwe".split(" "));
   await isSilent(lab, "h1c2", lab.address("h2c1"), "-I10.32.9.9");
-  await lab.ok("h1c2", ..."ip address del 10.32.9.9/12 dev ethwe".split(" "));
+  await lab.ok("h1c2", ..."ip address del 10.32.9.9/13 dev ethwe".split(" "));
   await reaches(lab, "h1c2", lab.address("h2c1"));
 });
 

@@ -4,11 +4,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { WeaveClient } from "../../api/client.ts";
+import { defaultRange } from "../../api/defaults.ts";
+import type { StatusView } from "../../api/status.ts";
 import { ApiServer } from "../../kube/api-server.ts";
 import { enrol } from "../../kube/enrolment.ts";
 import { HostNetwork } from "../../kube/host-network.ts";
 import { Nodes } from "../../kube/nodes.ts";
 import { offerServices } from "../../kube/service-offer.ts";
+import { rangeRefusal } from "../../kube/service-ranges.ts";
 import type { Parts } from "../../kube/surroundings.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 import { Refusal } from "./store.ts";
@@ -160,6 +163,14 @@ test("the agent offers the IPv4 ranges with the DNS server of the first one, and
   const offer = { domain: "shop.local", ranges: ["172.21.0.0/24", "172.20.0.0/16"], resolver: "172.20.0.10" };
   expect(await offersBy("172.20.0.1", "shop.local")).toEqual([offer]);
   expect(await offersBy("172.20.0.1", undefined)).toEqual([undefined]);
+});
+
+test.each([
+  ["k3s", "10.42.0.0/16", "10.43.0.0/16"],
+  ["kubeadm", "10.244.0.0/16", "10.96.0.0/12"],
+])("the default range avoids the pods and the Services of %s", (_distribution, ...ranges) => {
+  const status = { router: { configuredRange: defaultRange }, ipam: { range: null } } as StatusView;
+  expect(rangeRefusal(parts, ranges, status)).toBe("");
 });
 
 test("without ServiceCIDRs the agent offers only a usual range", async () => {

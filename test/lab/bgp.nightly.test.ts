@@ -194,7 +194,7 @@ describe("each host of a routed mesh with its own blocks", () => {
 
     const moved = formatIpv4((parseIpv4(lab.address("h1c1")) ?? 0) + 1_000);
     await upstream.routesVia(moved, "h1");
-    await serve(lab, "h2", `${moved}/12`);
+    await serve(lab, "h2", `${moved}/13`);
     for (const host of ["h1", "h2"]) await upstream.runScript(host);
     await upstream.routesVia(moved, "h2");
     await upstream.reaches(moved);

@@ -118,13 +118,13 @@ describe("what a runtime asks for", () => {
 
   const mac = "02:11:22:33:44:55";
   test.each([
-    ["capability", { runtimeConfig: { ips: ["10.40.0.7/12"], mac } }, ""],
-    ["convention", { args: { cni: { ips: ["10.40.0.7"], mac } } }, ""],
-    ["CNI_ARGS", {}, `IgnoreUnknown=1;IP=10.40.0.7;MAC=${mac};K8S_POD_NAME=p`],
+    ["capability", { runtimeConfig: { ips: ["10.36.0.7/13"], mac } }, ""],
+    ["convention", { args: { cni: { ips: ["10.36.0.7"], mac } } }, ""],
+    ["CNI_ARGS", {}, `IgnoreUnknown=1;IP=10.36.0.7;MAC=${mac};K8S_POD_NAME=p`],
   ])("an address and a MAC, by %s", async (_, keys, CNI_ARGS) => {
     const wanted = (container: string) => add(container, network(keys), { environment: { CNI_ARGS } });
     const { address, output, remove } = await wanted("first");
-    expect([address, output?.interfaces?.at(-1)?.mac]).toEqual(["10.40.0.7", mac]);
+    expect([address, output?.interfaces?.at(-1)?.mac]).toEqual(["10.36.0.7", mac]);
     expect((await wanted("second")).output).toMatchObject({ code: 100, details: "IPAM_ADDRESS_IN_USE" });
     await remove();
   });
@@ -215,7 +215,7 @@ describe("what a runtime asks for", () => {
     await sh(pod, binding);
     await sh(
       guest,
-      `ip link set eth0 address ${output?.interfaces?.at(-1)?.mac} up; ip address add ${address}/12 dev eth0`,
+      `ip link set eth0 address ${output?.interfaces?.at(-1)?.mac} up; ip address add ${address}/13 dev eth0`,
     );
     await sh(guest, `ip route add default via ${output?.ips?.[0]?.gateway} dev eth0 onlink`);
     await reaches("h2c1", address);
@@ -256,8 +256,8 @@ describe("other plugins", () => {
 
   test("dhcp asks a server on the mesh", async () => {
     // A reserved address, since the server looks for seconds whether a free one is really free.
-    const [mac, ip, socket] = ["02:00:00:00:00:0d", "10.47.200.5", `${folder}/dhcp.sock`];
-    const server = `start ${ip}\nend ${ip}\nstatic_lease ${mac} ${ip}\ninterface ethwe\noption subnet 255.240.0.0\nlease_file /dev/null\n`;
+    const [mac, ip, socket] = ["02:00:00:00:00:0d", "10.39.200.5", `${folder}/dhcp.sock`];
+    const server = `start ${ip}\nend ${ip}\nstatic_lease ${mac} ${ip}\ninterface ethwe\noption subnet 255.248.0.0\nlease_file /dev/null\n`;
     // Else the others do not hear its answers.
     await sh("h1", `weave attach --allow-address 0.0.0.0/0 ${lab.pathOf("h1c1")}`);
     lab.start("h1c1", "busybox", "udhcpd", "-f", await lab.file("udhcpd.conf", server));
@@ -295,13 +295,13 @@ describe("other plugins", () => {
 
   test("the standard bridge takes addresses from weave-ipam, which enter the mesh only with the user's permission", async () => {
     const keys = { name: "local", type: "bridge", bridge: "br9", isDefaultGateway: true };
-    const config = older({ ...keys, ipam: { type: "weave-ipam", subnet: "10.41.0.0/16" } });
+    const config = older({ ...keys, ipam: { type: "weave-ipam", subnet: "10.37.0.0/16" } });
     const { pod, address, remove } = await add("bridged", config, { plugin: "bridge" });
     expect([address, await ids()]).toEqual([
       expect.stringMatching(/^10\.41\./),
       expect.arrayContaining(["cni:local/bridged"]),
     ]);
-    await sh("h1c1", `ip route add 10.41.0.0/16 via ${await sh("h1", "weave expose")}`);
+    await sh("h1c1", `ip route add 10.37.0.0/16 via ${await sh("h1", "weave expose")}`);
     expect(await lab.pings(pod, lab.address("h1c1"))).toBe(false);
     // As wg-quick does with UDP.
     await sh(

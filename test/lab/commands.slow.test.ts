@@ -246,9 +246,9 @@ describe("attach, ps and detach", () => {
     expect(await hangs(blue)).toBe(true);
     expect((await done("attach", blue)).trim()).toBe(address);
     const byPath = await json<ContainerView>("attach", netnsOfName(blue));
-    expect(byPath).toMatchObject({ id: blue, interface: "ethwe", addresses: [`${address}/12`] });
+    expect(byPath).toMatchObject({ id: blue, interface: "ethwe", addresses: [`${address}/13`] });
     expect(byPath).toEqual({ ...(await shown(blue)), changed: false, warnings: [] });
-    expect(await done("ps", blue)).toMatch(new RegExp(`^CONTAINER .*\\n${blue} +weave +ethwe +${address}/12`));
+    expect(await done("ps", blue)).toMatch(new RegExp(`^CONTAINER .*\\n${blue} +weave +ethwe +${address}/13`));
     expect((await done("detach", blue)).trim()).toBe(address);
     expect(await hangs(blue)).toBe(false);
     expect(await shown(blue)).toBeUndefined();
@@ -269,7 +269,7 @@ describe("attach, ps and detach", () => {
     const [exact, prefixed, ofSubnet, ofRange, own] = attached.addresses;
     expect([exact, prefixed, own]).toEqual(["10.33.7.7/24", "10.33.7.8/24", "192.168.77.1/24"]);
     expect(ofSubnet).toMatch(/^10\.34\.1\.\d+\/24$/);
-    expect(ofRange).toMatch(/^10\.\d+\.\d+\.\d+\/12$/);
+    expect(ofRange).toMatch(/^10\.\d+\.\d+\.\d+\/13$/);
     const inContainer = (await run("ip", ["-n", blue, "-brief", "-4", "address", "show", "dev", "mesh0"])).stdout;
     for (const address of attached.addresses) expect(inContainer).toContain(address);
     // Another host cannot take an address that is in use.
@@ -298,14 +298,14 @@ describe("status, report, logs and version", () => {
     await until(async () => (await on("h1", "status", "connections")).stdout.includes("established"), { what: "h2" });
     const whole = await json<StatusView>("status");
     const text = await done("status");
-    expect(text).toMatch(/^first is ready .*range 10\.32\.0\.0\/12/);
+    expect(text).toMatch(/^first is ready .*range 10\.32\.0\.0\/13/);
     expect(text).toMatch(/^h2 .* direct +yes /m);
     expect(await done("host", "ls")).toMatch(new RegExp(`^first +${whole.router.id} +admin`, "m"));
     const views: Readonly<Record<string, readonly string[]>> = {
       peers: ["first", "h2", "10.99.0.2"],
       connections: ["10.99.0.2", "established", "encrypted", "h2"],
       targets: ["h2"],
-      ipam: ["10.32.0.0/12", "first", "h2", "% of the range"],
+      ipam: ["10.32.0.0/13", "first", "h2", "% of the range"],
       datapath: ["h2"],
     };
     for (const [name, facts] of Object.entries(views)) {

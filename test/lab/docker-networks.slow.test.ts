@@ -70,7 +70,7 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
   test("another container's address, a subnet outside the range and Docker's own addresses are refused", async () => {
     expect(await lab.says(host, `docker run --rm --network weave --ip ${web(next)} busybox true`)).toContain(web(next));
     expect(await lab.says(host, "docker network create -d weave other")).toContain(`${create} weave NAME`);
-    expect(await lab.says(host, `${create} weave --subnet 10.48.0.0/24 other`)).toContain("10.32.0.0/12");
+    expect(await lab.says(host, `${create} weave --subnet 10.48.0.0/24 other`)).toContain("10.32.0.0/13");
   });
 
   test("weave attach is for containers without a network or on Docker's bridge, and not on the host's", async () => {

@@ -47,7 +47,7 @@ test("each thing that is in a router's way is found, and gone when it is mended"
     mount --make-private /dev
     mount -t tmpfs none /dev/net
     ip link add site type bridge
-    ip address add 10.40.0.1/16 dev site
+    ip address add 10.36.0.1/16 dev site
     ip link set site up
     ip link set eth0 mtu 1400`);
   const listen = `require("node:net").createServer().listen(6783, () => console.log("taken"))`;

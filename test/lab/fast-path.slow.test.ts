@@ -159,14 +159,14 @@ describe("a mesh without encryption", () => {
   });
 
   test("follows an address, and with it its MAC, to another host", async () => {
-    const address = "10.47.250.9";
+    const address = "10.39.250.9";
     await using container = await scratchNamespace("moving");
     const pings = lab.start("h3c1", "ping", "-i0.02", address);
     onTestFinished(() => pings.stop());
-    await lab.ok("h1", "weave", "attach", `${address}/12`, container.path);
+    await lab.ok("h1", "weave", "attach", `${address}/13`, container.path);
     await awaitCarried(lab, ["h3", "h1"], true);
     await lab.ok("h1", "weave", "detach", container.path);
-    await lab.ok("h2", "weave", "attach", `${address}/12`, container.path);
+    await lab.ok("h2", "weave", "attach", `${address}/13`, container.path);
     expect(await awaitCarried(lab, ["h3", "h2"], true)).toBeLessThan(backMsMax);
     expect(await awaitCarried(lab, ["h3", "h1"], false)).toBeLessThan(backMsMax);
     await lab.ok("h2", "weave", "detach", container.path);

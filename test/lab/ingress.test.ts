@@ -158,7 +158,7 @@ describe("a mesh", () => {
       chain like_wg_quick { type filter hook prerouting priority -150; meta l4proto udp meta mark set ct mark; }`;
     await sh("h3", `sysctl -w net.ipv4.ip_forward=1; nft 'table inet t { ${recording}; ${others}; }'`);
     await sh("h3c1", `ip route add default via ${own}`);
-    const groups = { broadcast: "10.47.255.255", group: "224.0.0.1", group6: "ff02::1%ethwe" };
+    const groups = { broadcast: "10.39.255.255", group: "224.0.0.1", group6: "ff02::1%ethwe" };
     const open = { published: own, own, linkLocal, ...groups };
     const closed = { underlay: "10.99.0.3", neighbour: "10.99.0.4", docker: "172.17.0.2", publishedInLan: "10.99.0.3" };
     const seen = () => reached("h3c1", "h3", { ...open, ...closed }, `ping -c1 -w20 ${lab.address("h3c1")}`);

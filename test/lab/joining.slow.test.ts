@@ -71,15 +71,15 @@ describe("with invitations", () => {
 
   test("a launch refuses the default range only for a new mesh, and a joining host judges the mesh's range", async () => {
     await resetAll();
-    await sh("h2", "ip route add 10.40.0.0/16 dev eth0; ip route add 172.30.9.0/24 dev eth0");
+    await sh("h2", "ip route add 10.36.0.0/16 dev eth0; ip route add 172.30.9.0/24 dev eth0");
     await sh("h1", "weave launch --ipalloc-range 172.30.0.0/16");
-    await expect(sh("h2", "weave launch")).rejects.toThrow(/default range .* overlaps .* 10.40.0.0/);
+    await expect(sh("h2", "weave launch")).rejects.toThrow(/default range .* overlaps .* 10.36.0.0/);
     await expect(sh("h2", "weave launch --ipalloc-range 240.0.0.0/7")).rejects.toThrow("from /8 to /29");
     await sh("h2", `${/weave join \S+/.exec(await sh("h1", "weave invite"))?.[0]}`);
     const status = () => sh("h2", "weave status");
     await expect.poll(status, { timeout: 30_000 }).toMatch(/172.30.0.0.16 overlaps .* 172.30.9.0/);
-    expect(await status()).not.toContain("10.40.0.0");
-    await sh("h2", "ip route del 10.40.0.0/16; ip route del 172.30.9.0/24");
+    expect(await status()).not.toContain("10.36.0.0");
+    await sh("h2", "ip route del 10.36.0.0/16; ip route del 172.30.9.0/24");
   });
 });
 
@@ -188,8 +188,8 @@ describe("with --open", () => {
 
   test.runIf(isFull)("hosts with different ranges refuse each other before there is a ring", async () => {
     await resetAll();
-    await weave("h1", "launch", "--open", "--ipalloc-range=10.40.0.0/16");
-    expect((await tries("h2", "launch", "--open", "--ipalloc-range=10.41.0.0/16", underlayOf("h1"))).status).toBe(5);
+    await weave("h1", "launch", "--open", "--ipalloc-range=10.36.0.0/16");
+    expect((await tries("h2", "launch", "--open", "--ipalloc-range=10.37.0.0/16", underlayOf("h1"))).status).toBe(5);
     for (const host of ["h1", "h2"])
       await eventually(() => weave(host, "status", "connections")).toContain("(other-range)");
   });

@@ -15,7 +15,7 @@ export interface Service {
 
 const servicePort = 80;
 export const podPort = 8080;
-const podNetwork = "10.32.0.0/12";
+const podNetwork = "10.32.0.0/13";
 
 /** For `iptables-restore --noflush`. */
 export function iptablesRules(services: readonly Service[]): string {

@@ -127,7 +127,7 @@ test("the controller's host is cut off: its successor dismisses that admin, and 
   await cluster.ask("DELETE", "/api/v1/nodes/h2");
   cluster.startController("h3", 2);
   await soon(controller.stderr).toMatch(/lease-lost.*waiting.*the Lease/s);
-  await soon(async () => (await ownedBy("h1")) + (await ownedBy("h3"))).toBe(2 ** 20);
+  await soon(async () => (await ownedBy("h1")) + (await ownedBy("h3"))).toBe(2 ** 19);
 });
 
 test("beside another pod network the agent enrols its node and installs the plugins, but no configuration", async () => {

@@ -102,7 +102,7 @@ test("a device cannot send as a container, with a VLAN tag, or to the spanning t
   const forbidden = [
     from(mac, "88b7"),
     from(near.mac, arp(address)),
-    from(near.mac, arp("10.47.255.251")),
+    from(near.mac, arp("10.39.255.251")),
     from(near.mac, arp("169.254.67.83")),
     from(near.mac, "8100000088b7"),
     from(near.mac, "0026424203", "0180c2000000"),

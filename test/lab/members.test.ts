@@ -91,7 +91,7 @@ test("a confined host has containers and names in its network, and refuses all o
   for (const words of [
     ["attach", robot.path],
     ["attach", "--network=db", robot.path],
-    ["attach", "--network=robots", "--interface=more", "10.32.0.77/12", robot.path],
+    ["attach", "--network=robots", "--interface=more", "10.32.0.77/13", robot.path],
     ["attach", "--network=robots", "--allow-address=10.32.9.1", robot.path],
     ["expose"],
     ["network", "create", "more"],

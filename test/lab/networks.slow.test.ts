@@ -137,7 +137,7 @@ test("a container on two networks reaches both, finds the first one's names firs
   await Promise.all([reaches(both, db2.address), reaches(both, web2.address)]);
   expect([await finds(both, "store"), await finds(both, "front")]).toEqual([db2.address, web1.address]);
   await expect(attach("h1", `--network db --interface ${both.device}`, both)).rejects.toThrow("is on another network");
-  await expect(attach("h1", "10.33.7.9/12")).rejects.toThrow("belongs to network web");
+  await expect(attach("h1", "10.33.7.9/13")).rejects.toThrow("belongs to network web");
   expect(await says("h1", "weave expose net:10.33.7.0/24")).toContain("belongs to network web");
   await sh("h1", `weave detach --network db ${both.path}`);
   await reaches(both, web2.address);
@@ -265,7 +265,7 @@ test("podman: a refused container gets nothing, and an address is free when its 
   const ports = { port_mappings: [{ container_port: 80, host_ip: "", host_port: 8080, protocol: "tcp", range: 1 }] };
   await netavark(["setup", first.path], container("c", fixed));
   expect(await refusal(container("d", {}, ports))).toContain("--internal");
-  expect(await refusal(container("d", { static_ips: ["10.48.0.0"] }))).toContain("10.32.0.0/12");
+  expect(await refusal(container("d", { static_ips: ["10.48.0.0"] }))).toContain("10.32.0.0/13");
   expect(await refusal(container("d", fixed))).toContain("10.32.8.8");
   expect(await refusal(container("d"), ["_CONTAINERS_ROOTLESS_UID=1000"])).toContain("rootless");
   expect(await refusal(container("d"), withoutRouter)).toMatch(/no router answers.*weave launch/);
@@ -291,7 +291,7 @@ test("a network's devices go with its last container on a host, and any host rem
 });
 
 test("networks that another member declared over the free addresses stop neither attach nor DNS on the default network", async () => {
-  const free = without(rangeOf(parseCidr("10.32.0.0/12")!), [rangeOf(parseCidr("10.33.7.0/24")!)]).flatMap(
+  const free = without(rangeOf(parseCidr("10.32.0.0/13")!), [rangeOf(parseCidr("10.33.7.0/24")!)]).flatMap(
     alignedBlocks,
   );
   // The router refuses those that are in use.

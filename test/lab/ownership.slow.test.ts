@@ -25,8 +25,8 @@ test("a container that starts and makes its first connection sends nothing to a 
   expect(Buffer.from(box.mac.replaceAll(":", ""), "hex").subarray(2).join(".")).toBe(box.address);
   for (const address of [lab.address("h2c1"), lab.ipv6("h2c1"), lab.address("h1c1")]) await reaches(box, address);
   // A broadcast does arrive, and after all frames before it.
-  for (const target of [linkLocalAddress, "-b -W0.1 10.47.255.255"]) await lab.pings(box, target);
-  await third.printed("10.47.255.255");
+  for (const target of [linkLocalAddress, "-b -W0.1 10.39.255.255"]) await lab.pings(box, target);
+  await third.printed("10.39.255.255");
   expect(captured(third).filter((line) => line.includes(box.mac))).toHaveLength(1);
 });
 
@@ -84,45 +84,45 @@ s.send(to + own + datagram(other, b"last"))`;
 test("a fixed address that moves to another host keeps its MAC, and a further address is announced", async () => {
   const macs = new Set<string>();
   for (const host of ["h2", "h3"]) {
-    const box = await attach(host, "10.40.0.7/12");
+    const box = await attach(host, "10.36.0.7/13");
     macs.add(box.mac);
-    await reaches("h1c1", "10.40.0.7");
+    await reaches("h1c1", "10.36.0.7");
     await detach(box);
   }
   expect(macs.size).toBe(1);
-  const { mac } = await attach("h2", "net:default 10.40.0.7/12");
-  await soon(() => neighbour("10.40.0.7")).toBe(mac);
-  await reaches("h1c1", "10.40.0.7");
+  const { mac } = await attach("h2", "net:default 10.36.0.7/13");
+  await soon(() => neighbour("10.36.0.7")).toBe(mac);
+  await reaches("h1c1", "10.36.0.7");
 });
 
 test("a floating address is reserved, follows the container that takes it, and is released after the last one", async () => {
   const address = "10.32.9.1";
   const holders = await Promise.all(["h2", "h3"].map((host) => attach(host, `--allow-address ${address}`)));
-  await expect(attach("h1", `${address}/12`)).rejects.toThrow("weave:floating");
+  await expect(attach("h1", `${address}/13`)).rejects.toThrow("weave:floating");
   await expect(attach("h2", `--allow-address ${lab.address("h1c1")}`)).rejects.toThrow("is held by");
   for (const holder of holders) {
     // The kernel announces its addresses when its MAC is set.
-    await sh(holder, `ip address add ${address}/12 dev ethwe; ip link set ethwe address ${holder.mac}`);
+    await sh(holder, `ip address add ${address}/13 dev ethwe; ip link set ethwe address ${holder.mac}`);
     await reaches("h1c1", address);
     expect(await neighbour(address)).toBe(holder.mac);
     await detach(holder);
     // An entry that is younger than a second is not replaced.
     await sleep(1_100);
   }
-  await soon(() => attach("h1", `${address}/12`)).toMatchObject({ address });
+  await soon(() => attach("h1", `${address}/13`)).toMatchObject({ address });
 });
 
 test("a container routes between subnets of the range after an admin has allowed it", async () => {
-  const [left, right] = ["10.41.0.0/24", "10.42.0.0/16"];
-  const router = await attach("h2", `--allow-address ${left} --allow-address ${right} 10.41.0.9/24 10.42.0.9/16`);
+  const [left, right] = ["10.37.0.0/24", "10.38.0.0/16"];
+  const router = await attach("h2", `--allow-address ${left} --allow-address ${right} 10.37.0.9/24 10.38.0.9/16`);
   // After a redirect, client and server would talk without the router.
   await sh(
     router,
     "sysctl -w net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.ethwe.send_redirects=0",
   );
   const [client, server] = [await attach("h1", `net:${left}`), await attach("h3", `net:${right}`)];
-  await sh(client, `ip route add ${right} via 10.41.0.9`);
-  await sh(server, `ip route add ${left} via 10.42.0.9`);
+  await sh(client, `ip route add ${right} via 10.37.0.9`);
+  await sh(server, `ip route add ${left} via 10.38.0.9`);
   await sh("h1", `weave route approve ${right} h2`);
   const isReported = async () => {
     expect(await lab.pings(client, server.address)).toBe(false);

@@ -144,7 +144,7 @@ describe("a routed mesh that trusts no underlay", () => {
     await reaches("h1c1", "h2c1");
     const { bytes } = await capture.end();
     expect(packetsIn(bytes, "udp port 6783").length).toBeGreaterThan(10);
-    expect(packetsIn(bytes, "net 10.32.0.0/12")).toEqual([]);
+    expect(packetsIn(bytes, "net 10.32.0.0/13")).toEqual([]);
     expect(await lab.ok("h1", "ip", "link")).not.toContain("weave-rt-");
   });
 });

@@ -78,7 +78,7 @@ test("link-local addresses and broadcasts lead around no policy", async () => {
   const senders = [neighbour().namespace, stranger().namespace];
   const answers = () => Promise.all(senders.map((sender) => lab.pings(sender, `${linkLocal}%eth0`)));
   const shouted = (from: ScratchNamespace) =>
-    heardOfAll(from, namespace, { broadcast: "10.47.255.255", ipv6: place[1], port: 7_030 });
+    heardOfAll(from, namespace, { broadcast: "10.39.255.255", ipv6: place[1], port: 7_030 });
   await ground.handIn(objects([]));
   await soon(answers).toEqual([true, true]);
   for (const sender of senders) expect(await shouted(sender)).toBeGreaterThan(25);

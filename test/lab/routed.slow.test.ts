@@ -77,7 +77,7 @@ describe("without encryption", () => {
         "nft",
         `table inet segment { chain in { type filter hook prerouting priority -400; ${packets} drop; }; }`,
       );
-    await dropAtH3("iifname eth0 ip saddr 10.32.0.0/12");
+    await dropAtH3("iifname eth0 ip saddr 10.32.0.0/13");
     await carrierBecomes(lab, ["h1", "h3"], "ipip", "vxlan");
     expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 2 of 2 hosts directly, 1 by (IPIP|VXLAN)/);
     expect(await lab.ok("h1", "weave", "route", "ls")).toMatch(/h3 +by (IPIP|VXLAN) .*no plain route/);

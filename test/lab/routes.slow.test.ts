@@ -53,7 +53,7 @@ test.each([
   ["12.0.0.0/7", "Use default"],
   ["169.254.169.254/32", "reserved"],
   ["255.255.255.255/32", "reserved"],
-  ["10.47.255.255/32", "the mesh's range"],
+  ["10.39.255.255/32", "the mesh's range"],
   ["10.0.0.0/8", "the mesh's range"],
 ])("%s cannot be routed: %s", (network, reason) => expect(announce("h2", network)).rejects.toThrow(reason));
 
@@ -90,7 +90,7 @@ test("a gateway opens nothing else: no other network, no host, no control port, 
   const [own, gateway, publicAddress] = [await lab.hostAddress("h1"), await lab.hostAddress("h2"), "198.51.100.2"];
   // The container chooses its next hop itself, and the site has a route to the mesh.
   await sh("h1c2", `ip route add default via ${gateway}`);
-  await ipBatch([`route add 10.32.0.0/12 via ${second}`], site.netns());
+  await ipBatch([`route add 10.32.0.0/13 via ${second}`], site.netns());
   await site.becomes("h1c2", internet, second);
   for (const target of [...notPublic, `${machine}:6783`]) await site.becomes("h2", target, second);
   // The gateway's own address in the network is reachable like its neighbours. `default` does not lead to its public one.

@@ -89,7 +89,7 @@ describe("a default mesh", () => {
     const reaches = async () =>
       (await lab.exec("h1c1", "ping", "-c1", "-W1", "-I", floating, lab.address("h2c1"))).status === 0;
     const trace = () => lab.exec("h1", "weave", "trace", id, lab.address("h2c1"));
-    await lab.ok("h1c1", "ip", "addr", "add", `${floating}/12`, "dev", "ethwe");
+    await lab.ok("h1c1", "ip", "addr", "add", `${floating}/13`, "dev", "ethwe");
     expect(await reaches()).toBe(false);
     const named = new RegExp(`${id} sends from ${floating}.*--allow-address ${floating} ${id}`);
     for (const words of [["status"], ["doctor"]])

@@ -77,7 +77,7 @@ beforeAll(async () => {
   await connect();
   await ok("host1", "weave launch");
   // The tests choose addresses in it.
-  await ok("host1", "weave network create mesh --subnet 10.44.0.0/14");
+  await ok("host1", "weave network create mesh --subnet 10.38.0.0/15");
   const { token } = JSON.parse(await ok("host1", "weave invite --json")) as { token: string };
   await ok("host2", `weave join ${token}`);
 }, 40 * minute);
@@ -112,15 +112,15 @@ test("a container reaches the outside with its host's address, unless the networ
 });
 
 test("--ip and --mac-address hold over restart and reload, and rm frees name and address", async () => {
-  const flags = "--network mesh --ip 10.45.0.9 --mac-address 02:00:00:00:00:09";
+  const flags = "--network mesh --ip 10.38.0.9 --mac-address 02:00:00:00:00:09";
   await start("host1", `${flags} --name fixed`);
   for (const line of ["true", "podman restart -t0 fixed", "podman network reload fixed"]) {
     await ok("host1", line);
     expect(await ok("host1", "podman exec fixed ip address show eth0")).toMatch(/02:00:00:00:00:09.*10\.45\.0\.9\/14/s);
     await serves("fixed");
   }
-  expect(await failure("host2", `podman run --rm --network mesh --ip 10.45.0.9 ${webImage} true`)).toContain(
-    "10.45.0.9",
+  expect(await failure("host2", `podman run --rm --network mesh --ip 10.38.0.9 ${webImage} true`)).toContain(
+    "10.38.0.9",
   );
   await ok("host1", "podman rm -f -t0 fixed");
   await resolves("fixed", "");
@@ -168,10 +168,10 @@ test("without a router containers keep their network and can end, and none start
 });
 
 test("after a power failure containers wait for a slow router, and start", { timeout: 10 * minute }, async () => {
-  await ok("host1", "sed -i '/^Network=/a IP=10.46.0.9' /etc/containers/systemd/shop.container");
+  await ok("host1", "sed -i '/^Network=/a IP=10.39.0.9' /etc/containers/systemd/shop.container");
   await ok("host1", "systemctl daemon-reload; systemctl restart shop; systemctl enable podman-restart");
   await start("host1", "--network mesh --restart always --name always");
-  await resolves("shop", "10.46.0.9");
+  await resolves("shop", "10.39.0.9");
   // The router starts only when a container waits for it.
   const slowStart = `[Service]
 ExecStart=
@@ -186,5 +186,5 @@ ExecStart=sh -c 'until journalctl -b -q -g "^weave: waiting for the router"; do 
   await boot("host1");
   await connect();
   for (const name of ["shop", "store", "always"]) await serves(name);
-  await resolves("shop", "10.46.0.9");
+  await resolves("shop", "10.39.0.9");
 });

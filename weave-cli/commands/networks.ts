@@ -20,7 +20,7 @@ export function addCommands(program: Command): void {
     details: "Run it on any host. Prints the network's subnet. If the network exists, only --ipv6 changes it.",
     examples: [
       ["network create db", ""],
-      ["network create cameras --subnet 10.40.1.0/24", ""],
+      ["network create cameras --subnet 10.36.1.0/24", ""],
     ],
   })
     .option("--subnet <CIDR>", "a part of the mesh's range for its addresses (default: a free part)")

@@ -159,7 +159,7 @@ function unsent({ text, host }: End): Attempt {
 
 /**
  * @example
- * web -> db:5432 (10.40.0.2 on office): reachable
+ * web -> db:5432 (10.36.0.2 on office): reachable
  * db answered on TCP port 5432
  * packets to office go directly (round trip 12ms)
  */

@@ -9,7 +9,7 @@ join: ""
 # Options of `weave launch` for all nodes; see `weave launch --help-all`.
 options:
   # The range of pod addresses. It must not overlap nodes or Services. For k3s: 10.42.0.0/16.
-  ipalloc-range: 10.32.0.0/12
+  ipalloc-range: 10.32.0.0/13
   # Interfaces and networks outside the mesh that may connect to pods through a node. NodePorts work without it.
   # expose-from: wg0,10.244.0.0/16
 # true: the cluster keeps its pod network, and weave gives pods further interfaces through Multus. NetworkPolicy does not apply

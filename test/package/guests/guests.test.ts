@@ -43,7 +43,7 @@ const outputOf = async (host: string, line: string) => {
 };
 const soon = (look: () => Promise<string>) => expect.poll(look, { timeout: 5 * minute, interval: 2_000 });
 const inLxc = (line: string) => outputOf("home", `lxc-attach files -- sh -c '${line}'`);
-const inQemu = (line: string) => outputOf("vps", `curl -sS -m 30 --data-raw '${line}' 10.40.7.7/cgi-bin/run`);
+const inQemu = (line: string) => outputOf("vps", `curl -sS -m 30 --data-raw '${line}' 10.36.7.7/cgi-bin/run`);
 /** From a container of another host. */
 const inClient = (line: string) => outputOf("vps", `ip netns exec client ${line}`);
 
@@ -112,7 +112,7 @@ cat >user-data <<'END'\n${await computer("vps").ok("cat user-data")}END`;
     expect(await inQemu(forge("eth0"))).toContain("1 packets transmitted");
     expect(await inLxc(forge("ethwe"))).toContain("1 packets transmitted");
     expect(await arrived()).toBe("0");
-    await computer("home").ok("weave attach --without-dns --allow-address 192.0.2.9/32 10.40.7.7/12 legacy");
+    await computer("home").ok("weave attach --without-dns --allow-address 192.0.2.9/32 10.36.7.7/13 legacy");
     await soon(() => inQemu(forge("eth0")).then(arrived)).toMatch(/^[1-9]/);
   });
 

@@ -139,7 +139,7 @@ test("doctor's remedies for wg-quick's MTU and kill switch work", async ({ onTes
 
 describe("a routed mesh", () => {
   beforeAll(async () => {
-    const routed = "--mode routed --ipalloc-range 10.32.0.0/12";
+    const routed = "--mode routed --ipalloc-range 10.32.0.0/13";
     await mesh.removeMesh();
     const token = /weave join (\S+)/.exec(await mesh.on("vps", `weave launch ${routed} >&2; weave invite`))?.[1];
     await mesh.on("home", `weave launch ${routed} --join ${token}`);

@@ -9,7 +9,7 @@
 {{- $options = merge (dict) $options (dict "offer-services" .Values.services.domain) -}}
 {{- end -}}
 {{- /* A cluster that joins has the mesh's range. Only another range than the default is a choice of the user. */ -}}
-{{- if and .Values.join (eq (get $options "ipalloc-range") "10.32.0.0/12") -}}
+{{- if and .Values.join (eq (get $options "ipalloc-range") "10.32.0.0/13") -}}
 {{- $options = omit $options "ipalloc-range" -}}
 {{- end -}}
 {{- range $name, $value := $options -}}
