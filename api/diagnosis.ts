@@ -38,7 +38,7 @@ const ClaimView = v.object({
 const AddressExplainView = v.object({
   address: v.string(),
   inRange: about(v.boolean(), "False as well while there is no ring."),
-  holding: v.picklist(["here", "elsewhere", "withheld", "resting", "free"]),
+  state: v.picklist(["here", "elsewhere", "withheld", "quarantined", "free"]),
   container: about(
     v.nullable(v.object({ id: v.string(), interface: v.string() })),
     "The container of this host that has it.",

@@ -2333,7 +2333,7 @@ components:
               properties:
                 address: {type: string}
                 inRange: {type: boolean, description: False as well while there is no ring.}
-                holding: {enum: [here, elsewhere, withheld, resting, free], type: string}
+                state: {enum: [here, elsewhere, withheld, quarantined, free], type: string}
                 container:
                   anyOf:
                     - type: object
@@ -2360,7 +2360,7 @@ components:
                       origin: {type: string, description: "How the host got it, as a sentence."}
                     required: [id, name, self, range, origin]
                   description: With more than one, no host allocates the address.
-              required: [address, inRange, holding, container, saidUsedBy, claims]
+              required: [address, inRange, state, container, saidUsedBy, claims]
             - {type: "null"}
         peer:
           anyOf:

@@ -1,13 +1,13 @@
 /**
  * One router's allocations against a model that is a plain table: each address's holder, and when each address was
  * freed. Random allocations, claims, releases, look-ups, restarts and waits in a small range; every answer must be one
- * that the model allows: nothing held twice, repeats equal, refusals only when they are true, 60 s of rest kept.
+ * that the model allows: nothing held twice, repeats equal, refusals only when they are true, 60 s of quarantine kept.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Cidr, cidrSize, type Ipv4, parseCidr } from "../base/address.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
-import { restMs } from "./assigned-addresses.ts";
+import { quarantineMs } from "./assigned-addresses.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
 import { World } from "./testing/world.ts";
 
@@ -55,8 +55,8 @@ class Table {
   free(now: number, from: Ipv4, to: Ipv4): Ipv4[] {
     const found: Ipv4[] = [];
     for (let address = from; address <= to; address++) {
-      const rested = now >= (this.freedAt.get(address) ?? -restMs) + restMs;
-      if (!this.holder.has(address) && rested) found.push(address);
+      const isPastQuarantine = now >= (this.freedAt.get(address) ?? -quarantineMs) + quarantineMs;
+      if (!this.holder.has(address) && isPastQuarantine) found.push(address);
     }
     return found;
   }
@@ -100,7 +100,7 @@ class Trial {
       case "restart":
         this.#world.crash(this.#world.node(0));
         this.#world.start(this.#world.node(0));
-        // Rests begin anew, since how much time passed is not known.
+        // Quarantines begin anew, since how much time passed is not known.
         for (const address of this.#table.freedAt.keys()) this.#table.freedAt.set(address, this.#world.now);
         return;
       case "wait":

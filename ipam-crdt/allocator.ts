@@ -35,7 +35,7 @@ const namedMax = 4;
 /** Each comparison reads all addresses in use. */
 const blocksComparedMax = 16;
 /** Longer than a search for other space takes. */
-const preferenceRestMs: Millis = 60_000;
+const preferencePauseMs: Millis = 60_000;
 
 /** A host that owns so many addresses of a subnet has its reserve. */
 const reserveMin = 16;
@@ -114,7 +114,7 @@ export class Allocator {
   cancel(now: Millis, request: number): void {
     const body = this.#pending.get(request);
     this.#pending.delete(request);
-    if (body?.kind === "claim") this.#assigned.restClaimed(body.address.address, now);
+    if (body?.kind === "claim") this.#assigned.quarantineClaimed(body.address.address, now);
   }
 
   /** Our store has caught up with the records that other hosts hold of us. */
@@ -122,7 +122,7 @@ export class Allocator {
     const { identity, ownership } = this.#replica;
     this.#assigned.caughtUp(joined(ownership?.claims.filter(({ owners }) => owners.includes(identity.key)) ?? []));
     const subnet = this.#options.defaultSubnet ?? this.#replica.ring?.genesis.cidr;
-    if (subnet) this.#assigned.restUntold(this.#ownedWithin(givable(subnet)), moment.now);
+    if (subnet) this.#assigned.quarantineUntold(this.#ownedWithin(givable(subnet)), moment.now);
   }
 
   /** Answers the pending requests that can be answered now. */
@@ -149,7 +149,7 @@ export class Allocator {
         return { ok: true, done: true };
       }
       case "lease":
-        this.#assigned.lease(body.lessee, body.addresses);
+        this.#assigned.lease(body.leaseKey, body.addresses);
         return { ok: true, done: true };
       case "prime":
         return this.#replica.ring ? { ok: true, done: true } : undefined;
@@ -172,7 +172,7 @@ export class Allocator {
     return { ok: true, addresses: held };
   }
 
-  #allocate(moment: Moment, { owner, subnet: asked, avoid = [], lessee }: AllocateRequest): IpamReply | undefined {
+  #allocate(moment: Moment, { owner, subnet: asked, avoid = [], leaseKey }: AllocateRequest): IpamReply | undefined {
     const range = this.#replica.ring?.genesis.cidr;
     if (!range) return undefined;
     const subnet = asked ?? this.#options.defaultSubnet ?? range;
@@ -189,7 +189,7 @@ export class Allocator {
       windows && this.#pick(within(windows, givable(subnet)), moment);
     const preferred = preferredIn(subnet, avoid.flat());
     const ours = within(preferred ?? [rangeOf(subnet)], givable(subnet)).flatMap((one) => this.#ownedWithin(one));
-    let address = this.#assigned.leasedTo(lessee, ours) ?? pickIn(preferred);
+    let address = this.#assigned.leasedTo(leaseKey, ours) ?? pickIn(preferred);
     if (address === undefined && preferred && this.#awaitsSpaceIn(preferred, moment)) return undefined;
     if (preferred) address ??= this.#assigned.pickLeased(ours, moment.now);
     for (let from = 1; from < avoid.length; from++) address ??= pickIn(preferredIn(subnet, avoid.slice(from).flat()));
@@ -201,7 +201,7 @@ export class Allocator {
     }
     for (const searched of [subnet, ...largestBlocks(preferred ?? [])]) this.#spaceRequests.end(searched);
     const given = { address, prefixLength: subnet.prefixLength };
-    this.#assigned.allocate(owner, given, lessee);
+    this.#assigned.allocate(owner, given, leaseKey);
     return { ok: true, addresses: [given] };
   }
 
@@ -271,8 +271,9 @@ export class Allocator {
     if (isShared && outcome.kind === "in-use" && outcome.holder === holderText(owner))
       return { ok: true, addresses: [] };
     const failure = this.#failure(outcome, wanted);
-    // It may rest at its owner, so no other container here gets it: neither before the claim, nor if the claim is too late.
-    if (failure || this.#assigned.restsFor(address, moment.now) === 0) this.#assigned.restClaimed(address, moment.now);
+    // It may be quarantined at its owner, so no other container here gets it: neither before the claim, nor if the claim is too late.
+    if (failure || this.#assigned.quarantineLeftMs(address, moment.now) === 0)
+      this.#assigned.quarantineClaimed(address, moment.now);
     return failure;
   }
 
@@ -313,7 +314,10 @@ export class Allocator {
     const where = `no free address is left in ${formatCidr(subnet)}`;
     const missing = [...new Set([...absent, ...silent])];
     if (missing.length === 0) {
-      return refusal("IPAM_NO_SPACE", `${where}: release some (they rest for 60 s), or ask in another subnet`);
+      return refusal(
+        "IPAM_NO_SPACE",
+        `${where}: release some (they are quarantined for 60 s), or ask in another subnet`,
+      );
     }
     const named = missing.slice(0, namedMax).map((key) => this.#options.nameOf(key));
     if (missing.length > namedMax) named.push(`${missing.length - namedMax} more`);
@@ -353,7 +357,7 @@ export class Allocator {
     if (moment.now < this.#preferAgainAt) return false;
     const block = this.#emptiestBlock(ranges, moment.present);
     if (block !== undefined && this.#search(moment, block).kind === "searching") return true;
-    this.#preferAgainAt = moment.now + preferenceRestMs;
+    this.#preferAgainAt = moment.now + preferencePauseMs;
     return false;
   }
 

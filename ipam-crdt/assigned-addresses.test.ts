@@ -1,6 +1,6 @@
 /** The choice of the next address after many were freed. */
 import { expect, it } from "vitest";
-import { AssignedAddresses, restMs } from "./assigned-addresses.ts";
+import { AssignedAddresses, quarantineMs } from "./assigned-addresses.ts";
 import { Outbox } from "./outbox.ts";
 import { MemoryDisk } from "./testing/world.ts";
 
@@ -17,15 +17,15 @@ it("an address whose freeing is forgotten, since too many came after, counts as 
   };
   const first = give(0, 0);
   assigned.release(first, 0);
-  // The resting address is skipped; each of the others is released at once.
+  // The quarantined address is skipped; each of the others is released at once.
   for (let i = 1; i < freedMax; i++) assigned.release(give(i, 0), 0);
   const kept = give(freedMax, 0);
   // Each 256 addresses have 254 that are chosen.
   expect(kept).toBe(first + Math.floor(freedMax / 254) * 256 + (freedMax % 254));
   assigned.release(kept, 0);
   // One more than are remembered: the first is as new again, and the lowest of a block that was begun.
-  expect(assigned.restsFor(first, 0)).toBe(0);
-  expect(assigned.restsFor(first + 1, 0)).toBe(restMs);
+  expect(assigned.quarantineLeftMs(first, 0)).toBe(0);
+  expect(assigned.quarantineLeftMs(first + 1, 0)).toBe(quarantineMs);
   expect(give(freedMax + 1, 0)).toBe(first);
 });
 

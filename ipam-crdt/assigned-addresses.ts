@@ -2,14 +2,14 @@
  * The addresses that this host gave to its containers, and which one is next. It does not know the ring: callers pass the
  * ranges that belong to this host.
  *
- *   allocated   a container has it
- *   withheld    in use according to other hosts, while our store does not know the container; kept until claimed or released
- *   resting     released less than `restMs` ago
- *   leased      a container, the lessee, had it last and may have it again, also while it rests (decision 0113)
+ *   allocated    a container has it
+ *   withheld     in use according to other hosts, while our store does not know the container; kept until claimed or released
+ *   quarantined  released less than `quarantineMs` ago
+ *   leased       a container with its lease key had it last and may have it again, also during the quarantine (decision 0113)
  *
  * The next address is the lowest that was never given in a block already begun, then the least recently released, then the
  * lowest of a new block. So an address is not used again at once, while caches, names and policies still know its old
- * container, and usage records stay short. Durable under `ipam/allocation/`, `ipam/rest/`, `ipam/lease/` and
+ * container, and usage records stay short. Durable under `ipam/allocation/`, `ipam/quarantine/`, `ipam/lease/` and
  * `ipam/forgot`. Cost of a pick: O(our ranges + leases), and O(addresses given) for a cautious host.
  */
 
@@ -25,7 +25,7 @@ import { contains, isWithinAny, joined, type Range, randomBlock, within } from "
 import { type Block, blockSize, floatingMax, type Usage } from "./record.ts";
 import { decodeAllocation, encodeAllocation, hex8 } from "./wire.ts";
 
-export const restMs: Millis = 60_000;
+export const quarantineMs: Millis = 60_000;
 /** Freed addresses that are remembered in order; the oldest is forgotten and counts as never given. */
 const freedMax = 65_536;
 /** The most addresses that a host is assumed to give before others learn of them. More would exhaust small ranges. */
@@ -36,14 +36,14 @@ const drawsMax = 8;
 const cursorsMax = 4_096;
 
 const allocationPrefix = "ipam/allocation/";
-const restPrefix = "ipam/rest/";
+const quarantinePrefix = "ipam/quarantine/";
 const leasePrefix = "ipam/lease/";
 /** Present from the discovery that the store is an old copy until it has caught up. */
 const forgotKey = "ipam/forgot";
 
-/** The stored value of a rest. */
-const restReason = { released: 1, claimed: 2 } as const;
-type RestReason = (typeof restReason)[keyof typeof restReason];
+/** Why an address is in quarantine. This number is the stored value. */
+const quarantineReason = { released: 1, claimed: 2 } as const;
+type QuarantineReason = (typeof quarantineReason)[keyof typeof quarantineReason];
 
 interface Allocation {
   readonly owner: AddressOwner;
@@ -64,7 +64,7 @@ export class AssignedAddresses {
   readonly #freed = new Map<Ipv4, Millis>();
   /** The part of `#freed` that we asked another host for. */
   readonly #claimed = new Set<Ipv4>();
-  /** The lessee of allocated and freed addresses. */
+  /** The lease key of allocated and freed addresses. */
   readonly #leases = new Map<Ipv4, string>();
   /** The number of given or freed addresses in each block that has any. */
   readonly #begun = new Map<Ipv4, number>();
@@ -73,7 +73,7 @@ export class AssignedAddresses {
   /** Undefined until it is set in this launch. */
   #borrowed: readonly Ipv4[] | undefined;
   #hasForgotten = false;
-  /** Our ranges when an old copy of the store had caught up, until `restUntold` has used them. */
+  /** Our ranges when an old copy of the store had caught up, until `quarantineUntold` has used them. */
   #forgottenIn: readonly Range[] = [];
   /** Whether anything changed since `takeChanged`. */
   #isChanged = true;
@@ -82,7 +82,7 @@ export class AssignedAddresses {
     this.#outbox = outbox;
   }
 
-  /** Loads the stored state. Rest periods restart, because the elapsed time is unknown. */
+  /** Loads the stored state. Quarantines restart, because the elapsed time is unknown. */
   open(durable: DurableState, now: Millis): void {
     for (const key of durable.keys(allocationPrefix)) {
       const address = Number.parseInt(key.slice(allocationPrefix.length), 16);
@@ -93,9 +93,9 @@ export class AssignedAddresses {
       else this.#remember(address, { owner: { container, interface: name }, prefixLength });
       this.#begin(address, 1);
     }
-    for (const key of durable.keys(restPrefix)) {
-      const address = Number.parseInt(key.slice(restPrefix.length), 16);
-      this.#rest(address, now, durable.get(key)?.[0] === restReason.claimed);
+    for (const key of durable.keys(quarantinePrefix)) {
+      const address = Number.parseInt(key.slice(quarantinePrefix.length), 16);
+      this.#quarantine(address, now, durable.get(key)?.[0] === quarantineReason.claimed);
     }
     for (const key of durable.keys(leasePrefix)) {
       const stored = decodeAllocation(durable.get(key) ?? new Uint8Array(0));
@@ -123,9 +123,9 @@ export class AssignedAddresses {
     return this.#allocated.has(address) || this.#withheld.has(address);
   }
 
-  /** How long the address rests still; 0: it does not. */
-  restsFor(address: Ipv4, now: Millis): Millis {
-    return Math.max(0, (this.#freed.get(address) ?? -restMs) + restMs - now);
+  /** How long the address stays in quarantine; 0: it is not quarantined. */
+  quarantineLeftMs(address: Ipv4, now: Millis): Millis {
+    return Math.max(0, (this.#freed.get(address) ?? -quarantineMs) + quarantineMs - now);
   }
 
   /** Addresses of `owner`, ascending; with an empty interface all of the container's. */
@@ -166,13 +166,13 @@ export class AssignedAddresses {
     return this.#leases;
   }
 
-  /** Ends the other leases of `lessee`. An address that is not allocated gets no new lessee. */
-  lease(lessee: string, addresses: readonly Ipv4[]): void {
+  /** Ends the other leases of `leaseKey`. An address that is not allocated gets no new lease. */
+  lease(leaseKey: string, addresses: readonly Ipv4[]): void {
     for (const [address, present] of this.#leases)
-      if (present === lessee && !addresses.includes(address)) this.#endLease(address);
+      if (present === leaseKey && !addresses.includes(address)) this.#endLease(address);
     for (const address of addresses.filter((one) => this.#allocated.has(one))) {
-      this.#leases.set(address, lessee);
-      const stored = { container: lessee, interface: "", prefixLength: 32, withheld: false };
+      this.#leases.set(address, leaseKey);
+      const stored = { container: leaseKey, interface: "", prefixLength: 32, withheld: false };
       this.#outbox.persist(leasePrefix + hex8(address), encodeAllocation(stored));
     }
   }
@@ -181,10 +181,10 @@ export class AssignedAddresses {
     if (this.#leases.delete(address)) this.#outbox.persist(leasePrefix + hex8(address), undefined);
   }
 
-  /** Ends the address's lease, unless it is that of `lessee`. */
-  allocate(owner: AddressOwner, { address, prefixLength }: Cidr, lessee?: string): void {
-    if (this.#leases.get(address) !== lessee) this.#endLease(address);
-    this.#endRest(address);
+  /** Ends the address's lease, unless it is that of `leaseKey`. */
+  allocate(owner: AddressOwner, { address, prefixLength }: Cidr, leaseKey?: string): void {
+    if (this.#leases.get(address) !== leaseKey) this.#endLease(address);
+    this.#endQuarantine(address);
     if (!this.isUsed(address)) this.#begin(address, 1);
     this.#withheld.delete(address);
     this.#remember(address, { owner, prefixLength });
@@ -202,7 +202,7 @@ export class AssignedAddresses {
   /** A container of ours has it, and we do not know which. False when that was known, or the container is. */
   withhold(address: Ipv4): boolean {
     if (this.#withheld.has(address) || this.#told.has(address)) return false;
-    this.#endRest(address);
+    this.#endQuarantine(address);
     this.#endLease(address);
     if (this.#allocated.has(address)) this.#forgetHolder(address);
     else this.#begin(address, 1);
@@ -231,37 +231,37 @@ export class AssignedAddresses {
     this.#withheld.delete(address);
     this.#begin(address, -1);
     this.#outbox.persist(allocationPrefix + hex8(address), undefined);
-    this.#storeRest(address, now, restReason.released);
+    this.#storeQuarantine(address, now, quarantineReason.released);
     this.#isChanged = true;
   }
 
-  /** Lets an unused address rest, because an unknown container may have had it until a moment ago. */
-  restUnused(address: Ipv4, now: Millis): void {
+  /** Quarantines an unused address, because an unknown container may have had it until a moment ago. */
+  quarantineUnused(address: Ipv4, now: Millis): void {
     this.#endLease(address);
-    this.#storeRest(address, now, restReason.released);
+    this.#storeQuarantine(address, now, quarantineReason.released);
   }
 
-  /** We asked its owner for this one address. The owner gives it even if it rests there, so it rests here too. */
-  restClaimed(address: Ipv4, now: Millis): void {
+  /** We asked its owner for this one address. The owner gives it even if it is quarantined there, so we quarantine it too. */
+  quarantineClaimed(address: Ipv4, now: Millis): void {
     if (!this.isUsed(address)) this.#endLease(address);
-    this.#storeRest(address, now, restReason.claimed);
+    this.#storeQuarantine(address, now, quarantineReason.claimed);
   }
 
-  #storeRest(address: Ipv4, now: Millis, reason: RestReason): void {
+  #storeQuarantine(address: Ipv4, now: Millis, reason: QuarantineReason): void {
     if (this.isUsed(address)) return;
-    this.#rest(address, now, reason === restReason.claimed);
-    this.#outbox.persist(restPrefix + hex8(address), Uint8Array.of(reason));
+    this.#quarantine(address, now, reason === quarantineReason.claimed);
+    this.#outbox.persist(quarantinePrefix + hex8(address), Uint8Array.of(reason));
   }
 
-  /** Our store is an old copy. Other hosts may not know the addresses that we gave last, so those rest too. */
+  /** Our store is an old copy. Other hosts may not know the addresses that we gave last, so those are quarantined too. */
   forgot(): void {
     this.#hasForgotten = true;
     this.#outbox.persist(forgotKey, Uint8Array.of(1));
   }
 
   /**
-   * The store check has ended, and we own or dispute `ours` (sorted). Ends the rest of other hosts' addresses, because their
-   * owner knows which of them rest and does not donate those. Otherwise we would skip the space that it gives us, and ask
+   * The store check has ended, and we own or dispute `ours` (sorted). Ends the quarantine of other hosts' addresses, because their
+   * owner knows which of them are quarantined and does not donate those. Otherwise we would skip the space that it gives us, and ask
    * again until neither host has a usable address.
    */
   caughtUp(ours: readonly Range[]): void {
@@ -273,25 +273,25 @@ export class AssignedAddresses {
     this.#outbox.persist(forgotKey, undefined);
   }
 
-  /** Once after `forgot`: the addresses of `ours` that would have been next rest. Space that we got later is not affected. */
-  restUntold(ours: readonly Range[], now: Millis): void {
+  /** Once after `forgot`: quarantines the addresses of `ours` that would have been next. Space that we got later is not affected. */
+  quarantineUntold(ours: readonly Range[], now: Millis): void {
     const uncertain = this.#forgottenIn.flatMap((range) => within(ours, range));
     if (uncertain.length === 0) return;
     this.#forgottenIn = [];
     for (let count = 0; count < untoldMax; count++) {
       const next = this.#lowestNeverGiven(uncertain);
       if (next === undefined) return;
-      this.restUnused(next, now);
+      this.quarantineUnused(next, now);
     }
   }
 
   /**
-   * Which address of `ours` (sorted) goes next; `undefined` when all are used, rest, are leased, or may not be chosen. A cautious
+   * Which address of `ours` (sorted) goes next; `undefined` when all are used, quarantined or leased, or may not be chosen. A cautious
    * host passes `random`: it may have given a block away and forgotten it, and the receiver uses the lowest addresses. So it
    * continues after an address of its own, or begins at a random place.
    */
   pick(ours: readonly Range[], now: Millis, random?: Random): Ipv4 | undefined {
-    this.restUntold(ours, now);
+    this.quarantineUntold(ours, now);
     const fresh = this.#lowestNeverGiven(ours);
     if (random && fresh !== undefined)
       return this.#afterGiven(ours) ?? this.#leastRecentlyFreed(ours, now, false) ?? this.#drawn(ours, random) ?? fresh;
@@ -304,10 +304,10 @@ export class AssignedAddresses {
     return this.#leastRecentlyFreed(ours, now, true);
   }
 
-  /** An unused address of `ours` that is leased to `lessee`. */
-  leasedTo(lessee: string | undefined, ours: readonly Range[]): Ipv4 | undefined {
+  /** An unused address of `ours` that is leased to `leaseKey`. */
+  leasedTo(leaseKey: string | undefined, ours: readonly Range[]): Ipv4 | undefined {
     for (const [address, present] of this.#leases)
-      if (present === lessee && !this.isUsed(address) && isWithinAny(ours, address)) return address;
+      if (present === leaseKey && !this.isUsed(address) && isWithinAny(ours, address)) return address;
     return undefined;
   }
 
@@ -349,17 +349,17 @@ export class AssignedAddresses {
 
   #leastRecentlyFreed(ours: readonly Range[], now: Millis, isLeased: boolean): Ipv4 | undefined {
     for (const [address, freedAt] of this.#freed) {
-      if (now < freedAt + restMs) return undefined;
+      if (now < freedAt + quarantineMs) return undefined;
       if (this.#leases.has(address) !== isLeased) continue;
       if (isChoosable(address) && ours.some((range) => contains(range, address))) return address;
     }
     return undefined;
   }
 
-  /** The addresses that cannot be donated, as sorted ranges: used and resting ones, and on request leased ones. */
+  /** The addresses that cannot be donated, as sorted ranges: used and quarantined ones, and on request leased ones. */
   busyRanges(now: Millis, keepsLeases: boolean): readonly Range[] {
     const busy = [...this.#allocated.keys(), ...this.#withheld, ...(keepsLeases ? this.#leases.keys() : [])];
-    for (const [address, freedAt] of this.#freed) if (now < freedAt + restMs) busy.push(address);
+    for (const [address, freedAt] of this.#freed) if (now < freedAt + quarantineMs) busy.push(address);
     return joined(busy.map((address) => ({ start: address, end: address + 1 })));
   }
 
@@ -404,7 +404,7 @@ export class AssignedAddresses {
     getOrCreate(this.#byOwner, ownerKey(allocation.owner), () => new Set<Ipv4>()).add(address);
   }
 
-  #rest(address: Ipv4, now: Millis, isClaimed: boolean): void {
+  #quarantine(address: Ipv4, now: Millis, isClaimed: boolean): void {
     if (this.#freed.size >= freedMax) {
       const [oldest] = this.#freed.keys();
       if (oldest !== undefined) this.#forgetFreed(oldest);
@@ -415,15 +415,15 @@ export class AssignedAddresses {
     else this.#claimed.delete(address);
   }
 
-  #endRest(address: Ipv4): void {
+  #endQuarantine(address: Ipv4): void {
     if (this.#freed.delete(address)) this.#begin(address, -1);
     this.#claimed.delete(address);
-    this.#outbox.persist(restPrefix + hex8(address), undefined);
+    this.#outbox.persist(quarantinePrefix + hex8(address), undefined);
   }
 
   /** The address counts as never given. */
   #forgetFreed(address: Ipv4): void {
-    this.#endRest(address);
+    this.#endQuarantine(address);
     this.#endLease(address);
     this.#givenUpTo.clear();
   }

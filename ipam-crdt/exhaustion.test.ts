@@ -84,7 +84,7 @@ describe("subnets to avoid", () => {
     const ownedBy = (node: number) => world.node(node).ipam!.status().owned.flatMap(alignedBlocks);
     const own = ownedBy(0).reduce((sum, { prefixLength }) => sum + cidrSize(prefixLength), 0);
     const avoid = [...ownedBy(0), ...ownedBy(1)];
-    // Its addresses rest, so its records call them free and it refuses them.
+    // Its addresses are quarantined, so its records call them free and it refuses them.
     const others = world.node(2).ipam!.status().owned;
     for (const { start, end } of others)
       for (let address = start; address < end; address++) {
@@ -99,7 +99,7 @@ describe("subnets to avoid", () => {
 });
 
 describe("no address is left", () => {
-  it("is reported within a second when all present hosts refused, also while all released addresses rest", {
+  it("is reported within a second when all present hosts refused, also while all released addresses are quarantined", {
     timeout: 60_000,
   }, () => {
     const world = meshOf(6);
@@ -107,7 +107,7 @@ describe("no address is left", () => {
     expect(refusedWith(full)).toMatch(/^IPAM_NO_SPACE no free address is left in 10\.9\.0\.0\/24: release some/);
     expect(full.ms).toBeLessThan(1_000);
     expect(world.node(0).ipam?.status().allocations.length).toBe(254);
-    // No record shows that they rest, so all hosts have to be asked.
+    // No record shows that they are quarantined, so all hosts have to be asked.
     for (let i = 0; i < 254; i++) world.release(world.node(0), `fill-0-${i}`);
     world.runFor(500);
     const asked = allocate(world, 1, "one");
@@ -291,7 +291,7 @@ describe("a request without a subnet", () => {
 });
 
 describe("what a removed peer had given out", () => {
-  it("rests at its heir, so that a container that outlived its router's state gets its address back", () => {
+  it("is quarantined at its heir, so that a container that outlived its router's state gets its address back", () => {
     const world = meshOf(3);
     const lost = Array.from({ length: 5 }, (_, i) => allocate(world, 2, `old-${i}`).reply);
     const addresses = new Set(
@@ -299,7 +299,7 @@ describe("what a removed peer had given out", () => {
     );
     world.runFor(3_000);
     world.crash(world.node(2));
-    world.forgetHoldings(world.node(2));
+    world.forgetHeldAddresses(world.node(2));
     world.runFor(500);
     takeOver(world, 0, 2);
     const given: number[] = [];

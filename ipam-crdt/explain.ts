@@ -8,7 +8,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import { usedByOwner } from "./allocator.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import type { AddressExplanation, ClaimExplanation, Holding, PeerExplanation } from "./ipam-types.ts";
+import type { AddressExplanation, AddressState, ClaimExplanation, PeerExplanation } from "./ipam-types.ts";
 import type { Claim } from "./ownership.ts";
 import { contains, sizeOf } from "./range.ts";
 import { usedIn, versionStep } from "./record.ts";
@@ -28,11 +28,11 @@ export function explainAddress(parts: ExplanationParts, address: Ipv4): AddressE
     address,
     inRange: ring !== undefined && contains(ring.genesis.range, address),
     claims: claim ? claimsExplained(claim) : [],
-    holding: holdingOf(parts, address),
+    state: stateOf(parts, address),
   };
 }
 
-function holdingOf({ now, replica, assigned }: ExplanationParts, address: Ipv4): Holding {
+function stateOf({ now, replica, assigned }: ExplanationParts, address: Ipv4): AddressState {
   const owner = assigned.holder(address);
   if (owner) return { kind: "here", owner };
   if (assigned.isWithheld(address)) return { kind: "withheld" };
@@ -42,8 +42,8 @@ function holdingOf({ now, replica, assigned }: ExplanationParts, address: Ipv4):
     // The usage record of a removed host stays until the next decision.
     .filter((key) => replica.ownership?.claims.some(({ owners }) => owners.includes(key)));
   if (peers.length > 0) return { kind: "elsewhere", peers };
-  const leftMs = assigned.restsFor(address, now);
-  return leftMs > 0 ? { kind: "resting", leftMs } : { kind: "free" };
+  const leftMs = assigned.quarantineLeftMs(address, now);
+  return leftMs > 0 ? { kind: "quarantined", leftMs } : { kind: "free" };
 }
 
 export function explainPeer({ replica }: ExplanationParts, key: PeerKey): PeerExplanation {

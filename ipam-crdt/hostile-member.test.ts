@@ -129,7 +129,7 @@ test("a member takes nothing, through partitions, lost messages and the ejection
     for (let round = 0; round < 30; round++) {
       if (round % 5 === 0) world.partition(world.nodes.map(() => (round === 20 ? 0 : randomBelow(random, 2))));
       if (round === 22) {
-        world.forgetHoldings(world.node(4));
+        world.forgetHeldAddresses(world.node(4));
         world.crash(world.node(4));
         for (const index of [0, 1]) world.step(world.node(index), { kind: "take-over", peers: [world.keyOf(4)] });
       }

@@ -88,7 +88,7 @@ export type IpamRequest =
       /** Parts of `subnet` whose addresses are given only if there are no others; those of the last list last. */
       readonly avoid?: readonly (readonly Cidr[])[];
       /** An address that is leased to it comes first. The lease stays as it is. */
-      readonly lessee?: string | undefined;
+      readonly leaseKey?: string | undefined;
     }
   | {
       readonly kind: "claim";
@@ -104,8 +104,8 @@ export type IpamRequest =
   | { readonly kind: "reserve"; readonly subnet: Cidr; readonly avoid: readonly Cidr[] }
   /** The floating addresses that this host's containers may use. Replaces the earlier list. */
   | { readonly kind: "borrow"; readonly addresses: readonly Ipv4[] }
-  /** Replaces the lessee's leases. After their release the addresses go to others only by `claim`, or if there are no others. */
-  | { readonly kind: "lease"; readonly lessee: string; readonly addresses: readonly Ipv4[] }
+  /** Replaces the leases of this lease key. After their release the addresses go to others only by `claim`, or if there are no others. */
+  | { readonly kind: "lease"; readonly leaseKey: string; readonly addresses: readonly Ipv4[] }
   | { readonly kind: "lookup"; readonly owner: AddressOwner }
   /** One address, or all of the owner's. */
   | { readonly kind: "release"; readonly owner: AddressOwner; readonly address: Ipv4 | undefined }
@@ -215,7 +215,7 @@ export interface IpamStatus {
   readonly explainAddress: (address: Ipv4) => AddressExplanation;
   readonly explainPeer: (key: PeerKey) => PeerExplanation;
   readonly allocations: readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
-  /** The lessee of each leased address, in use or not. */
+  /** The lease key of each leased address, in use or not. */
   readonly leases: ReadonlyMap<Ipv4, string>;
   /** Addresses that others know as given by us and our store does not know; kept until claimed or released. */
   readonly withheld: readonly Ipv4[];
@@ -258,13 +258,13 @@ export interface ClaimExplanation {
   readonly origin: Origin;
 }
 
-export type Holding =
+export type AddressState =
   /** A container of this host has it. */
   | { readonly kind: "here"; readonly owner: AddressOwner }
   /** Ours, but given out after our store's copy was made. */
   | { readonly kind: "withheld" }
   /** Ours, released a moment ago, and not given out for `leftMs`. */
-  | { readonly kind: "resting"; readonly leftMs: Millis }
+  | { readonly kind: "quarantined"; readonly leftMs: Millis }
   /** By the records of these peers, one of their containers has it. */
   | { readonly kind: "elsewhere"; readonly peers: readonly PeerKey[] }
   | { readonly kind: "free" };
@@ -275,7 +275,7 @@ export interface AddressExplanation {
   readonly inRange: boolean;
   /** More than one: the owners dispute it, and none gives it out. */
   readonly claims: readonly ClaimExplanation[];
-  readonly holding: Holding;
+  readonly state: AddressState;
 }
 
 export interface PeerExplanation {

@@ -77,7 +77,7 @@ describe("allocation", () => {
     expect(allocated(world, 0, "c4", parseCidr("10.99.0.0/24"))).toMatchObject({ code: "IPAM_OUT_OF_RANGE" });
   });
 
-  it("a freed address rests 60 s, then the least recently freed goes first", () => {
+  it("a freed address is quarantined for 60 s, then the least recently freed goes first", () => {
     const world = started(1, parseCidr("10.9.0.0/29"));
     const given = ["a", "b", "c", "d", "e", "f"].map((name) => addressIn(allocated(world, 0, name, undefined, 10)));
     world.release(world.node(0), "c");
@@ -109,29 +109,32 @@ describe("allocation", () => {
 });
 
 describe("claims", () => {
-  it.each([true, false])("let an address rest that rested where it comes from: claimed in vain %s", (inVain) => {
-    const world = divided(2, small);
-    world.runFor(20_000);
-    const before = allocated(world, 1, "before");
-    const [address] = before.ok && "addresses" in before ? before.addresses : [];
-    if (!address) throw new Error("no address");
-    world.release(world.node(1), "before");
-    const given: Ipv4[] = [];
-    const note = (reply: IpamReply) => {
-      if (reply.ok && "addresses" in reply) for (const one of reply.addresses) given.push(one.address);
-    };
-    // More than there are, so that some wait when the claimed one comes.
-    for (let i = 0; i < 260; i++) world.allocate(world.node(0), `c${i}`, undefined, note);
-    const claims: IpamReply[] = [];
-    const owner = { container: "claims", interface: "eth0" };
-    world.request(world.node(0), { kind: "claim", owner, address }, (reply) => claims.push(reply));
-    if (inVain) world.cancelLast(world.node(0));
-    world.runFor(20_000);
-    expect(world.events.join("\n")).toMatch(new RegExp(`space-donated.*"first":${address.address},"size":1`));
-    expect(given.length).toBeGreaterThan(240);
-    expect(given).not.toContain(address.address);
-    expect(claims).toEqual(inVain ? [] : [{ ok: true, addresses: [address] }]);
-  });
+  it.each([true, false])(
+    "quarantine an address that was quarantined where it comes from: claimed in vain %s",
+    (inVain) => {
+      const world = divided(2, small);
+      world.runFor(20_000);
+      const before = allocated(world, 1, "before");
+      const [address] = before.ok && "addresses" in before ? before.addresses : [];
+      if (!address) throw new Error("no address");
+      world.release(world.node(1), "before");
+      const given: Ipv4[] = [];
+      const note = (reply: IpamReply) => {
+        if (reply.ok && "addresses" in reply) for (const one of reply.addresses) given.push(one.address);
+      };
+      // More than there are, so that some wait when the claimed one comes.
+      for (let i = 0; i < 260; i++) world.allocate(world.node(0), `c${i}`, undefined, note);
+      const claims: IpamReply[] = [];
+      const owner = { container: "claims", interface: "eth0" };
+      world.request(world.node(0), { kind: "claim", owner, address }, (reply) => claims.push(reply));
+      if (inVain) world.cancelLast(world.node(0));
+      world.runFor(20_000);
+      expect(world.events.join("\n")).toMatch(new RegExp(`space-donated.*"first":${address.address},"size":1`));
+      expect(given.length).toBeGreaterThan(240);
+      expect(given).not.toContain(address.address);
+      expect(claims).toEqual(inVain ? [] : [{ ok: true, addresses: [address] }]);
+    },
+  );
 });
 
 describe("removal and leaving", () => {

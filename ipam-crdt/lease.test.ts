@@ -1,4 +1,4 @@
-/** A released address goes back to its lessee at once, and to others only on request or when there is no other. */
+/** A released address goes back to a container with its lease key at once, and to others only on request or when there is no other. */
 import { expect, test } from "vitest";
 import { type Cidr, type Ipv4, parseCidr } from "../base/address.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
@@ -18,14 +18,14 @@ function ask(world: World, node: number, body: IpamRequest): Ipv4 | undefined {
   return reply?.ok && "addresses" in reply ? reply.addresses[0]?.address : undefined;
 }
 
-const allocate = (world: World, node: number, container: string, lessee?: string) =>
-  ask(world, node, { kind: "allocate", owner: ownerOf(container), subnet: undefined, lessee });
+const allocate = (world: World, node: number, container: string, leaseKey?: string) =>
+  ask(world, node, { kind: "allocate", owner: ownerOf(container), subnet: undefined, leaseKey });
 
 /** Returns the address that the container had. */
-function startAndStop(world: World, node: number, lessee: string): Ipv4 {
-  const address = allocate(world, node, lessee) as Ipv4;
-  ask(world, node, { kind: "lease", lessee, addresses: [address] });
-  world.release(world.node(node), lessee);
+function startAndStop(world: World, node: number, leaseKey: string): Ipv4 {
+  const address = allocate(world, node, leaseKey) as Ipv4;
+  ask(world, node, { kind: "lease", leaseKey, addresses: [address] });
+  world.release(world.node(node), leaseKey);
   return address;
 }
 
@@ -36,7 +36,7 @@ function fill(world: World, node: number, count: number): readonly (Ipv4 | undef
 /** Two hosts with 7 usable addresses each. */
 const pair = () => divided(2, tiny);
 
-test("the lessee gets its resting address, also after a crash of the host, until the lease ends", () => {
+test("a container with the lease key gets the quarantined address, also after a crash of the host, until the lease ends", () => {
   const world = pair();
   const address = startAndStop(world, 0, "web");
   world.crash(world.node(0));
@@ -45,7 +45,7 @@ test("the lessee gets its resting address, also after a crash of the host, until
   expect(allocate(world, 0, "second", "web")).toBe(address);
   expect(allocate(world, 0, "twin", "web")).not.toBe(address);
   world.release(world.node(0), "second");
-  ask(world, 0, { kind: "lease", lessee: "web", addresses: [] });
+  ask(world, 0, { kind: "lease", leaseKey: "web", addresses: [] });
   expect(allocate(world, 0, "third", "web")).not.toBe(address);
 });
 
@@ -63,10 +63,13 @@ test("a host takes its own leased address before that of another host", () => {
   expect(fill(world, 0, 14).slice(12)).toEqual(leased);
 });
 
-test.each([0, 1])("a claim on host %i ends the lease, so the address rests for the former lessee too", (node) => {
-  const world = pair();
-  const address = startAndStop(world, 0, "web");
-  expect(ask(world, node, { kind: "claim", owner: ownerOf("fixed"), address: { ...tiny, address } })).toBe(address);
-  world.release(world.node(node), "fixed");
-  expect([undefined, address]).not.toContain(allocate(world, 0, "second", "web"));
-});
+test.each([0, 1])(
+  "a claim on host %i ends the lease, so the address is quarantined for its former lease key too",
+  (node) => {
+    const world = pair();
+    const address = startAndStop(world, 0, "web");
+    expect(ask(world, node, { kind: "claim", owner: ownerOf("fixed"), address: { ...tiny, address } })).toBe(address);
+    world.release(world.node(node), "fixed");
+    expect([undefined, address]).not.toContain(allocate(world, 0, "second", "web"));
+  },
+);

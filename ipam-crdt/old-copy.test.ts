@@ -64,7 +64,7 @@ describe("an old copy of the store", () => {
     expect(world.held.size).toBe(143);
   });
 
-  it("lets an address rest that was freed in the forgotten time", () => {
+  it("quarantines an address that was freed in the forgotten time", () => {
     const world = divided(2, small);
     world.runFor(20_000);
     addressIn(allocated(world, 0, "first"));
@@ -75,7 +75,7 @@ describe("an old copy of the store", () => {
     world.crash(world.node(0));
     world.node(0).disk.values = copy;
     world.start(world.node(0));
-    // The block that contains it rests for a minute, because it is unknown which of its addresses were released; so do
+    // The block that contains it is quarantined for a minute, because it is unknown which of its addresses were released; so do
     // the next 32.
     expect(forgotten).toBe("10.9.0.2/24");
     expect(addressIn(allocated(world, 0, "soon"))).toBe("10.9.0.96/24");

@@ -49,7 +49,7 @@ export class Reconciler {
   }
 
   /**
-   * Takes the addresses of removed peers by the decision of this number. They rest like released ones: a
+   * Takes the addresses of removed peers by the decision of this number. They are quarantined like released ones: a
    * container may run on, under a router that lost its state, and claims its address first.
    */
   takeOver(now: Millis, removed: ReadonlySet<PeerKey>, number: number): void {
@@ -59,7 +59,7 @@ export class Reconciler {
     const taken = claims.filter(({ owners }) => owners.every((owner) => removed.has(owner)));
     const usedBlocks = [...removed].flatMap((peer) => this.#replica.ring?.usageOf(peer)?.blocks ?? []);
     for (const address of usedBlocks.flatMap(usedIn))
-      if (isWithinAny(taken, address)) this.#assigned.restUnused(address, now);
+      if (isWithinAny(taken, address)) this.#assigned.quarantineUnused(address, now);
     // Merge with our own ranges into larger blocks, so that the number of tokens does not grow.
     const blocks = joined([...this.#replica.owned(), ...taken])
       .flatMap(alignedBlocks)
@@ -139,7 +139,7 @@ export class Reconciler {
    * `newer` lists addresses that we gave after our store's copy was made. We cannot know the container of an address,
    * even where our store names one: it may have another container now. So all addresses that it calls used are
    * withheld. Addresses that it calls free were released; once we `gave` in this launch that is not certain, and they
-   * are withheld too. All that are free rest from now on, because we do not know when they were released. Returns how
+   * are withheld too. All that are free are quarantined from now on, because we do not know when they were released. Returns how
    * many are withheld.
    */
   withholdForgotten(now: Millis, newer: Usage, gave: boolean): number {
@@ -151,7 +151,7 @@ export class Reconciler {
       for (let address = start; address < start + blockSize; address++) {
         const isUsed = used.has(address);
         if (!isUsed && !gave) this.#assigned.release(address, now);
-        if (!isUsed) this.#assigned.restUnused(address, now);
+        if (!isUsed) this.#assigned.quarantineUnused(address, now);
         if ((isUsed || this.#assigned.isUsed(address)) && this.#assigned.withhold(address)) withheld++;
       }
     }

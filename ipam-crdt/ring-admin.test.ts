@@ -37,7 +37,7 @@ test("two admins that take an ejected host's addresses at the same time give non
     const world = started(4, small, { admins: 2, seed });
     for (const index of [1, 2, 3]) for (const name of ["a", "b"]) allocated(world, index, name, undefined, 5_000);
     const ejected = world.node(2 + (seed % 2));
-    world.forgetHoldings(ejected);
+    world.forgetHeldAddresses(ejected);
     world.crash(ejected);
     world.runFor(1_000);
     for (const index of [0, 1]) {

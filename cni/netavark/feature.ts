@@ -11,7 +11,7 @@ import type { Reported } from "../../features/containers/descriptions.ts";
 import { checkedAddress } from "../../features/containers/dns-name.ts";
 import type { Gateways } from "../../features/containers/gateway.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
-import { lesseeOn } from "../../features/containers/stored-containers.ts";
+import { leaseKeyOn } from "../../features/containers/stored-containers.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import type { Attachment } from "../../host/attachment.ts";
@@ -104,7 +104,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     netns,
     network: network.name,
     addressRequests,
-    lessee: await lesseeOfStarting(overlay, setup, created),
+    leaseKey: await leaseKeyOfStarting(overlay, setup, created),
     ipv6: hasIpv6 ? undefined : [],
     extras: { mac, routes },
     // Unhealthy until its port is open.
@@ -134,7 +134,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
 /** The starting container, with labels unless this host has stored them. Undefined: podman does not report them yet. */
 async function createdOf({ containers: { stored } }: Overlay, setup: Setup): Promise<Reported | undefined> {
   const [id, [name = ""]] = [setup.owner.container, setup.names];
-  const created = stored.get(id)?.lessee ? {} : await createdInPodman(id);
+  const created = stored.get(id)?.leaseKey ? {} : await createdInPodman(id);
   return created && { id, name, runtime: "podman", ...created };
 }
 
@@ -144,13 +144,13 @@ function unlessImageIsUnknown(error: unknown): void {
 }
 
 /** As in `Joining`. Undefined: the container has no lease, or its labels are unknown. */
-async function lesseeOfStarting(
+async function leaseKeyOfStarting(
   { containers: { stored }, networks }: Overlay,
   setup: Setup,
   created: Reported | undefined,
 ): Promise<string | undefined> {
-  const lessee = created && stored.mayHaveLease(created) ? await stored.lesseeFor(created) : undefined;
-  return lessee && lesseeOn(networks.get(setup.network.name ?? defaultNetworkName).number, lessee);
+  const leaseKey = created && stored.mayHaveLease(created) ? await stored.leaseKeyFor(created) : undefined;
+  return leaseKey && leaseKeyOn(networks.get(setup.network.name ?? defaultNetworkName).number, leaseKey);
 }
 
 /** The host's own addresses in the subnet, without prefix length. The host masquerades traffic that leaves the mesh. */

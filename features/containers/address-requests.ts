@@ -20,20 +20,20 @@ export function addressRequestsOf(texts: readonly string[]): readonly AddressReq
   });
 }
 
-/** Returns the owner's addresses for a request. A repeated request gets the same ones. `lessee`: from `lesseeOn`. */
+/** Returns the owner's addresses for a request. A repeated request gets the same ones. `leaseKey`: from `leaseKeyOn`. */
 export async function granted(
   request: RequestIpam,
   owner: AddressOwner,
   requested: AddressRequest,
   signal: AbortSignal | undefined,
-  lessee?: string,
+  leaseKey?: string,
 ): Promise<readonly Cidr[]> {
   if (requested.kind === "exact") {
     await request({ kind: "claim", owner, address: requested.address }, undefined, signal);
     return [requested.address];
   }
   const subnet = requested.kind === "subnet" ? requested.subnet : undefined;
-  return (await request({ kind: "allocate", owner, subnet, lessee }, undefined, signal)).addresses;
+  return (await request({ kind: "allocate", owner, subnet, leaseKey }, undefined, signal)).addresses;
 }
 
 export async function heldBy(request: RequestIpam, owner: AddressOwner): Promise<readonly Cidr[]> {

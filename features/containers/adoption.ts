@@ -2,7 +2,7 @@
  * Adopts addresses that this host's containers have but that address management does not list as theirs. That happens
  * if the router lost its state, if the containers are older than the mesh, or if a decision gave this host's space to
  * another. Each address is claimed at launch and at every reconciliation until the claim succeeds: its owner may be
- * unreachable, or gone and not removed yet, in which case the heir lets it rest long enough (ipam-crdt/reconcile.ts).
+ * unreachable, or gone and not removed yet, in which case the heir quarantines it long enough (ipam-crdt/reconcile.ts).
  * Meanwhile the container keeps the address, and `weave status` shows the conflict.
  *
  * At most `claimsAtOnce` claims run at a time, to leave room for other callers. Cost: O(addresses) a reconciliation.

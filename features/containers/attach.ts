@@ -40,8 +40,8 @@ export interface Joining {
   /** The name of a network that exists; the default network when absent. */
   readonly network?: string | undefined;
   readonly addressRequests: readonly AddressRequest[];
-  /** From `lesseeOn`: its leased addresses come first. Only for a pending row, whose labels are not known yet. */
-  readonly lessee?: string | undefined;
+  /** From `leaseKeyOn`: its leased addresses come first. Only for a pending row, whose labels are not known yet. */
+  readonly leaseKey?: string | undefined;
   /** With prefix length. Default: the mesh's IPv6 addresses for its IPv4 addresses. */
   readonly ipv6?: readonly string[] | undefined;
   /** The router's when absent. */
@@ -87,7 +87,7 @@ export class Attacher {
     const before = await heldBy(request, owner);
     const wanted: Cidr[] = [];
     try {
-      for (const one of addressRequests) wanted.push(...(await granted(request, owner, one, signal, joining.lessee)));
+      for (const one of addressRequests) wanted.push(...(await granted(request, owner, one, signal, joining.leaseKey)));
       assertAwaited(signal);
       const row = await this.#plug(network, joining, distinct([...(existing?.addresses ?? []), ...wanted]), signal);
       // Clean up within the container's turn, because the next operation belongs to another caller.

@@ -34,7 +34,7 @@ import { type AddressOwner, hostOwner, hostsPrefix, isHostExposed, ownerBy, port
 import { interfaceFor } from "./placement.ts";
 import { displayName, RowWriter, withLabels } from "./row-writer.ts";
 import type { Settings } from "./settings.ts";
-import { lesseeOf, lesseeOn, type StoredContainers } from "./stored-containers.ts";
+import { leaseKeyOf, leaseKeyOn, type StoredContainers } from "./stored-containers.ts";
 import type { StoredNames } from "./stored-names.ts";
 import { VanishedContainers } from "./vanished.ts";
 
@@ -177,12 +177,12 @@ export class Containers implements Feature {
       name === undefined || pod !== undefined
         ? undefined
         : { ...this.#table.ofContainer({ containerId: id })[0], name };
-    const own = facts && lesseeOf({ ...facts, ...withLabels(facts, joining.labelled) });
-    const lessee = own === undefined ? joining.lessee : lesseeOn(this.#deps.networks.get(network).number, own);
-    await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, lessee);
+    const own = facts && leaseKeyOf({ ...facts, ...withLabels(facts, joining.labelled) });
+    const leaseKey = own === undefined ? joining.leaseKey : leaseKeyOn(this.#deps.networks.get(network).number, own);
+    await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, leaseKey);
     // A repeated attach may delete the container's routes.
     const row = await this.#attacher.join(
-      { ...joining, lessee, row: { ...joining.row, offered: undefined, returnRoutesTag: undefined } },
+      { ...joining, leaseKey, row: { ...joining.row, offered: undefined, returnRoutesTag: undefined } },
       signal,
     );
     await this.offered.reconcile(joining.netns);
@@ -190,20 +190,20 @@ export class Containers implements Feature {
     return row;
   }
 
-  /** Addresses without an interface. `lessee`: as in `Joining`. */
+  /** Addresses without an interface. `leaseKey`: as in `Joining`. */
   async allocate(
     owner: AddressOwner,
     requested: AddressRequest,
     signal: AbortSignal,
-    lessee?: string,
+    leaseKey?: string,
   ): Promise<readonly Cidr[]> {
-    await this.#makeRoom(owner, [requested], lessee);
-    return granted(this.#deps.request, owner, requested, signal, lessee);
+    await this.#makeRoom(owner, [requested], leaseKey);
+    return granted(this.#deps.request, owner, requested, signal, leaseKey);
   }
 
-  #makeRoom(owner: AddressOwner, requests: readonly AddressRequest[], lessee: string | undefined): Promise<void> {
+  #makeRoom(owner: AddressOwner, requests: readonly AddressRequest[], leaseKey: string | undefined): Promise<void> {
     const wanted = requests.flatMap((one) =>
-      one.kind === "exact" ? one.address.address : this.stored.leasedTo(lessee),
+      one.kind === "exact" ? one.address.address : this.stored.leasedTo(leaseKey),
     );
     return this.#vanished.makeRoom(owner, wanted);
   }

@@ -59,9 +59,9 @@ export function overlayOfRouter(parts: OverlayParts) {
       podRoutesOf(await parts.policy.routeOf(pod, signal), parts.ipam().mode === "routed"),
     /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
     gateway: exposure.gateway.bind(exposure),
-    /** Addresses without an interface. Repeats give the same. `lessee`: as in `Joining`. */
-    async allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, lessee?: string) {
-      const [first] = await containers.allocate(owner, requested, signal, lessee);
+    /** Addresses without an interface. Repeats give the same. `leaseKey`: as in `Joining`. */
+    async allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal, leaseKey?: string) {
+      const [first] = await containers.allocate(owner, requested, signal, leaseKey);
       await ingress.apply();
       const ipv4 = first as Cidr;
       const prefix = parts.ipam().ipv6Prefix;

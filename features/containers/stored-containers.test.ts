@@ -44,7 +44,7 @@ test("a lease ends an hour after the removal, also across launches, and never wh
   expect(launch().get("web")).toBeUndefined();
 });
 
-test("a container with the address of one that had other labels waits for the rest", async () => {
+test("a container with the address of one that had other labels waits until the quarantine ends", async () => {
   const { world, table, row, launch } = await hostWithWeb();
   table.remove([row.hostInterface]);
   const stored = launch();

@@ -1,6 +1,6 @@
 /**
  * This host stores a container until an hour after its removal: its description, its names, and its right to its last
- * addresses (decision 0113). The allocator has these addresses under the container's *lessee*, a digest of its name and labels.
+ * addresses (decision 0113). The allocator has these addresses under the container's *lease key*, a digest of its name and labels.
  */
 import { createHash } from "node:crypto";
 import { apiError } from "../../api/error.ts";
@@ -10,7 +10,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { identityOf, isRuntimeId } from "../../host/attachment.ts";
 import { containerIdsOf } from "../../host/container.ts";
-import { restMs } from "../../ipam-crdt/assigned-addresses.ts";
+import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
 import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
@@ -22,7 +22,7 @@ import type { Settings } from "./settings.ts";
 export interface StoredContainer {
   /** Both are absent until it has run. */
   readonly name?: string | undefined;
-  readonly lessee?: string | undefined;
+  readonly leaseKey?: string | undefined;
   /** They end with its removal. */
   readonly kept?: KeptNames | undefined;
   /** Only for a runtime's id, because other ids do not mean the same container later. */
@@ -41,17 +41,20 @@ export const keptAfterRemovalMs: Millis = 3_600_000;
 /** Each is a request, and the router accepts 1,024 at a time. */
 const endedAtOnce = 256;
 
-/** Containers with the same one have the same permissions, so one may get the other's address without a rest. */
-export function lesseeOf({ name, labelled }: ContainerFacts): string {
+/**
+ * Returns the lease key, a hash of name and labels. Containers with equal keys match the same policies, so they can reuse an
+ * address without quarantine.
+ */
+export function leaseKeyOf({ name, labelled }: ContainerFacts): string {
   const labels = Object.entries(labelled?.labels ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1));
   return createHash("sha256")
     .update(JSON.stringify([name, labelled?.namespace, labels]))
     .digest("base64url");
 }
 
-/** The lessee as the allocator knows it. */
-export const lesseeOn = (network: number, lessee: string): string => `${network}/${lessee}`;
-const withoutNetwork = (lessee: string) => lessee.slice(lessee.indexOf("/") + 1);
+/** The lease key as the allocator knows it. */
+export const leaseKeyOn = (network: number, leaseKey: string): string => `${network}/${leaseKey}`;
+const withoutNetwork = (leaseKey: string) => leaseKey.slice(leaseKey.indexOf("/") + 1);
 
 export class StoredContainers {
   readonly #deps: Pick<FeatureContext, "store" | "ipam" | "request" | "clock">;
@@ -84,7 +87,7 @@ export class StoredContainers {
     return this.#all.get(identityOf({ containerId: id }));
   }
 
-  /** In the last minute an address went to another container than its lessee. */
+  /** In the last minute an address went to a container with another lease key. */
   get hasRefused(): boolean {
     return this.#refusedSince.size > 0;
   }
@@ -100,50 +103,51 @@ export class StoredContainers {
     return describe(running?.description ?? this.get(container.id)?.description, container, changes);
   }
 
-  /** Whether an address of the network with this number waits for its lessee. */
+  /** Whether an address of the network with this number waits for the container that has leased it. */
   hasIdleLease(network: number): boolean {
     const inside = this.#table.all().filter(({ waits }) => !waits);
     const used = new Set(inside.flatMap(({ addresses }) => addresses.map(({ address }) => address)));
     return [...this.#deps.ipam().leases].some(
-      ([address, one]) => one.startsWith(lesseeOn(network, "")) && !used.has(address),
+      ([address, one]) => one.startsWith(leaseKeyOn(network, "")) && !used.has(address),
     );
   }
 
   /** Whether a container that starts may have a lease: its own, or that of a predecessor. */
   mayHaveLease({ id, name }: Pick<Reported, "id" | "name">): boolean {
-    return this.get(id)?.lessee !== undefined || [...this.#all.values()].some((one) => one.name === name);
+    return this.get(id)?.leaseKey !== undefined || [...this.#all.values()].some((one) => one.name === name);
   }
 
   /** For a container that starts. Undefined: it is new and its labels are wrong or unknown, which its start reports later. */
-  async lesseeFor(container: Reported): Promise<string | undefined> {
-    const known = this.get(container.id)?.lessee;
+  async leaseKeyFor(container: Reported): Promise<string | undefined> {
+    const known = this.get(container.id)?.leaseKey;
     if (known !== undefined) return known;
     const facts = { name: displayName(container.name) };
     const description = await this.describe(container).catch(() => undefined);
-    return description && lesseeOf({ ...facts, ...withLabels(facts, labelledIn(description)) });
+    return description && leaseKeyOf({ ...facts, ...withLabels(facts, labelledIn(description)) });
   }
 
-  /** The addresses that are leased to a value of `lesseeOn`. */
-  leasedTo(lessee: string | undefined): readonly Ipv4[] {
-    return [...this.#deps.ipam().leases].flatMap(([address, present]) => (present === lessee ? address : []));
+  /** The addresses that are leased to a value of `leaseKeyOn`. */
+  leasedTo(leaseKey: string | undefined): readonly Ipv4[] {
+    return [...this.#deps.ipam().leases].flatMap(([address, present]) => (present === leaseKey ? address : []));
   }
 
   /**
    * Call it before a container gets its labels. A pending row got its address before they were known, and other hosts may still give
    * that address the permissions of another container.
-   * @throws NETWORK_REFUSED until the address has rested
+   * @throws NETWORK_REFUSED until the address's quarantine has ended
    */
   assertMayUseAddresses(described: EndpointRow): void {
     const { ipam, clock } = this.#deps;
-    const own = [lesseeOf(described), this.#all.get(identityOf(described))?.lessee];
+    const own = [leaseKeyOf(described), this.#all.get(identityOf(described))?.leaseKey];
     const { leases } = ipam();
-    const isForeign = (lessee: string | undefined) => lessee !== undefined && !own.includes(withoutNetwork(lessee));
+    const isForeign = (leaseKey: string | undefined) =>
+      leaseKey !== undefined && !own.includes(withoutNetwork(leaseKey));
     const pending = this.#rowsWith(described).filter(({ isPending }) => isPending);
     const foreign = pending.flatMap((row) => row.addresses).find(({ address }) => isForeign(leases.get(address)));
     if (foreign === undefined) return;
     const since = this.#refusedSince.get(described.hostInterface) ?? clock.now();
     this.#refusedSince.set(described.hostInterface, since);
-    if (clock.now() - since >= restMs) return;
+    if (clock.now() - since >= quarantineMs) return;
     const text = `cannot connect ${described.name}: its address ${formatIpv4(foreign.address)} is reserved for another container. Restart ${described.name}, or wait one minute`;
     throw apiError("NETWORK_REFUSED", text, { container: described.name });
   }
@@ -153,13 +157,20 @@ export class StoredContainers {
     // Kubernetes has the labels of a pod, and never starts it again.
     if (row.pod !== undefined) return;
     const description = isRuntimeId(row.description?.id ?? "") ? row.description : undefined;
-    const stored = { name: row.name, lessee: lesseeOf(row), description, kept: this.#all.get(identityOf(row))?.kept };
+    const stored = {
+      name: row.name,
+      leaseKey: leaseKeyOf(row),
+      description,
+      kept: this.#all.get(identityOf(row))?.kept,
+    };
     this.#write([[identityOf(row), stored]]);
     const { leases } = this.#deps.ipam();
-    for (const [lessee, rows] of Map.groupBy(this.#rowsWith(row), (one) => lesseeOn(one.network, stored.lessee))) {
+    for (const [leaseKey, rows] of Map.groupBy(this.#rowsWith(row), (one) =>
+      leaseKeyOn(one.network, stored.leaseKey),
+    )) {
       const addresses = rows.flatMap((one) => one.addresses.map(({ address }) => address));
-      if (addresses.some((address) => leases.get(address) !== lessee))
-        await this.#deps.request({ kind: "lease", lessee, addresses });
+      if (addresses.some((address) => leases.get(address) !== leaseKey))
+        await this.#deps.request({ kind: "lease", leaseKey, addresses });
     }
   }
 
@@ -223,7 +234,7 @@ export class StoredContainers {
       if (row?.description && this.#rowsWith(row).every(({ isPending }) => !isPending)) await this.keep(row);
     }
     for (const [port, since] of this.#refusedSince)
-      if (!this.#table.get(port)?.isPending && this.#deps.clock.now() - since >= restMs)
+      if (!this.#table.get(port)?.isPending && this.#deps.clock.now() - since >= quarantineMs)
         this.#refusedSince.delete(port);
     const running = new Set(rows.map(identityOf));
     const idle = [...this.#all].filter(([identity]) => !running.has(identity));
@@ -239,10 +250,12 @@ export class StoredContainers {
         .map(([identity, stored]) => [identity, { ...stored, kept: undefined, removedAtMs: now }] as const),
       ...expired.filter(isIdle).map(([identity]) => [identity, undefined] as const),
     ]);
-    const lessees = new Set(Array.from(this.#all.values(), ({ lessee }) => lessee));
-    const ended = new Set([...this.#deps.ipam().leases.values()].filter((one) => !lessees.has(withoutNetwork(one))));
+    const leaseKeys = new Set(Array.from(this.#all.values(), ({ leaseKey }) => leaseKey));
+    const ended = new Set([...this.#deps.ipam().leases.values()].filter((one) => !leaseKeys.has(withoutNetwork(one))));
     await Promise.all(
-      [...ended].slice(0, endedAtOnce).map((lessee) => this.#deps.request({ kind: "lease", lessee, addresses: [] })),
+      [...ended]
+        .slice(0, endedAtOnce)
+        .map((leaseKey) => this.#deps.request({ kind: "lease", leaseKey, addresses: [] })),
     );
   }
 

@@ -74,10 +74,9 @@ export class VanishedContainers {
   /** Releases these addresses now if their holders are gone, as after a power failure. Call it outside of all turns. */
   async makeRoom(claimant: AddressOwner, wanted: readonly Ipv4[]): Promise<void> {
     for (const address of wanted) {
-      const { holding } = this.#deps.ipam().explainAddress(address);
-      if (holding.kind !== "here" || holding.owner.container === claimant.container || isKept(holding.owner)) continue;
-      if (!isDockers(holding.owner) || this.#older.has(holding.owner.container))
-        await this.#releaseIfGone(holding.owner);
+      const { state } = this.#deps.ipam().explainAddress(address);
+      if (state.kind !== "here" || state.owner.container === claimant.container || isKept(state.owner)) continue;
+      if (!isDockers(state.owner) || this.#older.has(state.owner.container)) await this.#releaseIfGone(state.owner);
     }
   }
 

@@ -7,7 +7,7 @@
 import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
 import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import { type Random, shuffled } from "../../base/random.ts";
-import { type Holding, type Names, recordsMax } from "./name-index.ts";
+import { type NameRecord, type Names, recordsMax } from "./name-index.ts";
 
 export interface Zone {
   /** In lower case, without a dot at the end. */
@@ -45,17 +45,17 @@ export function answerTo(
   const isForAddress = type === "A" || type === "AAAA";
   const isShort = !name.includes(".") && name !== "" && isForAddress;
   const whole = isShort ? `${name}.${zone.domain}` : name;
-  const found = (holdings: readonly Holding[]) =>
-    shuffled(random, addressRecords(asked, holdings, zone)).filter((answer) => answer.type === type);
+  const found = (records: readonly NameRecord[]) =>
+    shuffled(random, addressRecords(asked, records, zone)).filter((answer) => answer.type === type);
   if (whole !== zone.domain && !whole.endsWith(`.${zone.domain}`)) {
-    const holdings = isForAddress ? index.outside(name, zone.domain) : [];
-    return holdings.length === 0 ? undefined : { isName: true, answers: found(holdings), additionals: [] };
+    const records = isForAddress ? index.outside(name, zone.domain) : [];
+    return records.length === 0 ? undefined : { isName: true, answers: found(records), additionals: [] };
   }
   if (type === "SRV") return serviceAnswer(asked, whole, index, zone, random);
-  const holdings = whole === zone.domain ? (index.named(whole) ?? []) : index.named(whole);
-  if (holdings === undefined) return { isName: false, answers: [], additionals: [], mayBeElsewhere: isShort };
+  const records = whole === zone.domain ? (index.named(whole) ?? []) : index.named(whole);
+  if (records === undefined) return { isName: false, answers: [], additionals: [], mayBeElsewhere: isShort };
   const isStart = whole === zone.domain && type === "SOA";
-  return { isName: true, answers: isStart ? [authorityOf(zone)] : found(holdings), additionals: [] };
+  return { isName: true, answers: isStart ? [authorityOf(zone)] : found(records), additionals: [] };
 }
 
 /** For a name that has these addresses, and nothing else. */
@@ -87,24 +87,24 @@ export function authorityOf({ domain, ttl }: Zone): Answer {
 function serviceAnswer(asked: string, whole: string, index: Names, zone: Zone, random: Random): OwnAnswer {
   const [first = "", second = "", ...rest] = whole.split(".");
   const [service, target] = [`${first}.${second}`, rest.join(".")];
-  const holdings = index.named(target)?.filter(({ services }) => services?.[service] !== undefined) ?? [];
-  if (holdings.length === 0) return { isName: index.named(whole) !== undefined, answers: [], additionals: [] };
-  const ports = new Set(holdings.map(({ services }) => services?.[service] as number));
+  const records = index.named(target)?.filter(({ services }) => services?.[service] !== undefined) ?? [];
+  if (records.length === 0) return { isName: index.named(whole) !== undefined, answers: [], additionals: [] };
+  const ports = new Set(records.map(({ services }) => services?.[service] as number));
   const answers = [...ports].map((port): SrvAnswer => {
     return { type: "SRV", name: asked, ttl: zone.ttl, data: { priority: 0, weight: 0, port, target } };
   });
-  return { isName: true, answers, additionals: shuffled(random, addressRecords(target, holdings, zone)) };
+  return { isName: true, answers, additionals: shuffled(random, addressRecords(target, records, zone)) };
 }
 
 function addressRecords(
   name: string,
-  holdings: readonly Pick<Holding, "addresses">[],
+  records: readonly Pick<NameRecord, "addresses">[],
   { ttl }: Zone,
 ): readonly StringAnswer[] {
   const addresses = new Set<string>();
-  for (const holding of holdings) {
+  for (const record of records) {
     if (addresses.size >= recordsMax) break;
-    for (const address of holding.addresses) addresses.add(address);
+    for (const address of record.addresses) addresses.add(address);
   }
   return [...addresses].map((data) => ({ type: familyOf(data) === "IPv6" ? "AAAA" : "A", name, ttl, data }));
 }

@@ -11,7 +11,7 @@ import type { DirectoryEntry } from "../containers/directory.ts";
 import { nameOf, nameOfHost, outsideName } from "../containers/dns-name.ts";
 import { exposedOwner, hostsPrefix } from "../containers/owners.ts";
 import { SharedValue } from "../shared-value.ts";
-import type { Holding, Level } from "./name-index.ts";
+import type { Level, NameRecord } from "./name-index.ts";
 
 /** Facts about the host that publishes a name. */
 export interface Publisher {
@@ -38,7 +38,7 @@ export function countedNames(
   entry: DirectoryEntry,
   domain: string,
   { isAdmin, isGuest, hasApproval }: Publisher,
-): readonly Omit<Holding, "isAway">[] {
+): readonly Omit<NameRecord, "isAway">[] {
   const { host, id: owner, network, isUnhealthy } = entry;
   const common = { host, owner, network, isUnhealthy, isGuest };
   // A host has only its signed name, because it could choose any other.
@@ -70,7 +70,7 @@ export function countedNames(
  * `owns`: undefined for an address outside the mesh.
  */
 export function refusalOf(
-  { name, addresses }: Pick<Holding, "name" | "addresses">,
+  { name, addresses }: Pick<NameRecord, "name" | "addresses">,
   publisher: Publisher & { owns(address: string): boolean | undefined },
   host: string,
 ): Error | undefined {
@@ -88,7 +88,7 @@ export function refusalOf(
 }
 
 /** The warning for the host that published `loser`. `host`: the name of the winner's host. */
-export function lossOf(loser: Holding, { level, addresses }: Holding, host: string): string {
+export function lossOf(loser: NameRecord, { level, addresses }: NameRecord, host: string): string {
   const container = addresses.length === 0 ? "a stopped container" : "a container";
   const owner =
     level === "host"

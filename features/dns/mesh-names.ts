@@ -31,7 +31,7 @@ import {
 } from "./approval.ts";
 import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
 import { HeldSockets } from "./held-sockets.ts";
-import type { Holding } from "./name-index.ts";
+import type { NameRecord } from "./name-index.ts";
 import { dockersResolver, sendHeartbeat } from "./sandbox.ts";
 import { DnsServer } from "./server.ts";
 
@@ -58,7 +58,7 @@ export interface NamesDeps
 
 /** The names of one host in the index, and the facts about the host with which they were read. */
 interface Indexed {
-  readonly holdings: Map<DirectoryEntry, readonly Holding[]>;
+  readonly records: Map<DirectoryEntry, readonly NameRecord[]>;
   readonly isAway: boolean;
   readonly isAdmin: boolean;
   readonly isGuest: boolean;
@@ -167,7 +167,7 @@ export class MeshNames {
     const [{ self, directory }, { domain }] = [this.#deps, this.#options];
     const entries = directory.of(self).filter(({ kind }) => kind !== "stopped");
     const counts = (entry: DirectoryEntry, name: string) =>
-      name.endsWith(`.${domain}`) || this.#holdingsOf(entry).some((one) => one.name === name);
+      name.endsWith(`.${domain}`) || this.#recordsOf(entry).some((one) => one.name === name);
     const ignored = entries.flatMap((entry) => entry.names.flatMap(({ name }) => (counts(entry, name) ? [] : name)));
     const unapproved = [...new Set(ignored)].map(
       (name) =>
@@ -195,13 +195,13 @@ export class MeshNames {
 
   /** A warning for each running container that loses `name` to this owner on this host. O(entries of the mesh). */
   takeoversOf(owner: string, name: string): readonly string[] {
-    const isTaken = (holding: Holding) => {
-      const winner = holding.name === name ? this.server.index.winnerOver(holding) : undefined;
+    const isTaken = (record: NameRecord) => {
+      const winner = record.name === name ? this.server.index.winnerOver(record) : undefined;
       return winner?.host === this.#deps.self && winner.owner === owner;
     };
     const containers = this.#deps.directory.all().filter(({ kind }) => kind === "container");
     return containers
-      .filter((entry) => this.#holdingsOf(entry).some(isTaken))
+      .filter((entry) => this.#recordsOf(entry).some(isTaken))
       .map(
         (entry) =>
           `the name ${name} no longer leads to the container ${entry.name ?? entry.id} on ${entry.hostName}, nor do ports that are published to this name. weave dns rm gives it back`,
@@ -246,9 +246,9 @@ export class MeshNames {
   }
 
   viewOf(
-    holding: Pick<Holding, "network" | "owner" | "name" | "addresses" | "services" | "isAlias" | "isUnhealthy">,
+    record: Pick<NameRecord, "network" | "owner" | "name" | "addresses" | "services" | "isAlias" | "isUnhealthy">,
   ): RegisteredName {
-    const { network, owner, name, addresses, services = {}, isAlias: alias, isUnhealthy: unhealthy } = holding;
+    const { network, owner, name, addresses, services = {}, isAlias: alias, isUnhealthy: unhealthy } = record;
     const view = { owner, name, addresses, services, ...(alias && { alias }), ...(unhealthy && { unhealthy }) };
     if (network === defaultNetwork) return view;
     return { ...view, network: this.#deps.networks.find(network)?.name ?? String(network) };
@@ -256,14 +256,14 @@ export class MeshNames {
 
   status(): NamesView {
     const [{ listening, counts, upstream }, { self }] = [this.server, this.#deps];
-    const names = [...this.#hosts].flatMap(([, { holdings, isAway: away }]) =>
-      [...holdings].flatMap(([{ hostId, hostName, name: container }, list]) =>
-        list.map((holding) => ({
-          ...this.viewOf(holding),
+    const names = [...this.#hosts].flatMap(([, { records, isAway: away }]) =>
+      [...records].flatMap(([{ hostId, hostName, name: container }, list]) =>
+        list.map((record) => ({
+          ...this.viewOf(record),
           ...(container !== undefined && { container }),
           host: { id: hostId, name: hostName },
           away,
-          ...(this.server.index.winnerOver(holding) && { overridden: true }),
+          ...(this.server.index.winnerOver(record) && { overridden: true }),
         })),
       ),
     );
@@ -285,16 +285,16 @@ export class MeshNames {
 
   #take({ host, added, removed }: DirectoryChange): void {
     const facts = { isAway: this.#isAway(host), isAdmin: this.#deps.isAdmin(host), isGuest: this.#isGuest(host) };
-    const indexed = this.#hosts.get(host) ?? { holdings: new Map<DirectoryEntry, readonly Holding[]>(), ...facts };
+    const indexed = this.#hosts.get(host) ?? { records: new Map<DirectoryEntry, readonly NameRecord[]>(), ...facts };
     for (const entry of removed) {
-      for (const holding of indexed.holdings.get(entry) ?? []) this.server.index.delete(holding);
-      indexed.holdings.delete(entry);
+      for (const record of indexed.records.get(entry) ?? []) this.server.index.delete(record);
+      indexed.records.delete(entry);
     }
     for (const entry of added) {
       const names = countedNames(entry, this.#options.domain, this.#publisher(host));
-      const holdings = names.map((name) => ({ ...name, isAway: indexed.isAway }));
-      for (const holding of holdings) this.server.index.add(holding);
-      if (holdings.length > 0) indexed.holdings.set(entry, holdings);
+      const records = names.map((name) => ({ ...name, isAway: indexed.isAway }));
+      for (const record of records) this.server.index.add(record);
+      if (records.length > 0) indexed.records.set(entry, records);
     }
     // A host without counted names stays, because it may become an admin.
     if (this.#deps.directory.of(host).length === 0) this.#hosts.delete(host);
@@ -302,23 +302,20 @@ export class MeshNames {
   }
 
   #readHost(host: PeerKey): void {
-    for (const holding of [...(this.#hosts.get(host)?.holdings.values() ?? [])].flat())
-      this.server.index.delete(holding);
+    for (const record of [...(this.#hosts.get(host)?.records.values() ?? [])].flat()) this.server.index.delete(record);
     this.#hosts.delete(host);
     this.#take({ host, added: this.#deps.directory.of(host), removed: [] });
   }
 
-  #holdingsOf(entry: DirectoryEntry): readonly Holding[] {
-    return this.#hosts.get(entry.host)?.holdings.get(entry) ?? [];
+  #recordsOf(entry: DirectoryEntry): readonly NameRecord[] {
+    return this.#hosts.get(entry.host)?.records.get(entry) ?? [];
   }
 
   #lossesOf(entries: readonly DirectoryEntry[], name?: string): readonly string[] {
-    const holdings = entries
-      .flatMap((entry) => this.#holdingsOf(entry))
-      .filter((one) => one.name === (name ?? one.name));
-    return holdings.flatMap((holding) => {
-      const winner = this.server.index.winnerOver(holding);
-      return winner === undefined ? [] : lossOf(holding, winner, this.#hostView(winner.host).name);
+    const records = entries.flatMap((entry) => this.#recordsOf(entry)).filter((one) => one.name === (name ?? one.name));
+    return records.flatMap((record) => {
+      const winner = this.server.index.winnerOver(record);
+      return winner === undefined ? [] : lossOf(record, winner, this.#hostView(winner.host).name);
     });
   }
 

@@ -1,15 +1,15 @@
-/** The index against a list of holdings that is searched from end to end, after any changes. */
+/** The index against a list of name records that is searched from end to end, after any changes. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
-import { type Holding, type Level, NameIndex, recordsMax } from "./name-index.ts";
+import { type Level, NameIndex, type NameRecord, recordsMax } from "./name-index.ts";
 
 const names = ["a.w", "b.a.w", "*.a.w", "c.b.a.w", "*.w", "d.w"];
 const questions = [...names, "x.a.w", "x.b.a.w", "x.y.w", "x.d.w", "x.x.d.w", "w", "other"];
 const levels: readonly Level[] = ["approved", "host", "container", "other"];
 const common = { host: "h" as PeerKey, owner: "o", network: 0, addresses: ["10.0.0.1"], level: "container" } as const;
-const aHolding = fc
+const aNameRecord = fc
   .record({
     name: fc.constantFrom(...names),
     network: fc.constantFrom(0, 0, 1, 11),
@@ -18,17 +18,17 @@ const aHolding = fc
     isUnhealthy: fc.boolean(),
     isAway: fc.boolean(),
   })
-  .map((one): Holding => ({ ...common, ...one }));
+  .map((one): NameRecord => ({ ...common, ...one }));
 
-function indexOf(holdings: readonly Holding[]): NameIndex {
+function indexOf(records: readonly NameRecord[]): NameIndex {
   const index = new NameIndex({ isOwn: () => true, networkName: () => undefined });
-  for (const holding of holdings) index.add(holding);
+  for (const record of records) index.add(record);
   return index;
 }
 
 /** RFC 4592 by the letter: the wildcard right below the closest name that is there. */
-function search(holdings: readonly Holding[], name: string, network: number): string | undefined {
-  const all = holdings.filter((one) => one.network === network);
+function search(records: readonly NameRecord[], name: string, network: number): string | undefined {
+  const all = records.filter((one) => one.network === network);
   const isThere = (node: string) => all.some((one) => one.name === node || one.name.endsWith(`.${node}`));
   const shown = (found: typeof all) => {
     const first = levels.find((level) => found.some((one) => one.level === level));
@@ -47,11 +47,11 @@ function search(holdings: readonly Holding[], name: string, network: number): st
   return found.length === 0 ? undefined : shown(found);
 }
 
-test("whatever holdings come and go, each question finds what a search of its network finds", () => {
+test("whatever name records come and go, each question finds what a search of its network finds", () => {
   fc.assert(
-    fc.property(fc.array(aHolding, { maxLength: 16 }), fc.array(aHolding), (staying, leaving) => {
+    fc.property(fc.array(aNameRecord, { maxLength: 16 }), fc.array(aNameRecord), (staying, leaving) => {
       const index = indexOf([...leaving, ...staying]);
-      for (const holding of leaving) index.delete(holding);
+      for (const record of leaving) index.delete(record);
       for (const name of questions)
         for (const network of [0, 1]) {
           const found = index.seenFrom([network]).named(name);

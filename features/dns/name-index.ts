@@ -3,14 +3,14 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { RecordEntry } from "../containers/record-entry.ts";
 
 /**
- * The order of the owners of a name, within one network. The first level that has a name answers, so only holdings of one level are replicas of each
+ * The order of the owners of a name, within one network. The first level that has a name answers, so only name records of one level are replicas of each
  * other. `approved`: by an admin. `host`: an exposed host's signed name. `other`: a name that a member gave to addresses.
  */
 const levels = ["approved", "host", "container", "other"] as const;
 export type Level = (typeof levels)[number];
 
 /** One name of an entry of the directory. That of a stopped container has no address. */
-export interface Holding extends Pick<RecordEntry, "network" | "addresses" | "isUnhealthy">, Name {
+export interface NameRecord extends Pick<RecordEntry, "network" | "addresses" | "isUnhealthy">, Name {
   readonly host: PeerKey;
   /** As `RecordEntry.id`. */
   readonly owner: string;
@@ -26,12 +26,12 @@ type Name = RecordEntry["names"][number];
 /** The part of the index that one client sees. */
 export interface Names {
   /**
-   * The holdings of this name. A wildcard counts for names below its place that do not exist themselves (RFC 4592). Undefined: the name
+   * The name records of this name. A wildcard counts for names below its place that do not exist themselves (RFC 4592). Undefined: the name
    * does not exist.
    */
-  named(name: string): readonly Holding[] | undefined;
-  /** The holdings of a name outside the domain: a container has it, or it is `NAME.NETWORK` as in Docker. */
-  outside(name: string, domain: string): readonly Holding[];
+  named(name: string): readonly NameRecord[] | undefined;
+  /** The name records of a name outside the domain: a container has it, or it is `NAME.NETWORK` as in Docker. */
+  outside(name: string, domain: string): readonly NameRecord[];
   /** Whether the address is in the mesh's range. */
   isOwn(address: string): boolean;
   /** The names of an address, without those that lead this client to another owner. */
@@ -44,16 +44,16 @@ export const recordsMax = 2_048;
 /** Within a level: healthy, unhealthy, on an unreachable host, and stopped. */
 const ranksInLevel = 4;
 
-function healthRank({ addresses, isAway, isUnhealthy }: Holding): number {
+function healthRank({ addresses, isAway, isUnhealthy }: NameRecord): number {
   return addresses.length === 0 ? 3 : isAway ? 2 : isUnhealthy ? 1 : 0;
 }
 
-/** Holdings by a key, kept separately for each rank. */
+/** Name records by a key, kept separately for each rank. */
 class Ranked {
-  readonly #ranks: readonly Map<string, Set<Holding>>[];
-  readonly #rankOf: (holding: Holding) => number;
+  readonly #ranks: readonly Map<string, Set<NameRecord>>[];
+  readonly #rankOf: (record: NameRecord) => number;
 
-  constructor(count: number, rankOf: (holding: Holding) => number) {
+  constructor(count: number, rankOf: (record: NameRecord) => number) {
     this.#ranks = Array.from({ length: count }, () => new Map());
     this.#rankOf = rankOf;
   }
@@ -62,36 +62,36 @@ class Ranked {
     return this.#ranks.some((rank) => rank.has(key));
   }
 
-  first(key: string): Holding | undefined {
+  first(key: string): NameRecord | undefined {
     const [first] = this.#ranks.find((rank) => rank.has(key))?.get(key) ?? [];
     return first;
   }
 
-  /** The holdings of the best rank that has any. */
-  find(key: string): readonly Holding[] {
-    const found: Holding[] = [];
-    for (const holding of this.#ranks.find((rank) => rank.has(key))?.get(key) ?? []) {
+  /** The name records of the best rank that has any. */
+  find(key: string): readonly NameRecord[] {
+    const found: NameRecord[] = [];
+    for (const record of this.#ranks.find((rank) => rank.has(key))?.get(key) ?? []) {
       if (found.length === recordsMax) break;
-      found.push(holding);
+      found.push(record);
     }
     return found;
   }
 
-  add(key: string, holding: Holding): void {
-    const map = this.#mapOf(holding);
-    const holdings = map.get(key) ?? new Set();
-    map.set(key, holdings.add(holding));
+  add(key: string, record: NameRecord): void {
+    const map = this.#mapOf(record);
+    const records = map.get(key) ?? new Set();
+    map.set(key, records.add(record));
   }
 
-  delete(key: string, holding: Holding): void {
-    const map = this.#mapOf(holding);
-    const holdings = map.get(key);
-    holdings?.delete(holding);
-    if (holdings?.size === 0) map.delete(key);
+  delete(key: string, record: NameRecord): void {
+    const map = this.#mapOf(record);
+    const records = map.get(key);
+    records?.delete(record);
+    if (records?.size === 0) map.delete(key);
   }
 
-  #mapOf(holding: Holding) {
-    return this.#ranks[this.#rankOf(holding)] as Map<string, Set<Holding>>;
+  #mapOf(record: NameRecord) {
+    return this.#ranks[this.#rankOf(record)] as Map<string, Set<NameRecord>>;
   }
 }
 
@@ -104,7 +104,7 @@ export interface IndexDeps {
 export class NameIndex {
   readonly #byName = new Ranked(
     levels.length * ranksInLevel,
-    (holding) => levels.indexOf(holding.level) * ranksInLevel + healthRank(holding),
+    (record) => levels.indexOf(record.level) * ranksInLevel + healthRank(record),
   );
   readonly #byAddress = new Ranked(ranksInLevel, healthRank);
   /** How many names are below one. It exists for that reason, without addresses (RFC 8020). */
@@ -118,20 +118,20 @@ export class NameIndex {
   }
 
   /**
-   * For a client on these networks. If several of them have a name, the first one without a guest's holding counts, also without an address.
+   * For a client on these networks. If several of them have a name, the first one without a name record of a confined host counts, also without an address.
    * `used` collects the hosts whose names were found.
    */
   seenFrom(networks: readonly number[], used?: Set<PeerKey>): Names {
-    const noted = <Found extends readonly Holding[] | undefined>(holdings: Found) => {
-      for (const { host } of holdings ?? []) used?.add(host);
-      return holdings;
+    const noted = <Found extends readonly NameRecord[] | undefined>(records: Found) => {
+      for (const { host } of records ?? []) used?.add(host);
+      return records;
     };
     return {
       named: (name) => {
         const found = networks.map((network) => this.#named(keyOf(name, network)));
-        const existing = found.filter((holdings) => holdings?.length);
-        const withoutGuests = existing.find((holdings) => !holdings?.some(({ isGuest }) => isGuest));
-        return noted(withoutGuests ?? existing[0] ?? found.find((holdings) => holdings !== undefined));
+        const existing = found.filter((records) => records?.length);
+        const withoutGuests = existing.find((records) => !records?.some(({ isGuest }) => isGuest));
+        return noted(withoutGuests ?? existing[0] ?? found.find((records) => records !== undefined));
       },
       outside: (name, domain) => {
         const qualified = networks.flatMap((network) => {
@@ -145,25 +145,25 @@ export class NameIndex {
       },
       isOwn: (address) => this.#deps.isOwn(address),
       at: (address) => {
-        const holdings = networks.flatMap((network) => this.#byAddress.find(keyOf(address, network)));
-        const leadsHere = (holding: Holding) =>
-          networks.find((network) => this.#named(keyOf(holding.name, network))?.length) === holding.network &&
-          this.winnerOver(holding) === undefined;
-        const own = holdings.filter(({ name, isAlias }) => !isAlias && !name.startsWith("*"));
+        const records = networks.flatMap((network) => this.#byAddress.find(keyOf(address, network)));
+        const leadsHere = (record: NameRecord) =>
+          networks.find((network) => this.#named(keyOf(record.name, network))?.length) === record.network &&
+          this.winnerOver(record) === undefined;
+        const own = records.filter(({ name, isAlias }) => !isAlias && !name.startsWith("*"));
         return [...new Set(own.filter(leadsHere).map(({ name }) => name))];
       },
     };
   }
 
-  /** A holding of an earlier level that takes the name. Undefined: there is none, or it has the same addresses. */
-  winnerOver({ name, network, level, addresses }: Holding): Holding | undefined {
+  /** A name record of an earlier level that takes the name. Undefined: there is none, or it has the same addresses. */
+  winnerOver({ name, network, level, addresses }: NameRecord): NameRecord | undefined {
     const key = keyOf(name, network);
     const winner = this.#byName.first(key);
     if (winner === undefined || winner.level === level) return undefined;
     return addresses.length > 0 && addresses.every((one) => winner.addresses.includes(one)) ? undefined : winner;
   }
 
-  #named(key: string): readonly Holding[] | undefined {
+  #named(key: string): readonly NameRecord[] | undefined {
     if (this.#byName.has(key)) return this.#byName.find(key);
     if (this.#below.has(key)) return [];
     for (const parent of parentsOf(key)) {
@@ -174,20 +174,20 @@ export class NameIndex {
     return undefined;
   }
 
-  add(holding: Holding): void {
+  add(record: NameRecord): void {
     this.revision++;
-    const key = keyOf(holding.name, holding.network);
-    this.#byName.add(key, holding);
-    for (const address of holding.addresses) this.#byAddress.add(keyOf(address, holding.network), holding);
+    const key = keyOf(record.name, record.network);
+    this.#byName.add(key, record);
+    for (const address of record.addresses) this.#byAddress.add(keyOf(address, record.network), record);
     for (const parent of parentsOf(key)) this.#below.set(parent, (this.#below.get(parent) ?? 0) + 1);
   }
 
-  /** `holding`: the object that was added. */
-  delete(holding: Holding): void {
+  /** `record`: the object that was added. */
+  delete(record: NameRecord): void {
     this.revision++;
-    const key = keyOf(holding.name, holding.network);
-    this.#byName.delete(key, holding);
-    for (const address of holding.addresses) this.#byAddress.delete(keyOf(address, holding.network), holding);
+    const key = keyOf(record.name, record.network);
+    this.#byName.delete(key, record);
+    for (const address of record.addresses) this.#byAddress.delete(keyOf(address, record.network), record);
     for (const parent of parentsOf(key)) {
       const left = (this.#below.get(parent) ?? 0) - 1;
       if (left > 0) this.#below.set(parent, left);

@@ -13,20 +13,20 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
-import { type Holding, NameIndex } from "./name-index.ts";
+import { NameIndex, type NameRecord } from "./name-index.ts";
 import { passedOn } from "./question.ts";
 import { failure, Responder } from "./responder.ts";
 
-function indexOf(holdings: readonly Holding[]): NameIndex {
+function indexOf(records: readonly NameRecord[]): NameIndex {
   const index = new NameIndex({
     isOwn: (address) => !address.startsWith("192.0.2."),
     networkName: (number) => (number === 0 ? "weave" : undefined),
   });
-  for (const holding of holdings) index.add(holding);
+  for (const record of records) index.add(record);
   return index;
 }
 
-const registered = (name: string, addresses: readonly string[], services = {}): Holding => ({
+const registered = (name: string, addresses: readonly string[], services = {}): NameRecord => ({
   host: "p" as PeerKey,
   level: "container",
   isAway: false,

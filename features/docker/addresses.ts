@@ -19,7 +19,7 @@ import { type AddressOwner, dockersPrefix, isDockers, portOf } from "../containe
 import { refusal, unsupported } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { separateSubnets } from "./network-routes.ts";
-import { lesseeOfStarting } from "./starting.ts";
+import { leaseKeyOfStarting } from "./starting.ts";
 
 /** The name of our address space in Docker. */
 export const addressSpace = "weave";
@@ -100,8 +100,9 @@ export async function requestAddress(request: Fields, overlay: DockerOverlay, si
   const { pool, part } = await subnetsOf(id, overlay, signal);
   const owner = ownerFor(randomBytes(6).toString("hex"));
   const network = separateNetworkOf(pool, overlay);
-  const lessee = text === undefined ? await lesseeOfStarting(overlay, network, textAt(options, nameKey)) : undefined;
-  const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal, lessee);
+  const leaseKey =
+    text === undefined ? await leaseKeyOfStarting(overlay, network, textAt(options, nameKey)) : undefined;
+  const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal, leaseKey);
   const given = { address: ipv4.address, prefixLength: pool.prefixLength };
   if (ipv6 !== undefined) overlay.latestIpv6.set(ipv6Pools + id, ipv6For(given, overlay));
   // The prefix of `weave` would overlap the routes of separate networks (network-routes.ts).

@@ -23,7 +23,7 @@ import { changeHostsFile } from "./hosts-file.ts";
 import { containerOfEndpoint, type Joining } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { firstRoutes, groupDestinations, reconcileRoutes } from "./network-routes.ts";
-import { lesseeOfStarting } from "./starting.ts";
+import { leaseKeyOfStarting } from "./starting.ts";
 import { serversAskedInside, serversOfStarting } from "./upstream-servers.ts";
 
 /** The shortest prefix of `routeToServer`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
@@ -68,7 +68,7 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
       network,
       mtu,
       addressRequests: [address === undefined ? { kind: "default" } : { kind: "exact", address }],
-      lessee: address === undefined ? await lesseeOfStarting(overlay, network) : undefined,
+      leaseKey: address === undefined ? await leaseKeyOfStarting(overlay, network) : undefined,
       ipv6: hasIpv6 || asksIpv6 || overlay.networks.hasIpv6(network) ? undefined : [],
       extras: { waitsAs: waitingName(owner), mac: mac?.toLowerCase() },
       row: { tag: recordTag(endpointOf(request)), isPending: true },

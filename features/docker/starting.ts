@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { askDocker, listDockerContainers } from "../../host/docker.ts";
 import type { Reported } from "../containers/descriptions.ts";
-import { lesseeOn, type StoredContainers } from "../containers/stored-containers.ts";
+import { leaseKeyOn, type StoredContainers } from "../containers/stored-containers.ts";
 import { reportedOf } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
 
@@ -17,26 +17,28 @@ const lockedMs = 150;
 const fewContainers = 32;
 
 /** As in `Joining`. `name`: the container's, if Docker sent it. Undefined: the container is unknown, or has no lease. */
-export async function lesseeOfStarting(
+export async function leaseKeyOfStarting(
   overlay: DockerOverlay,
   network = "weave",
   name?: string,
 ): Promise<string | undefined> {
   const { number } = overlay.networks.get(network);
-  const lessee = overlay.containers.stored.hasIdleLease(number) ? await findLessee(overlay, network, name) : undefined;
-  return lessee && lesseeOn(number, lessee);
+  const leaseKey = overlay.containers.stored.hasIdleLease(number)
+    ? await findLeaseKey(overlay, network, name)
+    : undefined;
+  return leaseKey && leaseKeyOn(number, leaseKey);
 }
 
-async function findLessee(overlay: DockerOverlay, network: string, name: string | undefined) {
+async function findLeaseKey(overlay: DockerOverlay, network: string, name: string | undefined) {
   const { stored } = overlay.containers;
   const filters =
     name === undefined ? { network: [network], status: ["created", "exited", "restarting"] } : { name: [name] };
   const listed = (await listDockerContainers(filters, overlay.isDockerUp() ? undefined : startingMs))?.map(reportedOf);
   if (listed === undefined)
-    return stored.existing().find((one) => one.name === name && one.description?.runtime === "docker")?.lessee;
+    return stored.existing().find((one) => one.name === name && one.description?.runtime === "docker")?.leaseKey;
   const container = name === undefined ? await onlyLocked(listed, stored) : listed.find((one) => one.name === name);
   if (container === undefined || !stored.mayHaveLease(container)) return undefined;
-  return stored.lesseeFor(container);
+  return stored.leaseKeyFor(container);
 }
 
 /** Undefined also if the locked container has no lease. Most starts are of new containers, and then this does not wait. */

@@ -202,7 +202,7 @@ export class HostPolicy {
     return this.#reconcile().catch(() => ignoreError("policy-is-retried"));
   }
 
-  /** Nothing waits for this: the addresses of a removed row rest, or go to a container with the same labels. */
+  /** Nothing waits for this: the addresses of a removed row are quarantined, or go to a container with the same labels. */
   #rowsChanged({ put, removed }: EndpointChange<EndpointRow>): void {
     if (this.#isFiltering) this.#forgetConnections(removed.flatMap(judgedAddresses));
     if (this.isOfKubernetes || this.#mesh.hasPolicies || [...put, ...removed].some(({ labelled }) => labelled))

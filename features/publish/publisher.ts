@@ -236,8 +236,8 @@ export class Publisher {
     const { names, domain, directory, self } = this.#deps;
     const [network, name] = [numberOf(publication.network), nameFor(publication.name, domain)];
     if (!hostEntryIn(directory, self, network)) return [];
-    const holdings = names.seenFrom([network]).named(name) ?? [];
-    const addresses = holdings.flatMap((one) => one.addresses.find(isIpv4) ?? []);
+    const records = names.seenFrom([network]).named(name) ?? [];
+    const addresses = records.flatMap((one) => one.addresses.find(isIpv4) ?? []);
     return addresses.filter((target) => this.#mayGet({ ...publication, target })).toSorted();
   }
 

@@ -51,7 +51,7 @@ export async function keepReturnRoutes(deps: PublishDeps, approvals: readonly Ap
       routesOf(attachment).map((route) => ({ ...route, ...link })),
     );
     try {
-      await new Reconciler(netns).set("routes back", returnRoutesState(routes));
+      await new Reconciler(netns).set("return routes", returnRoutesState(routes));
       for (const { attachment: row } of found) table.change(row.hostInterface, notesOf(row));
     } catch (error) {
       for (const { attachment: row } of found) failures.set(row.hostInterface, (error as Error).message);

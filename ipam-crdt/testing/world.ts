@@ -295,7 +295,7 @@ export class World {
     this.request(node, { kind: "release", owner: { container, interface: "eth0" }, address: undefined });
   }
 
-  forgetHoldings(node: WorldNode): void {
+  forgetHeldAddresses(node: WorldNode): void {
     for (const [address, who] of this.held) if (who.startsWith(`${node.name}/`)) this.held.delete(address);
   }
 

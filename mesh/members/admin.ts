@@ -142,7 +142,7 @@ export class Admin {
     if (invitation?.issuer !== this.#self || invitation.expires <= seconds) return;
     const { state, terms } = this.#membership.standingOf(request.peer);
     if (state !== "member" || terms.cluster === undefined || terms.cluster !== invitation.terms.cluster) return;
-    // The addresses need no rest: a node that returns gets a new key.
+    // The addresses need no quarantine: a node that returns gets a new key.
     if (isInvited(crypto, mesh.recoveryKey, request.peer, request)) this.#sign([this.#ejectionOf(request, 0, true)]);
   }
 
@@ -277,7 +277,7 @@ export class Admin {
     }
     const own = this.#membership.statementsAbout(host.peer).find(({ statement }) => statement.author === this.#self)
       ?.statement.value;
-    // A repetition must not make the addresses rest longer.
+    // A repetition must not extend the quarantine of the addresses.
     if (!own?.ejected || own.releaseSeconds > host.releaseSeconds || own.keepsToken !== keepsToken)
       this.#sign([this.#ejectionOf(host, host.releaseSeconds, keepsToken)]);
     return cancelled.ok

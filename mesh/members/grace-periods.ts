@@ -1,5 +1,5 @@
 /**
- * Counts how long the addresses of the hosts that this admin ejected must still rest. Only the router's running time counts,
+ * Counts how long the addresses of the hosts that this admin ejected must stay in quarantine. Only the router's running time counts,
  * because a wall clock may be days off, or jump. A restart loses the time since the last write, so it can only lengthen a period.
  */
 import { utf8Encode } from "../../base/bytes.ts";

@@ -129,7 +129,7 @@ export interface HostStatus extends NamedPeer {
   readonly invitation: PeerKey | undefined;
   readonly terms: Terms;
   readonly wasRenamed?: boolean;
-  /** For an ejected host: how long its addresses rest. */
+  /** For an ejected host: how long its addresses are quarantined. */
   readonly releaseSeconds?: number | undefined;
 }
 

@@ -156,7 +156,7 @@ const statements = {
       ejected: v.boolean(),
       /** How often the host was renamed. It orders the names that several admins signed, whatever their clocks show. */
       renames: v.number(),
-      /** For an ejected host: how long its addresses rest (grace-periods.ts). */
+      /** For an ejected host: how long its addresses are quarantined (grace-periods.ts). */
       releaseSeconds: v.number(),
       /** The public key of the invitation with which the host joined. */
       invitation: v.fallback(v.undefinedable(keyField), undefined),

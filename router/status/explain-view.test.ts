@@ -51,7 +51,7 @@ describe("an address", () => {
     world.runFor(10_000);
     const answer = explain(world, 0, text);
     expect(answer.sentence).toMatch(/is claimed by h\d and h\d: no host gives it out; container c0 \(ethwe\)/);
-    expect(answer).toMatchObject({ address: { holding: "here" } });
+    expect(answer).toMatchObject({ address: { state: "here" } });
     expect(answer.address?.claims.length).toBe(2);
     expect(answer.todo.join("\n")).toMatch(/weave detach/);
     expect(explain(world, 0, "h2").todo).toEqual([expect.stringMatching(/^another host claims .* weave ipam 10\./)]);

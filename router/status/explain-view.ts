@@ -27,16 +27,16 @@ export function explainView(status: RouterStatus, about: string): ExplainView {
 function addressAnswer(status: RouterStatus, address: Ipv4): ExplainView {
   const found = status.ipam.explainAddress(address);
   const name = labelsIn(status);
-  const { holding } = found;
+  const { state } = found;
   return {
     sentence: addressSentence(found, status, name),
     todo: addressTodo(found, status, name),
     address: {
       address: formatIpv4(address),
       inRange: found.inRange,
-      holding: holding.kind,
-      container: holding.kind === "here" ? { id: holding.owner.container, interface: holding.owner.interface } : null,
-      saidUsedBy: holding.kind === "elsewhere" ? holding.peers.map(namesIn(status)) : [],
+      state: state.kind,
+      container: state.kind === "here" ? { id: state.owner.container, interface: state.owner.interface } : null,
+      saidUsedBy: state.kind === "elsewhere" ? state.peers.map(namesIn(status)) : [],
       claims: found.claims.map((claim) => claimView(claim, status)),
     },
     peer: null,
@@ -46,7 +46,7 @@ function addressAnswer(status: RouterStatus, address: Ipv4): ExplainView {
 function addressSentence(found: AddressExplanation, status: RouterStatus, name: Shown): string {
   const { ipam } = status;
   const text = formatIpv4(found.address);
-  const held = found.holding.kind === "here" ? found.holding.owner : undefined;
+  const held = found.state.kind === "here" ? found.state.owner : undefined;
   const bearer = held && `container ${held.container} (${held.interface}) of this host`;
   if (!ipam.range) return `there is no ring yet, so no host owns ${text}${bearer ? `; ${bearer} uses it` : ""}`;
   if (!found.inRange)
@@ -57,13 +57,13 @@ function addressSentence(found: AddressExplanation, status: RouterStatus, name: 
     return `${text} is claimed by ${listed(owners.map(name))}: no host gives it out${bearer ? `; ${bearer} uses it` : ""}`;
   const isOurs = owner === status.mesh.key;
   const owning = isOurs ? "this host" : name(owner);
-  switch (found.holding.kind) {
+  switch (found.state.kind) {
     case "here":
       return isOurs
         ? `${text} is used by ${bearer}`
         : `${bearer} uses ${text}, which belongs to ${owning}; this host is asking for it`;
     case "elsewhere": {
-      const { peers } = found.holding;
+      const { peers } = found.state;
       const isOwners = peers.length === 1 && peers[0] === owner;
       return isOwners
         ? `${text} was given to a container by ${owning}`
@@ -71,8 +71,8 @@ function addressSentence(found: AddressExplanation, status: RouterStatus, name: 
     }
     case "withheld":
       return `${text} is reserved: this host's restored state does not show which container uses it`;
-    case "resting":
-      return `${text} was released; this host gives it out again in ${Math.ceil(found.holding.leftMs / 1_000)} s`;
+    case "quarantined":
+      return `${text} was released; this host gives it out again in ${Math.ceil(found.state.leftMs / 1_000)} s`;
     case "free":
       return isReserved(found.address, status)
         ? `${text} is the first or last address of the range, which no container gets`
@@ -90,7 +90,7 @@ function addressTodo(found: AddressExplanation, { ipam, mesh }: RouterStatus, na
   const owners = [...new Set(found.claims.map(({ owner }) => owner))];
   if (owners.length > 1) return disputeTodo(owners, ipam, name);
   const [owner] = owners;
-  const { kind } = found.holding;
+  const { kind } = found.state;
   if (kind === "withheld")
     return [
       `attach its container again with ${text}, or give it back: DELETE /v1/addresses/CONTAINER/INTERFACE?address=${text}`,

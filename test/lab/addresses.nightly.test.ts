@@ -94,11 +94,11 @@ describe("addresses of both families", () => {
 
     await lab.ok("h1", "weave", "host", "rm", "--now", old.id);
     await eventually(() => explain("h2", address)).toMatchObject({
-      address: { holding: "here", claims: [{ self: true }] },
+      address: { state: "here", claims: [{ self: true }] },
     });
     await eventually(() => explain("h3", address)).toMatchObject({
       sentence: expect.stringMatching(/was given to a container by h2-again$/),
-      address: { holding: "elsewhere", claims: [{ origin: expect.stringMatching(/h1 gave it to h2-again$/) }] },
+      address: { state: "elsewhere", claims: [{ origin: expect.stringMatching(/h1 gave it to h2-again$/) }] },
     });
     await reaches("h1c1", address);
     expect((await explain("h3", old.id)).peer?.addresses).toBe(0);

@@ -17,8 +17,8 @@ interface Holder {
 }
 
 const interfaceName = "eth0";
-/** A freed address rests for 60 s; some less, for clocks that start at different moments. */
-const restMs = 55_000;
+/** A freed address is quarantined for 60 s; some less, for clocks that start at different moments. */
+const quarantineMs = 55_000;
 /** The errors of a call to a router that was killed or is stopping. */
 const unanswered = /^API_(UNREACHABLE|TIMEOUT|ROUTER_ENDING|TOO_MANY_REQUESTS)$/;
 
@@ -32,7 +32,7 @@ export class AllocationLoad {
   readonly #workers: Promise<void>[] = [];
   #isEnding = false;
 
-  /** `pauseMs`: the rest of each host between two allocations. Every third time it gives its oldest address back. */
+  /** `pauseMs`: the pause of each host between two allocations. Every third time it gives its oldest address back. */
   constructor(clients: ReadonlyMap<string, WeaveClient>, pauseMs: number) {
     this.#clients = clients;
     for (const [host, client] of clients) this.#workers.push(this.#work(host, client, pauseMs));
@@ -98,7 +98,8 @@ export class AllocationLoad {
       this.violations.push(`${address} was given twice: to ${both}`);
     }
     const agoMs = performance.now() - (this.#freedAt.get(address) ?? Number.NEGATIVE_INFINITY);
-    if (agoMs < restMs) this.violations.push(`${address} was given again ${Math.round(agoMs)} ms after it was freed`);
+    if (agoMs < quarantineMs)
+      this.violations.push(`${address} was given again ${Math.round(agoMs)} ms after it was freed`);
     this.#held.set(address, holder);
   }
 }

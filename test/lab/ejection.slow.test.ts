@@ -112,7 +112,7 @@ test("neither a restart nor its disk from before the ejection brings it back", a
   await shutOut(lab, "h4c1", ...theirContainers);
 });
 
-test("its addresses rest, and return with --now although the admin reaches no other host", async () => {
+test("its addresses are quarantined, and return with --now although the admin reaches no other host", async () => {
   const owner = async () => (await statusOf("h1")).ipam.owners.find(({ id }) => id === h4.id);
   expect(await owner()).toMatchObject({ ejected: true });
   for (const host of ["h2", "h3"]) await lab.lab("kill", host);

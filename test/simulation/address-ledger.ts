@@ -15,8 +15,8 @@ export interface Holder {
   readonly orphan?: string;
 }
 
-/** A freed address rests 60 s before another container gets it, on any host; by a clock that may run a little fast. */
-const restMs: Millis = 58_000;
+/** A freed address is quarantined for 60 s before another container gets it, on any host; by a clock that may run a little fast. */
+const quarantineMs: Millis = 58_000;
 /** The time until other hosts learn of an allocation: deltas are delayed a little, and links have latency. */
 const toldWithinMs: Millis = 500;
 
@@ -25,11 +25,11 @@ export class AddressLedger {
   readonly #holders = new Map<Ipv4, readonly Holder[]>();
   readonly #held = new Map<string, Ipv4>();
   readonly #givenAt = new Map<Ipv4, Millis>();
-  /** No container has them, but a router may count them as used or resting. */
+  /** No container has them, but a router may count them as used or quarantined. */
   readonly #forgotten = new Set<Ipv4>();
   readonly #doubted: Range[] = [];
   readonly #changes: { readonly host: number; readonly address: Ipv4; readonly at: Millis }[] = [];
-  /** Until when each address would be reserved, had the ledger not let it go (`orphan`, `endRests`). */
+  /** Until when each address would be reserved, had the ledger not let it go (`orphan`, `endQuarantines`). */
   readonly #waivedUntil = new Map<Ipv4, Millis>();
   #orphans = 0;
   readonly #freedAt = new Map<Ipv4, Holder & { readonly at: Millis }>();
@@ -39,14 +39,14 @@ export class AddressLedger {
   }
 
   /**
-   * Addresses of the range that a router may choose, that no container has, that do not rest, and that no router may reserve for a container that
+   * Addresses of the range that a router may choose, that no container has, that are not quarantined, and that no router may reserve for a container that
    * is gone.
    */
   freeIn(now: Millis, range: Cidr): number {
     const isInside = (address: Ipv4) =>
       address >= range.address && address < range.address + cidrSize(range.prefixLength);
     const taken = new Set([...this.#holders.keys(), ...this.#forgotten].filter(isInside));
-    for (const [address, { at }] of this.#freedAt) if (now - at < restMs && isInside(address)) taken.add(address);
+    for (const [address, { at }] of this.#freedAt) if (now - at < quarantineMs && isInside(address)) taken.add(address);
     for (const { start, end } of this.#doubted) {
       for (let address = Math.max(start, range.address); address < end && isInside(address); address++)
         taken.add(address);
@@ -61,7 +61,7 @@ export class AddressLedger {
     return this.#held.get(nameOf(holder));
   }
 
-  holdings(): readonly (readonly [Ipv4, Holder])[] {
+  heldAddresses(): readonly (readonly [Ipv4, Holder])[] {
     return [...this.#holders].flatMap(([address, holders]) => holders.map((holder) => [address, holder] as const));
   }
 
@@ -69,11 +69,11 @@ export class AddressLedger {
     return new Map([...this.#holders].filter(([, holders]) => holders.length > 1));
   }
 
-  resting(now: Millis): readonly Ipv4[] {
-    return [...this.#freedAt].flatMap(([address, { at }]) => (now - at < restMs ? address : []));
+  quarantined(now: Millis): readonly Ipv4[] {
+    return [...this.#freedAt].flatMap(([address, { at }]) => (now - at < quarantineMs ? address : []));
   }
 
-  /** Whether the address is free only because a fault made the routers forget its holder or its rest. */
+  /** Whether the address is free only because a fault made the routers forget its holder or its quarantine. */
   isWaived(now: Millis, address: Ipv4): boolean {
     return this.#forgotten.has(address) && now < (this.#waivedUntil.get(address) ?? 0);
   }
@@ -131,7 +131,7 @@ export class AddressLedger {
     if (!chosen && isNew && endsIn0Or255(address)) return `${text} was given to ${name}, which did not ask for it`;
     const freed = this.#freedAt.get(address);
     const moved = freed !== undefined && nameOf(freed) !== name;
-    if (moved && isNew && !chosen && now - freed.at < restMs) {
+    if (moved && isNew && !chosen && now - freed.at < quarantineMs) {
       return `${text} was freed by ${nameOf(freed)} ${Math.round(now - freed.at)} ms ago and given to ${name}`;
     }
     return undefined;
@@ -143,7 +143,7 @@ export class AddressLedger {
     else this.#holders.delete(address);
   }
 
-  /** The owner forgot which of these addresses it had assigned, and may let them rest. */
+  /** The owner forgot which of these addresses it had assigned, and may quarantine them. */
   doubt(ranges: readonly Range[]): void {
     this.#doubted.push(...ranges);
   }
@@ -171,7 +171,7 @@ export class AddressLedger {
    * An address that was assigned a moment ago may be unknown to all others: losing it is not a violation.
    */
   orphan(now: Millis, host: number): void {
-    for (const [address, holder] of this.holdings()) {
+    for (const [address, holder] of this.heldAddresses()) {
       if (holder.host !== host || holder.orphan) continue;
       const name = nameOf(holder);
       this.#held.delete(name);
@@ -186,19 +186,19 @@ export class AddressLedger {
     }
   }
 
-  /** The addresses that the host released no longer rest: its clock jumped, or no host remembers the release. */
-  endRests(host: number): void {
+  /** The addresses that the host released leave quarantine: its clock jumped, or no host remembers the release. */
+  endQuarantines(host: number): void {
     for (const [address, freed] of this.#freedAt) {
       if (freed.host !== host) continue;
       this.#freedAt.delete(address);
       this.#forgotten.add(address);
-      this.#waivedUntil.set(address, freed.at + restMs);
+      this.#waivedUntil.set(address, freed.at + quarantineMs);
     }
   }
 
   /** The host lost everything that it held: it was replaced, or its space was taken over while it was gone. */
   forgetHost(host: number): void {
-    for (const [address, holder] of this.holdings()) {
+    for (const [address, holder] of this.heldAddresses()) {
       if (holder.host !== host) continue;
       this.#remove(address, holder);
       this.#held.delete(nameOf(holder));

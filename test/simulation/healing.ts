@@ -44,21 +44,23 @@ function inRepair({ runningHosts }: World): readonly Range[] {
 }
 
 /**
- * Addresses that no router can put right: two containers have one, a container has one that all stores forgot, a rest was
+ * Addresses that no router can put right: two containers have one, a container has one that all stores forgot, a quarantine was
  * forgotten, or a host outside the mesh claims them.
  */
 export function beyondRepair({ hosts, runningHosts, ledger, time }: World): readonly Range[] {
   const ipam = runningHosts[0]?.ipam;
   if (!ipam) return [];
   const inMesh = new Set(runningHosts.map(({ identity }) => identity.key));
-  const forgotten = [...ledger.holdings()].filter(
+  const forgotten = [...ledger.heldAddresses()].filter(
     ([address, { host, orphan }]) => orphan !== undefined && !isWithinAny(hosts[host]?.ipam?.owned ?? [], address),
   );
   const known = new Set(ipam.usedAddresses());
-  const unknown = [...ledger.holdings()].filter(([address, { orphan }]) => orphan !== undefined && !known.has(address));
+  const unknown = [...ledger.heldAddresses()].filter(
+    ([address, { orphan }]) => orphan !== undefined && !known.has(address),
+  );
   return joined([
     ...singles([...forgotten, ...unknown].map(([address]) => address)),
-    ...singles([...ledger.duplicates().keys(), ...ledger.resting(time.now)]),
+    ...singles([...ledger.duplicates().keys(), ...ledger.quarantined(time.now)]),
     ...singles(ipam.duplicates().map(({ address }) => address)),
     ...ipam.parts().filter(({ owner }) => !inMesh.has(owner)),
     ...ipam.disputed.flatMap(({ first, last, claimants }) =>

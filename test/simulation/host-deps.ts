@@ -46,7 +46,7 @@ export interface HostDeps {
   readonly trace: Trace;
   onEvent(event: EventOutput): void;
   /** The addresses of its containers. */
-  holdings(): readonly (readonly [Ipv4, { readonly container: string }])[];
+  heldAddresses(): readonly (readonly [Ipv4, { readonly container: string }])[];
   /** Called when its owned space may have changed, or it started or stopped. */
   onRing(): void;
 }

@@ -155,7 +155,7 @@ export class Host {
     this.#keepTellingTime(router);
     this.#inlet.take({ kind: "wake" });
     this.#inlet.take({ kind: "process-up" });
-    if (containersLive) this.#claimHoldings();
+    if (containersLive) this.#claimHeldAddresses();
     this.#deps.onRing();
   }
 
@@ -167,9 +167,9 @@ export class Host {
   }
 
   /** Claims the addresses on containers' interfaces, as the shell does at launch. */
-  #claimHoldings(): void {
+  #claimHeldAddresses(): void {
     const { prefixLength } = this.launch.range;
-    for (const [address, { container }] of this.#deps.holdings()) {
+    for (const [address, { container }] of this.#deps.heldAddresses()) {
       const owner = { container, interface: "eth0" };
       const claim = { kind: "claim", owner, address: { address, prefixLength } } as const;
       this.request(claim, () => undefined, claimTimeoutMs);

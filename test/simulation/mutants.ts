@@ -41,12 +41,12 @@ export const mutants: readonly Mutant[] = [
     replace: "    outputs.unshift(...this.#rest);\n",
   },
   {
-    name: "a freed address does not rest",
+    name: "a freed address is not quarantined",
     story: "a full range",
     violation: "was freed by",
     file: "ipam-crdt/assigned-addresses.ts",
-    find: "export const restMs: Millis = 60_000;",
-    replace: "export const restMs: Millis = 0;",
+    find: "export const quarantineMs: Millis = 60_000;",
+    replace: "export const quarantineMs: Millis = 0;",
   },
   {
     name: "addresses in use are donated",
@@ -129,12 +129,12 @@ export const mutants: readonly Mutant[] = [
     replace: "continue;",
   },
   {
-    name: "a restart forgets what rests",
+    name: "a restart forgets what is quarantined",
     story: "a full range",
     violation: "was freed by",
     file: "ipam-crdt/assigned-addresses.ts",
-    find: "for (const key of durable.keys(restPrefix)) {",
-    replace: "for (const key of durable.keys(restPrefix).slice(0, 0)) {",
+    find: "for (const key of durable.keys(quarantinePrefix)) {",
+    replace: "for (const key of durable.keys(quarantinePrefix).slice(0, 0)) {",
   },
   {
     name: "a sparse host does not dial its neighbours of the first cycle",
@@ -193,7 +193,7 @@ export const mutants: readonly Mutant[] = [
     replace: "false",
   },
   {
-    name: "the addresses of an ejected host do not rest",
+    name: "the addresses of an ejected host are not quarantined",
     story: "ejections",
     violation: "both own",
     file: "mesh/members/grace-periods.ts",

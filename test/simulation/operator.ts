@@ -151,7 +151,7 @@ export class Operator {
     // Its containers are out of the mesh, and other hosts may assign their addresses.
     host.leaving = true;
     ledger.forgetHost(host.index);
-    ledger.endRests(host.index);
+    ledger.endQuarantines(host.index);
     ownership.changed(host);
     takenOver.add(key);
   }
@@ -197,7 +197,7 @@ export class Operator {
     else if (this.#isPostponed(admin, peer)) this.#command(admin, { kind: "eject", peer, name, releaseSeconds: 0 });
   }
 
-  /** The successor of a dismissed admin lets the addresses of ejected hosts rest for another day. */
+  /** The successor of a dismissed admin quarantines the addresses of ejected hosts for another day. */
   #isPostponed(admin: Host, peer: PeerKey): boolean {
     const { healed, takenOver } = this.#world;
     if (!healed || this.#dismissed.size === 0 || !takenOver.has(peer)) return false;

@@ -132,7 +132,7 @@ it("a host that is cloned while it checks its store owns what the clone gave awa
   expect(outcome.eventsByName).toMatchObject({ "space-donated": 2, "store-unconfirmed": 1, "own-space-lost": 1 });
 });
 
-it("a host that is restored while it checks its store lets its own addresses rest, and no others", async () => {
+it("a host that is restored while it checks its store quarantines its own addresses, and no others", async () => {
   const restored: readonly Step[] = [
     { at: 5_000, fault: { kind: "snapshot", host: 0, containers: "gone", afterMs: 3_000, forMs: 1_000 } },
     ...attaches(6_000, 0, 1),

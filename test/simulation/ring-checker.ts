@@ -22,7 +22,7 @@ export function checkRings(world: World): void {
   checkDuplicatesShown(world);
   checkDatapaths(world);
   const onDisks = checkDisks(world);
-  checkHoldings(world, onDisks);
+  checkHeldAddresses(world, onDisks);
   checkTakeOvers(world);
 }
 
@@ -153,8 +153,8 @@ function ownsOrDisputes({ ipam }: Host, { identity }: Host, address: Ipv4): bool
 }
 
 /** No container has an address that another host may assign. */
-function checkHoldings(world: World, owned: ReadonlyMap<Host, Owned>): void {
-  for (const [address, holder] of world.ledger.holdings()) {
+function checkHeldAddresses(world: World, owned: ReadonlyMap<Host, Owned>): void {
+  for (const [address, holder] of world.ledger.heldAddresses()) {
     const host = world.host(holder.host);
     const ranges = owned.get(host)?.get(host.identity.key);
     if (!ranges || ranges.some((range) => contains(range, address))) continue;

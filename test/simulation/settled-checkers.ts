@@ -154,13 +154,13 @@ export function checkAllocation(world: World, container: string): void {
 }
 
 /**
- * Few addresses are left for so many hosts, and some of them rest although no container has them; or an ejected host
+ * Few addresses are left for so many hosts, and some of them are quarantined although no container has them; or an ejected host
  * owns them for another day, or an abandoned one.
  */
 function isRightlyRefused(world: World, { launch, router }: Host, code: string): boolean {
   const { ledger, hosts, runningHosts, time } = world;
   if (code === "IPAM_NO_SPACE") return ledger.freeIn(time.now, launch.range) <= 2 * hosts.length;
-  const isResting = ({ key }: { readonly key: PeerKey }) =>
+  const isQuarantined = ({ key }: { readonly key: PeerKey }) =>
     !world.takenOver.has(key) && !runningHosts.some(({ identity }) => identity.key === key);
-  return code === "IPAM_UNREACHABLE_OWNERS" && (router?.ipamStatus().owners.some(isResting) ?? false);
+  return code === "IPAM_UNREACHABLE_OWNERS" && (router?.ipamStatus().owners.some(isQuarantined) ?? false);
 }

@@ -55,7 +55,7 @@ export function strike(world: World, fault: Fault): void {
       return;
     case "clock-step":
       world.host(fault.host).jumpClock(fault.aheadMs);
-      world.ledger.endRests(fault.host);
+      world.ledger.endQuarantines(fault.host);
       return;
     case "suspend":
       suspend(world, fault);
@@ -241,7 +241,7 @@ function remove(world: World, { host: index, by, afterMs, leaves, isAbandoned }:
   }
   host.leaving = true;
   world.ledger.forgetHost(index);
-  world.ledger.endRests(index);
+  world.ledger.endQuarantines(index);
   host.request({ kind: "leave" }, end);
   world.time.after(leftWithinMs, end);
 }

@@ -100,7 +100,8 @@ export class World {
       const random = this.random(`host ${index}`);
       const onRing = () => this.ownership.changed(host);
       const onEvent = (event: EventOutput) => this.onEvent(host, event);
-      const holdings = () => this.ledger.holdings().filter(([, holder]) => holder.host === index && !holder.orphan);
+      const heldAddresses = () =>
+        this.ledger.heldAddresses().filter(([, holder]) => holder.host === index && !holder.orphan);
       const deps = {
         time,
         network,
@@ -110,7 +111,7 @@ export class World {
         trace,
         onEvent,
         onRing,
-        holdings,
+        heldAddresses,
       };
       const host: Host = new Host(index, deps, launch);
       return host;
@@ -184,7 +185,7 @@ export class World {
     const host = this.host(holder.host);
     const before = this.ledger.heldBy(holder) ?? address;
     const concerned = [host, ...this.ledger.hostsOf(address).map((index) => this.host(index))];
-    if (!chosen && this.ledger.isWaived(this.time.now, address)) this.excuses.count("forgotten: holder or rest");
+    if (!chosen && this.ledger.isWaived(this.time.now, address)) this.excuses.count("forgotten: holder or quarantine");
     const broken = this.ledger.give(this.time.now, holder, address, host.launch.range, chosen);
     if (host.launch.spare) this.count("clone-started-container");
     if (broken === undefined) return;
@@ -217,7 +218,7 @@ export class World {
     const gone = this.host(index);
     if (gone.running || gone.identity.key !== key) return;
     this.ledger.forgetHost(index);
-    this.ledger.endRests(index);
+    this.ledger.endQuarantines(index);
     this.operator.replace(gone, this.host(by));
   }
 

@@ -63,9 +63,9 @@ export function checkAbsence(world: World, sites: readonly Site[]): void {
 }
 
 function* forgotten({ router }: Running, { name, app, address, attachment }: Placed): Iterable<string> {
-  const holdings = router.names.server.index.seenFrom([attachment.network]).named(`${name}.${domain}`) ?? [];
+  const records = router.names.server.index.seenFrom([attachment.network]).named(`${name}.${domain}`) ?? [];
   // The reader's own replica may come first.
-  if (holdings.length === 0) yield `does not resolve ${name}`;
+  if (records.length === 0) yield `does not resolve ${name}`;
   if (router.directory.at(address)?.labelled?.labels["app"] !== app) yield `lacks the label of ${address}`;
   if (router.policy.verdict(address, address, { protocol: "TCP", port: 80 }).from.pod === null)
     yield `does not let policies select ${address}`;
@@ -220,8 +220,8 @@ function* namesResolve(site: Running, all: readonly Running[]): Iterable<string>
   const containers = containersOf(site, all);
   for (const network of [defaultNetwork, ...networkNames.map(numberOf)])
     for (const name of containerNames) {
-      const holdings = site.router.names.server.index.seenFrom([network]).named(`${name}.${domain}`) ?? [];
-      const found = holdings.flatMap(({ addresses, isAway }) => (isAway ? [] : addresses));
+      const records = site.router.names.server.index.seenFrom([network]).named(`${name}.${domain}`) ?? [];
+      const found = records.flatMap(({ addresses, isAway }) => (isAway ? [] : addresses));
       const named = containers.filter((one) => one.name === name && one.attachment.network === network);
       for (const { address, isDoubtful } of named)
         if (!isDoubtful && !found.includes(address)) yield `the name ${name} does not resolve to ${address}`;

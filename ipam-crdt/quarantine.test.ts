@@ -1,4 +1,4 @@
-/** After a launch, addresses rest only at their owner. Otherwise a host would reject the space that it asks for, and ask for more. */
+/** After a launch, addresses are quarantined only at their owner. Otherwise a host would reject the space that it asks for, and ask for more. */
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { sizeOf } from "./range.ts";
@@ -70,7 +70,7 @@ test("a restarted host uses addresses that it once released, gave away and gets 
   expectBothAllocate(world);
 });
 
-test("an address that a host claimed before its restart still rests when it arrives late", () => {
+test("an address that a host claimed before its restart is still quarantined when it arrives late", () => {
   const world = pair();
   allocated(world, 1, "gone");
   const [released = 0] = world.held.keys();
