@@ -13,7 +13,6 @@ import { meshLab, until } from "./mesh-lab.ts";
 import { slownessNow } from "./slowness.ts";
 import { unpacked } from "./unpacked.ts";
 
-const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 const metricsFlag = "--metrics-addr=0.0.0.0:6782";
 const lab = meshLab({ hosts: 4, containers: 0, words: [`--flag=${metricsFlag}`] });
 const folder = mkdtempSync(`${tmpdir()}/weave-alerts-`);
@@ -123,25 +122,25 @@ test("a dead host raises its alerts, and an ephemeral one none", { timeout: pati
   await expectAlerts(["WeaveHostDown h3", "WeaveScrapeFails h3"], () => lab.lab("start", "h3"), "WeaveNotReady h3");
 });
 
-test.runIf(isFull)("a host that has lost all others is the only one blamed", { timeout: patienceMs }, async () => {
+test("a host that has lost all others is the only one blamed", { timeout: patienceMs }, async () => {
   await blockMesh("h2");
   await Promise.all(["h1", "h2"].map(ask));
   await expectAlerts(["WeaveHostAlone h2", "WeaveHostDown h2"], () => lab.ok("h2", "nft", "delete table inet site"));
 });
 
-test.runIf(isFull)("a host whose kernel refuses a protection is not ready", { timeout: patienceMs }, async () => {
+test("a host whose kernel refuses a protection is not ready", { timeout: patienceMs }, async () => {
   const owner = await lockTables(lab, "h2", ["inet weave_host_ports"]);
   await expectAlerts(["WeaveNotReady h2"], () => owner.stop());
 });
 
-test.runIf(isFull)("both ends report a path that loses packets", { timeout: patienceMs }, async () => {
+test("both ends report a path that loses packets", { timeout: patienceMs }, async () => {
   await lab.lab("loss", "h2", "h3", "15%");
   const stream = lab.start("h2", "ping", "-q", "-i0.1", await lab.hostAddress("h3"));
   await expectAlerts(["WeavePacketLoss h2 h3", "WeavePacketLoss h3 h2"], () => lab.lab("loss", "h2", "h3", "0%"));
   await stream.stop();
 });
 
-test.runIf(isFull)("a healthy mesh raises nothing, until a router has a warning", { timeout: patienceMs }, async () => {
+test("a healthy mesh raises nothing, until a router has a warning", { timeout: patienceMs }, async () => {
   await sleep(16 * minuteMs);
   expect(await fired()).toEqual([]);
   await lab.ok("h1", "touch", await phraseFile());

@@ -61,13 +61,11 @@ describe("four hosts", () => {
   const blocked = /UDP does not pass both ways between the two hosts, so/;
   const arrivesHere = /its datagrams arrive here, ours do not get there/;
   const arrivesThere = /ours arrive there, its do not get here/;
-  test.each(
-    [
-      { what: "UDP cut", hooks: ["input", "output"] as const, atH1: blocked, atH2: blocked },
-      { what: "UDP cut from h1 to h2", hooks: ["input"] as const, atH1: arrivesHere, atH2: arrivesThere },
-      { what: "UDP cut from h2 to h1", hooks: ["output"] as const, atH1: arrivesThere, atH2: arrivesHere },
-    ].slice(isFull ? 0 : 2),
-  )("$what: both say so, traffic takes a relay, and returns", async ({ hooks, atH1, atH2 }) => {
+  test.each([
+    { what: "UDP cut", hooks: ["input", "output"] as const, atH1: blocked, atH2: blocked },
+    { what: "UDP cut from h1 to h2", hooks: ["input"] as const, atH1: arrivesHere, atH2: arrivesThere },
+    { what: "UDP cut from h2 to h1", hooks: ["output"] as const, atH1: arrivesThere, atH2: arrivesHere },
+  ])("$what: both say so, traffic takes a relay, and returns", async ({ hooks, atH1, atH2 }) => {
     await pathIs("sleeve");
     const stream = await startPing(lab, "h1c1", "h2c1");
     await cut("udp", hooks);
@@ -82,7 +80,7 @@ describe("four hosts", () => {
     expect(longestGapMs(await outcomeOf(stream))).toBeLessThan(outageMsMax);
   });
 
-  test.runIf(isFull)("UDP cut over one family alone: both say so, and traffic goes on over the other", async () => {
+  test("UDP cut over one family alone: both say so, and traffic goes on over the other", async () => {
     await pathIs("sleeve");
     const stream = await startPing(lab, "h1c1", "h2c1");
     // The one of their control connection, where they are looked for first.

@@ -158,7 +158,7 @@ test("with its disk from the time as admin, the server changes nothing and reach
   expect(await weave(home, "policy", "ls")).toContain("shop/db");
 });
 
-test.runIf(process.env["WEAVE_TEST_FULL"] === "1")("approvals end with their host, and return with it", async () => {
+test("approvals end with their host, and return with it", async () => {
   const listed = async () => (await weave(home, "publish", "ls")) + (await weave(home, "route", "ls"));
   await weave(home, "route", "approve", "--use", "default", office);
   expect(await listed()).toMatch(/h3 may publish.*h3 may use/s);

@@ -22,7 +22,7 @@ import {
 } from "./fast-path-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
-import { isFull, stepsOn } from "./steps.ts";
+import { stepsOn } from "./steps.ts";
 
 type Pair = readonly [from: string, to: string];
 
@@ -237,7 +237,7 @@ describe("a mesh without encryption", () => {
   });
 });
 
-describe.runIf(isFull)("a mesh whose underlay is IPv6", () => {
+describe("a mesh whose underlay is IPv6", () => {
   const lab = meshLab({ hosts: 2, open: true, words: ["--underlay=ipv6"] });
 
   test("has a fast path like any, which is left and taken", async () => {

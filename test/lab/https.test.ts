@@ -10,7 +10,7 @@ import { issueCertificate } from "../../mesh/testing/certificates.ts";
 import { withMeshDns } from "../../weave-cli/lab/exec.ts";
 import { blocksOf } from "../markdown.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
-import { isFull, stepsOn } from "./steps.ts";
+import { stepsOn } from "./steps.ts";
 import { unpacked } from "./unpacked.ts";
 
 const lab = meshLab({ hosts: 5, words: ["--nat=h4=port-restricted"] });
@@ -183,7 +183,7 @@ test("TLS names the server, by which the front tells the router from the web sit
     .toMatch(/^mesh\.example\.com$/m);
 });
 
-describe.runIf(isFull)("later", () => {
+describe("later", () => {
   test("hosts return after a restart of nginx, and after a launch without flags while a stranger floods the front", async () => {
     await nginx.stop();
     await startNginx();

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { follow } from "./remedy.ts";
-import { eventually, failure, isFull, stepsOn, underlayOf } from "./steps.ts";
+import { eventually, failure, stepsOn, underlayOf } from "./steps.ts";
 
 const lab = meshLab({ hosts: 3, bare: {} });
 const { weave, tries, sh, invite, reaches, statusOf, connectionOf } = stepsOn(lab);
@@ -186,7 +186,7 @@ describe("with --open", () => {
     await eventually(() => weave("h2", "status", "targets")).not.toContain(underlayOf("h3"));
   });
 
-  test.runIf(isFull)("hosts with different ranges refuse each other before there is a ring", async () => {
+  test("hosts with different ranges refuse each other before there is a ring", async () => {
     await resetAll();
     await weave("h1", "launch", "--open", "--ipalloc-range=10.36.0.0/16");
     expect((await tries("h2", "launch", "--open", "--ipalloc-range=10.37.0.0/16", underlayOf("h1"))).status).toBe(5);
@@ -195,7 +195,7 @@ describe("with --open", () => {
   });
 });
 
-describe.runIf(isFull)("hosts find each other at new addresses, after a restart without flags", () => {
+describe("hosts find each other at new addresses, after a restart without flags", () => {
   const prints = (host: string, script: string) => eventually(() => sh(host, script));
   const moveTo = (address: string) => `ip address flush dev eth0; ip address add ${address}/16 dev eth0`;
 

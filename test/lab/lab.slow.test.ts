@@ -13,7 +13,7 @@ import { commandLineOf, isAlive, recordOf } from "../../weave-cli/lab/process.ts
 import { hostNamed, isNetnsOf, labFolder, labNames, readHolder } from "../../weave-cli/lab/state.ts";
 import { labUp } from "../../weave-cli/lab/up.ts";
 import { programOf, until, weave } from "./mesh-lab.ts";
-import { isFull, underlayOf } from "./steps.ts";
+import { underlayOf } from "./steps.ts";
 
 const name = `wt${process.pid}`;
 const request = { name, hosts: 2, containers: 1, topology: "full", encrypt: true } as const;
@@ -119,7 +119,7 @@ test("the demonstration shows a direct path, a relayed one, a new name without t
   expect(await labNames()).not.toContain(name);
 });
 
-test.runIf(isFull).each([
+test.each([
   ["the demonstration", [], "making 3 hosts", "SIGINT", 130],
   ["the demonstration", [], "starting routers", "SIGTERM", 143],
   ["the demonstration", [], "lab wt", "SIGINT", 130],

@@ -4,21 +4,19 @@
  */
 import { describe, expect, onTestFinished, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
-import { containerLab, isFull, networkPolicy, selecting, soon } from "./container-lab.ts";
+import { containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { awaitListeners, awaitUnheard, countUnderlay, joinMany, listen, startStream } from "./multicast-programs.ts";
 import { unpacked } from "./unpacked.ts";
 
 const lab = containerLab({ hosts: 3, ipv6: true, containers: 2, topology: "line", words: ["--flag=--relay=off"] });
 const { sh } = lab;
 
-test.each(
-  [
-    { protocol: "IGMPv3", group: "239.1.0.3", setting: "net.ipv4.conf.ethwe.force_igmp_version=0" },
-    { protocol: "IGMPv2", group: "239.1.0.2", setting: "net.ipv4.conf.ethwe.force_igmp_version=2" },
-    { protocol: "MLDv2", group: "ff05::1:2", setting: "net.ipv6.conf.ethwe.force_mld_version=0" },
-    { protocol: "MLDv1", group: "ff05::1:1", setting: "net.ipv6.conf.ethwe.force_mld_version=1" },
-  ].slice(0, isFull ? 4 : 1),
-)("$protocol: a host gets a stream until its last listener leaves", async ({ group, setting }) => {
+test.each([
+  { protocol: "IGMPv3", group: "239.1.0.3", setting: "net.ipv4.conf.ethwe.force_igmp_version=0" },
+  { protocol: "IGMPv2", group: "239.1.0.2", setting: "net.ipv4.conf.ethwe.force_igmp_version=2" },
+  { protocol: "MLDv2", group: "ff05::1:2", setting: "net.ipv6.conf.ethwe.force_mld_version=0" },
+  { protocol: "MLDv1", group: "ff05::1:1", setting: "net.ipv6.conf.ethwe.force_mld_version=1" },
+])("$protocol: a host gets a stream until its last listener leaves", async ({ group, setting }) => {
   for (const container of ["h2c1", "h2c2"]) await lab.ok(container, "sysctl", setting);
   const stream = startStream(lab, "h1c1", group);
   await awaitUnheard(lab, "h1c1");

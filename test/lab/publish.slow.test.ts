@@ -8,7 +8,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { netnsOfName } from "../../host/netns.ts";
 import { anyStatus, run } from "../../host/run.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
-import { containerLab, isFull, networkPolicy, selecting, soon } from "./container-lab.ts";
+import { containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { programOf } from "./mesh-lab.ts";
 import { podman5Configure, podmanClear } from "./podman-host.ts";
 import { addressServer, machine, siteOf } from "./site.ts";
@@ -199,7 +199,7 @@ test("the publishing host gets answers only for public addresses, and only of ap
   await soon(() => answeredSources("lobby", ["198.18.0.3"])).toEqual([]);
 });
 
-describe.runIf(isFull)("with the other features", () => {
+describe("with the other features", () => {
   test("a container's own question from a published port leaves by its own host", async () => {
     await start("other", "", echo("other"));
     await publish("other 7200/udp");

@@ -6,7 +6,6 @@ import { realCrypto } from "../../crypto/primitives.ts";
 import { probeKeyOf } from "../../datapath/probe-wire.ts";
 import { labRoam } from "../../weave-cli/lab/roam.ts";
 import { type HomesLab, homesLab } from "./homes-lab.ts";
-import { isFull } from "./steps.ts";
 
 const storeEachOther = (lab: HomesLab) =>
   Promise.all([lab.stores("h2", lab.host("h3").address), lab.stores("h3", lab.host("h2").address)]);
@@ -42,7 +41,7 @@ test.concurrent("two hosts on one LAN meet when one has a new address, although 
   expect(await lab.talk("h2", "h3")).toBe(true);
 });
 
-describe.runIf(isFull)("probes", () => {
+describe("probes", () => {
   const poll = <Value>(read: () => Value) => expect.poll(read, { timeout: 120_000, interval: 500 });
 
   test("probes with a pair's index are not a flood, and only a few reach the router; strangers' never do", async () => {

@@ -10,7 +10,7 @@ import { addressLines, switchBridge, unplug } from "../../weave-cli/lab/underlay
 import { meshLab } from "./mesh-lab.ts";
 import { longestSilenceMs, startPing } from "./ping-stream.ts";
 import { slownessNow } from "./slowness.ts";
-import { eventually, isFull, stepsOn } from "./steps.ts";
+import { eventually, stepsOn } from "./steps.ts";
 
 const lab = meshLab({ hosts: 3, words: ["--nat=h1=port-restricted"] });
 const { weave, reaches, statusOf } = stepsOn(lab);
@@ -33,14 +33,12 @@ test.for(["h1", "h2"])("%s gets another public address", (host) =>
   expectToGoOn("h1c1", "h2c1", () => lab.lab("roam", host)),
 );
 
-test.runIf(isFull)("a host moves from IPv4 to IPv6 and back", async () => {
+test("a host moves from IPv4 to IPv6 and back", async () => {
   for (const family of ["ipv6", "ipv4"])
     await expectToGoOn("h2c1", "h3c1", () => lab.lab("roam", "h3", "--to", family));
 });
 
-test.runIf(isFull)("a host's addresses move to another interface", () =>
-  expectToGoOn("h2c1", "h3c1", () => changeLink("h3")),
-);
+test("a host's addresses move to another interface", () => expectToGoOn("h2c1", "h3c1", () => changeLink("h3")));
 
 /** As when Wi-Fi takes over from a cable: eth0 goes, and another interface comes. */
 async function changeLink(name: string): Promise<void> {
@@ -58,22 +56,19 @@ async function changeLink(name: string): Promise<void> {
   await ipBatch([...addressLines(host, "wlan0"), "link set dev wlan0 up"], netns);
 }
 
-test.runIf(isFull)(
-  "a host whose NAT forwards the TCP port alone is dialled, and sends to the host that dialled it",
-  async () => {
-    const { routers, address } = hostNamed(await readLab(lab.name), "h1");
-    const forward = "add rule ip nat inbound iifname eth0 tcp dport 6783 dnat to 192.168.1.2";
-    await run("nft", forward.split(" "), { netns: netnsOfName(routers[0] as string) });
-    const targets = await lab.json<{ target: string }[]>("h1", "status", "targets");
-    await weave("h1", "forget", ...targets.map(({ target }) => target));
-    await weave("h1", "stop");
-    await weave("h1", "launch", "--no-discovery");
-    expect(await lab.json("h1", "status", "targets")).toEqual([]);
-    await weave("h2", "connect", address);
-    await reaches("h1c1", "h2c1");
-    const direct = { name: "h2", path: "sleeve", why: expect.stringContaining("direct") };
-    await eventually(async () => (await statusOf("h1")).datapath.peers).toContainEqual(expect.objectContaining(direct));
-    const accepted = { name: "h2", state: "established", outbound: false };
-    await eventually(async () => (await statusOf("h1")).connections).toContainEqual(expect.objectContaining(accepted));
-  },
-);
+test("a host whose NAT forwards the TCP port alone is dialled, and sends to the host that dialled it", async () => {
+  const { routers, address } = hostNamed(await readLab(lab.name), "h1");
+  const forward = "add rule ip nat inbound iifname eth0 tcp dport 6783 dnat to 192.168.1.2";
+  await run("nft", forward.split(" "), { netns: netnsOfName(routers[0] as string) });
+  const targets = await lab.json<{ target: string }[]>("h1", "status", "targets");
+  await weave("h1", "forget", ...targets.map(({ target }) => target));
+  await weave("h1", "stop");
+  await weave("h1", "launch", "--no-discovery");
+  expect(await lab.json("h1", "status", "targets")).toEqual([]);
+  await weave("h2", "connect", address);
+  await reaches("h1c1", "h2c1");
+  const direct = { name: "h2", path: "sleeve", why: expect.stringContaining("direct") };
+  await eventually(async () => (await statusOf("h1")).datapath.peers).toContainEqual(expect.objectContaining(direct));
+  const accepted = { name: "h2", state: "established", outbound: false };
+  await eventually(async () => (await statusOf("h1")).connections).toContainEqual(expect.objectContaining(accepted));
+});

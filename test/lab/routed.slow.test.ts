@@ -160,7 +160,7 @@ describe.runIf(isFull).each([
   });
 });
 
-describe.runIf(isFull)("with a host behind a NAT", () => {
+describe("with a host behind a NAT", () => {
   const lab = meshLab({ hosts: 3, open: true, words: ["--nat=h3=port-restricted", "--flag=--mode=routed"] });
 
   test("reaches that one by the sleeve, and the others directly", async () => {

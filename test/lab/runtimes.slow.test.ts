@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { approveName } from "./admin.ts";
-import { containerLab, isFull, networkPolicy, selecting, soon } from "./container-lab.ts";
+import { containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 import { endContainers } from "./docker-host.ts";
 import { until } from "./mesh-lab.ts";
 import { webImage } from "./podman-host.ts";
@@ -141,7 +141,7 @@ async function reboot(): Promise<void> {
 }
 
 for (const [row, cell] of Object.entries(cells))
-  describe.runIf(isFull || ["name", "policy", "route"].includes(row))(row, () => {
+  describe(row, () => {
     if (row === "reboot of the host") beforeAll(reboot);
     for (const [heading, runtime] of Object.entries(runtimes))
       if (cellAt(row, heading) === "yes") test.concurrent(heading, () => cell(columnOf(runtime)));
@@ -189,7 +189,7 @@ describe("podman", () => {
     expect(await inside(stranger, get(address))).toBe("failed");
   });
 
-  describe.runIf(isFull)("rarer", () => {
+  describe("rarer", () => {
     const status = () => says("h2", "weave status");
 
     test("only a network with --ipv6 gives IPv6 addresses", async () => {
