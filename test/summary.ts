@@ -1,11 +1,12 @@
 /**
- * Adds up vitest's JSON reports into the closing line `N passed, N failed`. A report that is missing or ran no test
- * counts as a failure: a green line must mean that tests ran. Failed tests are named before that line, because the end
- * of a long log may be all that is kept.
+ * Adds up vitest's JSON reports into the closing line `N passed, N failed, N skipped`. A report that is missing or ran
+ * no test counts as a failure, and so does a skipped test that `skips.ts` does not list: a green line must mean that tests ran.
+ * Failed tests are named before that line, because the end of a long log may be all that is kept.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { reasonToSkip } from "./skips.ts";
 
 interface Report {
   readonly numPassedTests: number;
@@ -29,8 +30,12 @@ function sayFailed(what: string, message = ""): void {
   console.log([`FAILED ${what}`, ...reason.map((line) => line.trim().slice(0, 1_000))].join("\n  "));
 }
 
+/** `--full` ends with a few files under sanitizers, for which it does not set WEAVE_TEST_FULL. */
+const isFullRun = (reportFile: string) => process.env["WEAVE_TEST_FULL"] === "1" && !reportFile.includes("sanitized");
+
 let passed = 0;
 let failed = 0;
+const skipReasons: string[] = [];
 for (const file of process.argv.slice(2)) {
   if (!existsSync(file)) {
     sayFailed(`${file} is missing`);
@@ -42,11 +47,27 @@ for (const file of process.argv.slice(2)) {
     const tests = assertionResults.filter((test) => test.status === "failed");
     for (const test of tests) sayFailed(`${relative(".", name)}: ${test.fullName}`, test.failureMessages?.[0]);
     if (status === "failed" && tests.length === 0) sayFailed(relative(".", name), message);
+    // After a failed set-up vitest skips the file's tests. That failure is counted already.
+    if (status === "failed") continue;
+    for (const test of assertionResults.filter((test) => test.status !== "passed")) {
+      const reason = reasonToSkip(relative(".", name), test.fullName, { isFull: isFullRun(file) });
+      if (reason !== undefined) {
+        skipReasons.push(reason);
+        continue;
+      }
+      sayFailed(
+        `${relative(".", name)}: ${test.fullName}`,
+        "skipped. Make it run, or give the reason in test/skips.ts",
+      );
+      failed++;
+    }
   }
   passed += report.numPassedTests;
   failed += report.numFailedTests;
   if (report.numFailedTests === 0 && report.numFailedTestSuites > 0) failed += report.numFailedTestSuites;
   if (report.numPassedTests + report.numFailedTests === 0) failed++;
 }
-console.log(`${passed} passed, ${failed} failed`);
+for (const [reason, { length }] of Map.groupBy(skipReasons, (reason) => reason))
+  console.log(`skipped ${length}: ${reason}`);
+console.log(`${passed} passed, ${failed} failed, ${skipReasons.length} skipped`);
 process.exitCode = failed > 0 ? 1 : 0;

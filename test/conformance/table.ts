@@ -18,6 +18,8 @@ interface TestFile {
   }[];
 }
 
+const hasFocus = (process.env["WEAVE_TEST_FOCUS"] ?? "") !== "";
+
 /** A test or file that failed without a failed result of its own is one failure. */
 function resultsOf(file: TestFile): Result[] {
   const group = `${basename(file.name, ".test.ts")}: our own tests`;
@@ -26,6 +28,9 @@ function resultsOf(file: TestFile): Result[] {
       ofSuite.map((result) => ({ ...result, group: `${suite}: ${result.group}` })),
     );
     if (status === "passed" && meta.suites === undefined) return [{ group, name, outcome: "passed" }];
+    // Only --focus may leave out one of our tests. `exceptions.ts` lists those of Kubernetes that do not run.
+    if (status !== "passed" && status !== "failed" && file.status !== "failed" && !hasFocus)
+      return [{ group, name, outcome: "failed", reason: "skipped without a reason" }];
     if (status !== "failed" || count(recorded, "failed") > 0) return recorded;
     return [...recorded, { group, name, outcome: "failed", reason: failureMessages?.[0] ?? "" }];
   });

@@ -119,7 +119,7 @@ const interruptions = {
   },
 };
 
-test.for(Object.entries(interruptions))("no look-up fails during %s", async ([what, interrupt], { skip }) => {
+test.for(Object.entries(interruptions))("no look-up fails during %s", async ([what, interrupt]) => {
   const from = Date.now();
   await interrupt();
   const endedAt = Date.now();
@@ -130,9 +130,7 @@ test.for(Object.entries(interruptions))("no look-up fails during %s", async ([wh
   const [awayMs, failures] = [readyAt - endedAt, failuresIn(lookUps)];
   const longestMs = Math.max(...lookUps.map(({ ms }) => ms));
   console.info(`${what}: away ${awayMs} ms, ${failures.length} of ${lookUps.length} failed, longest ${longestMs} ms`);
-  expect(failures.filter(({ at }) => at > readyAt)).toEqual([]);
-  skip(awayMs > awayMsMax, "this machine is too busy to start a router in time");
-  expect(failures).toEqual([]);
+  expect(failures, `the router was away for ${awayMs} ms; clients wait for ${awayMsMax} ms`).toEqual([]);
 });
 
 test("Docker's resolver answers alone while the router hangs", async () => {
