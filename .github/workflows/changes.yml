@@ -1,4 +1,4 @@
-# Every change must pass .ci/run, which installs what it needs.
+# Every change must pass .ci/run, which installs what it needs. Its stages run side by side.
 name: changes
 on:
   workflow_call:
@@ -14,6 +14,10 @@ jobs:
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [static, tests, slow]
     container:
       # Debian 12 with git and npm.
       image: node:24-bookworm
@@ -28,4 +32,4 @@ jobs:
           persist-credentials: false
           # With tags, for the tests against the previous release.
           fetch-depth: 0
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ matrix.stage }}

@@ -1,4 +1,4 @@
-# The tests that take too long for each change: fuzzers, sanitizers, mutants, soaks, new seeds, and stock kernels.
+# Every suite that takes too long for each change, each on a machine of its own. A release runs them too.
 name: nightly
 on:
   schedule:
@@ -14,7 +14,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        tests: ["--full --fuzz-seconds 300", "--kernels", "--new-seeds"]
+        suite:
+          - ./test/run --full --fuzz-seconds 300
+          - ./test/run --new-seeds
+          - ./test/run --package
+          - ./test/run --kubernetes
+          - ./test/run --conformance
+          - ./test/run --kernels
+          - ./test/long-run --hours 1
     container:
       # Debian 12 with git and npm.
       image: node:24-bookworm
@@ -29,7 +36,16 @@ jobs:
           persist-credentials: false
           # With tags, for the tests against the previous release.
           fetch-depth: 0
+      # Go builds Docker 29, Tailscale and Kubernetes' own tests. micromamba installs Kubernetes, Gitea and actionlint.
+      - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
+        with:
+          go-version: "1.26"
+          cache: false
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+          generate-run-shell: false
       - run: ./weave --install boringssl
-      - run: ./test/run ${{ matrix.tests }}
+      - run: ${{ matrix.suite }}
         # New seeds find old faults by chance. They fail the nightly run, but not a release, which the push of a tag starts.
-        continue-on-error: ${{ matrix.tests == '--new-seeds' && github.event_name == 'push' }}
+        continue-on-error: ${{ matrix.suite == './test/run --new-seeds' && github.event_name == 'push' }}
