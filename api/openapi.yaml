@@ -1247,7 +1247,7 @@ paths:
                         masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
                         target: {type: string, description: The address of the container that gets the connections.}
                         host: {type: string, description: The name of that container's host.}
-                        trouble: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
+                        problem: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
                       required: [name, network, ports, hostPorts, masquerade]
                   approvals:
                     type: array
@@ -1299,7 +1299,7 @@ paths:
                   masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
                   target: {type: string, description: The address of the container that gets the connections.}
                   host: {type: string, description: The name of that container's host.}
-                  trouble: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
+                  problem: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [name, network, ports, hostPorts, masquerade, changed]
         default:
@@ -2255,7 +2255,7 @@ components:
           properties:
             mode: {enum: [nftables, xdp, off], type: string, description: The value of --flood-filter.}
             xdpInterfaces: {type: array, items: {type: string}, description: The interfaces that run the XDP program.}
-            trouble:
+            problem:
               anyOf: [{type: string}, {type: "null"}]
               description: Why the filter, or its XDP program, does not run.
             flooded:
@@ -2263,7 +2263,7 @@ components:
               items: {type: string}
               description: This host's addresses that strangers flooded within the last ten seconds.
             dropped: {type: integer, description: Strangers' packets that the filter dropped.}
-          required: [mode, xdpInterfaces, trouble, flooded, dropped]
+          required: [mode, xdpInterfaces, problem, flooded, dropped]
         suites:
           type: array
           items: {type: string}
@@ -3012,9 +3012,9 @@ components:
         state:
           enum: [unused, in-force, failing]
           type: string
-          description: "unused: the router has no policies; failing: the previous policies stay in force, and `trouble` has the
+          description: "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the
             reason."
-        trouble: {anyOf: [{type: string}, {type: "null"}]}
+        problem: {anyOf: [{type: string}, {type: "null"}]}
         source: {enum: [kubernetes, mesh], type: string, description: Where labels and policies come from.}
         exempt:
           anyOf: [{enum: [itself, own-network, own-host], type: string}, {type: "null"}]
@@ -3026,7 +3026,7 @@ components:
             address: {type: string}
             pod:
               anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
+              description: "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
             isolatedBy:
               type: array
               items: {type: string}
@@ -3046,7 +3046,7 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
-            otherSide:
+            otherDomain:
               type: object
               properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
@@ -3069,7 +3069,7 @@ components:
             address: {type: string}
             pod:
               anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
+              description: "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
             isolatedBy:
               type: array
               items: {type: string}
@@ -3089,7 +3089,7 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
-            otherSide:
+            otherDomain:
               type: object
               properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
@@ -3135,7 +3135,7 @@ components:
               firstPort: {type: integer}
               lastPort: {type: integer, description: Included in the range.}
             required: [egressRule, ingressRule, protocol, firstPort, lastPort]
-      required: [state, trouble, source, exempt, from, to, openings]
+      required: [state, problem, source, exempt, from, to, openings]
     PolicyRefusalsView:
       type: object
       properties:
@@ -3156,19 +3156,19 @@ components:
         state:
           enum: [unused, in-force, failing]
           type: string
-          description: "unused: the router has no policies; failing: the previous policies stay in force, and `trouble` has the
+          description: "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the
             reason."
-        trouble: {anyOf: [{type: string}, {type: "null"}]}
-      required: [state, trouble]
+        problem: {anyOf: [{type: string}, {type: "null"}]}
+      required: [state, problem]
     PolicyStatusView:
       type: object
       properties:
         state:
           enum: [unused, in-force, failing]
           type: string
-          description: "unused: the router has no policies; failing: the previous policies stay in force, and `trouble` has the
+          description: "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the
             reason."
-        trouble: {anyOf: [{type: string}, {type: "null"}]}
+        problem: {anyOf: [{type: string}, {type: "null"}]}
         dropped:
           type: object
           properties:
@@ -3197,7 +3197,7 @@ components:
                 description: Its networks of Docker's or podman's own, which policies do not cover.
             required: [pod, ownNetworks]
           description: "The selected containers of this host that are on other networks too; absent: none."
-      required: [state, trouble, dropped, policies]
+      required: [state, problem, dropped, policies]
     PolicyVerdictRequest:
       type: object
       properties:
@@ -3220,9 +3220,9 @@ components:
         state:
           enum: [unused, in-force, failing]
           type: string
-          description: "unused: the router has no policies; failing: the previous policies stay in force, and `trouble` has the
+          description: "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the
             reason."
-        trouble: {anyOf: [{type: string}, {type: "null"}]}
+        problem: {anyOf: [{type: string}, {type: "null"}]}
         source: {enum: [kubernetes, mesh], type: string, description: Where labels and policies come from.}
         exempt:
           anyOf: [{enum: [itself, own-network, own-host], type: string}, {type: "null"}]
@@ -3234,7 +3234,7 @@ components:
             address: {type: string}
             pod:
               anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
+              description: "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
             isolatedBy:
               type: array
               items: {type: string}
@@ -3254,7 +3254,7 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
-            otherSide:
+            otherDomain:
               type: object
               properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
@@ -3277,7 +3277,7 @@ components:
             address: {type: string}
             pod:
               anyOf: [{type: string}, {type: "null"}]
-              description: "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
+              description: "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's."
             isolatedBy:
               type: array
               items: {type: string}
@@ -3297,7 +3297,7 @@ components:
                 required: [tier, rule, action]
               description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
                 all that match the other end."
-            otherSide:
+            otherDomain:
               type: object
               properties: {cluster: {anyOf: [{type: string}, {type: "null"}]}, isService: {type: boolean}}
               required: [cluster]
@@ -3339,7 +3339,7 @@ components:
           description: "Null: it depends on the policies of another cluster."
         protocol: {enum: [TCP, UDP, SCTP], type: string}
         port: {type: integer}
-      required: [state, trouble, source, exempt, from, to, egressRule, ingressRule, allowed, protocol, port]
+      required: [state, problem, source, exempt, from, to, egressRule, ingressRule, allowed, protocol, port]
     PolicyView:
       type: object
       properties:
@@ -3350,7 +3350,7 @@ components:
           type: string
           description: Only a ClusterNetworkPolicy has a tier and a priority.
         priority: {type: integer}
-        sides:
+        directions:
           type: array
           items: {enum: [ingress, egress], type: string}
           description: The directions in which it applies to pods.
@@ -3369,12 +3369,12 @@ components:
                 enum: [Accept, Deny, Pass]
                 type: string
                 description: Absent in a NetworkPolicy, whose rules all accept.
-              deniesOtherSides: {type: boolean, description: A Deny rule that matches all pods and containers of other sides.}
+              deniesOtherDomains: {type: boolean, description: A Deny rule that matches all pods and containers of other policy domains.}
               connections:
                 anyOf: [{type: integer}, {type: "null"}]
                 description: "New connections that the rule accepted or denied on this host; null: unknown, or a Pass rule."
             required: [rule, connections]
-      required: [namespace, name, sides, pods, rules]
+      required: [namespace, name, directions, pods, rules]
     ReadyView:
       type: object
       properties:

@@ -192,11 +192,11 @@ export interface PolicyName {
 /** In an `ipBlock` it stands for the anonymous clients of all nodes (decision 0128). No packet has this address. */
 export const anonymousClient = "169.254.67.84";
 
-type End = { readonly otherSide?: { readonly cluster: string | null } | undefined };
+type End = { readonly otherDomain?: { readonly cluster: string | null } | undefined };
 
 /** The clusters that decide on a connection too, and whose policies the router cannot know. */
 export function undecidedBy({ from, to }: { readonly from: End; readonly to: End }): readonly string[] {
-  return [...new Set([from, to].flatMap(({ otherSide }) => otherSide?.cluster ?? []))];
+  return [...new Set([from, to].flatMap(({ otherDomain }) => otherDomain?.cluster ?? []))];
 }
 
 /** `shop/db`; the name alone for a ClusterNetworkPolicy. */

@@ -17,9 +17,9 @@ export type PolicyStateView = Json<typeof PolicyStateView>;
 export const PolicyStateView = v.object({
   state: about(
     v.picklist(["unused", "in-force", "failing"]),
-    "unused: the router has no policies; failing: the previous policies stay in force, and `trouble` has the reason.",
+    "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the reason.",
   ),
-  trouble: v.nullable(v.string()),
+  problem: v.nullable(v.string()),
 });
 
 export type PolicyView = Json<typeof PolicyView>;
@@ -28,15 +28,15 @@ export const PolicyView = v.object({
   name: v.string(),
   tier: v.optional(about(tier, "Only a ClusterNetworkPolicy has a tier and a priority.")),
   priority: v.optional(integer),
-  sides: about(v.array(v.picklist(["ingress", "egress"])), "The directions in which it applies to pods."),
+  directions: about(v.array(v.picklist(["ingress", "egress"])), "The directions in which it applies to pods."),
   pods: about(v.array(v.string()), "The pods of this host that it selects, as `namespace/name`."),
   rules: v.array(
     v.object({
       rule: about(v.string(), "`ingress 1`, numbered as in the policy."),
       name: ruleName,
       action: v.optional(about(action, "Absent in a NetworkPolicy, whose rules all accept.")),
-      deniesOtherSides: v.optional(
-        about(v.boolean(), "A Deny rule that matches all pods and containers of other sides."),
+      deniesOtherDomains: v.optional(
+        about(v.boolean(), "A Deny rule that matches all pods and containers of other policy domains."),
       ),
       connections: about(
         v.nullable(integer),
@@ -76,7 +76,7 @@ const PolicyEndView = v.object({
   address: v.string(),
   pod: about(
     v.nullable(v.string()),
-    "`namespace/name`, on another side with `@CLUSTER` or `@HOST`; null: the address is not a pod's.",
+    "`namespace/name`, on another policy domain with `@CLUSTER` or `@HOST`; null: the address is not a pod's.",
   ),
   isolatedBy: about(v.array(v.string()), "The NetworkPolicies that isolate it in this direction."),
   clusterRules: v.optional(
@@ -95,7 +95,7 @@ const PolicyEndView = v.object({
       "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port: all that match the other end.",
     ),
   ),
-  otherSide: v.optional(
+  otherDomain: v.optional(
     about(
       v.object({ cluster: v.nullable(v.string()), isService: v.optional(v.boolean()) }),
       "Other policies than this host's decide at this end. Those of a cluster are unknown here, and left out. Null: those of the mesh.",

@@ -15,7 +15,7 @@ export const PublicationView = v.object({
   masquerade,
   target: about(v.optional(v.string()), "The address of the container that gets the connections."),
   host: about(v.optional(v.string()), "The name of that container's host."),
-  trouble: about(v.optional(v.string()), 'Completes the sentence "the port ...". Absent: it works.'),
+  problem: about(v.optional(v.string()), 'Completes the sentence "the port ...". Absent: it works.'),
 });
 
 const refusals = ["PUBLISH_INVALID", "NAME_INVALID", "NETWORK_UNKNOWN", "PUBLISH_UNKNOWN", "PUBLISH_REFUSED"] as const;

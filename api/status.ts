@@ -227,7 +227,7 @@ export type FloodFilterView = Json<typeof FloodFilterView>;
 const FloodFilterView = v.object({
   mode: about(v.picklist(["nftables", "xdp", "off"]), "The value of --flood-filter."),
   xdpInterfaces: about(v.array(v.string()), "The interfaces that run the XDP program."),
-  trouble: about(v.nullable(v.string()), "Why the filter, or its XDP program, does not run."),
+  problem: about(v.nullable(v.string()), "Why the filter, or its XDP program, does not run."),
   flooded: about(v.array(v.string()), "This host's addresses that strangers flooded within the last ten seconds."),
   dropped: about(integer, "Strangers' packets that the filter dropped."),
 });

@@ -1,13 +1,13 @@
-/** How turns are spaced: at once when seldom, ever wider while asked for without pause, up to the limit. */
+/** How runs are spaced: at once when seldom, ever wider while asked for without pause, up to the limit. */
 import { describe, expect, it } from "vitest";
 import { Pacing } from "./pacing.ts";
 
 const limits = { leastMs: 100, mostMs: 800 };
 
-/** Takes a turn whenever it may, as if changes never ceased, and returns the waits between them. */
-function waitsOf(pacing: Pacing, turns: number): number[] {
+/** Runs whenever it may, as if changes never ceased, and returns the waits between them. */
+function waitsOf(pacing: Pacing, runs: number): number[] {
   let now = 5_000;
-  return Array.from({ length: turns }, () => {
+  return Array.from({ length: runs }, () => {
     pacing.took(now);
     const wait = pacing.notBefore - now;
     now = pacing.notBefore;
@@ -16,7 +16,7 @@ function waitsOf(pacing: Pacing, turns: number): number[] {
 }
 
 describe("pacing", () => {
-  it("lets the first turn come at once", () => {
+  it("lets the first run come at once", () => {
     expect(new Pacing(limits).notBefore).toBeLessThan(0);
   });
 

@@ -1,8 +1,8 @@
 /**
- * Paces an action that many changes trigger. The first turn runs at once and the next after `leastMs`. While changes
+ * Paces an action that many changes trigger. The first run begins at once and the next after `leastMs`. While changes
  * continue, each wait doubles, up to `mostMs`. A pause of two waits (each at least `leastMs`) resets the wait. So a
  * single change travels fast, and a forming mesh, where each link changes two records, handles many changes in one
- * turn. If the cost of a turn grows with the number of peers, so do the waits: a small mesh stays fast.
+ * run. If the cost of a run grows with the number of peers, so do the waits: a small mesh stays fast.
  */
 import type { Millis } from "./time.ts";
 
@@ -27,7 +27,7 @@ export class Pacing {
     this.#waitMs = this.#least(0);
   }
 
-  /** The earliest time of the next turn. */
+  /** The earliest time of the next run. */
   get notBefore(): Millis {
     return this.#lastAt + this.#waitMs;
   }

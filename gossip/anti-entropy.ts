@@ -324,12 +324,12 @@ export class AntiEntropy {
   #retry(now: Millis): void {
     this.#retryAt = never;
     const due = [...this.#dirty].filter((neighbour) => !neighbour.slow);
-    const turn = fanOut(this.#relay.sender.neighbours.size);
-    for (const neighbour of due.slice(0, turn)) {
+    const atOnce = fanOut(this.#relay.sender.neighbours.size);
+    for (const neighbour of due.slice(0, atOnce)) {
       if (neighbour.dirty.size > 0) this.#begin(neighbour, this.#hashes());
       else this.#dirty.delete(neighbour);
     }
-    if (due.length > turn) this.#retryAt = now + this.#jittered(retryMs);
+    if (due.length > atOnce) this.#retryAt = now + this.#jittered(retryMs);
   }
 
   #recheckSoon(now: Millis): void {

@@ -13,8 +13,8 @@ import { networkOfBridge } from "./network-devices.ts";
 import { check } from "./nftables/kernel.ts";
 import { Transaction } from "./nftables/transaction.ts";
 import { run } from "./run.ts";
+import { oneAtATime } from "./serialize.ts";
 import { hasIpv6, readSysctl, releaseSysctls, writeSysctls } from "./sysctl.ts";
-import { oneAtATime } from "./turns.ts";
 
 const module = "br_netfilter";
 const settings = ["iptables", ...(hasIpv6 ? ["ip6tables"] : [])].map((name) => `net/bridge/bridge-nf-call-${name}`);
@@ -23,14 +23,14 @@ const loadEveryMs = 10_000;
 
 let areBridgesTold = false;
 let nextLoadAt = 0;
-const inTurn = oneAtATime();
+const serialize = oneAtATime();
 
 /**
  * Switches the filtering on. Reads a few small files if it is on already.
  * @throws HOST_REQUIREMENT_MISSING, HOST_NETLINK_REFUSED
  */
 export async function filterBridgedFrames(): Promise<void> {
-  await inTurn(async () => {
+  await serialize(async () => {
     if (!(await isLoaded())) await loadModule();
     if (areBridgesTold) return;
     const bridges = (await listLinks("bridge")).map(({ name }) => name);
@@ -47,7 +47,7 @@ export async function filterBridgedFrames(): Promise<void> {
 
 /** For the bridge of a separate network, before its first container. @throws HOST_NETLINK_REFUSED */
 export function filterNewBridge(bridge: string): Promise<void> {
-  return inTurn(() => tell(areBridgesTold ? [bridge] : []));
+  return serialize(() => tell(areBridgesTold ? [bridge] : []));
 }
 
 async function tell(bridges: readonly string[]): Promise<void> {

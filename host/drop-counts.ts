@@ -8,8 +8,8 @@ import { attributesOf, dump, struct } from "./netlink/rtnetlink.ts";
 import { isOverlayDevice } from "./network-devices.ts";
 import { listAllCounters } from "./nftables/listing.ts";
 import { dropCounter } from "./nftables/rules.ts";
+import { oneAtATime } from "./serialize.ts";
 import { readText } from "./text-file.ts";
-import { oneAtATime } from "./turns.ts";
 
 /** One of the kernel's counters. `source` tells apart those of one reason. */
 type Counted = readonly [reason: DropReason, source: string, packets: number];
@@ -22,14 +22,14 @@ const reasonsOfPrograms = ["local_only", "rules_missing", "checksum_offload"] as
 export class DropCounts {
   readonly #totals = Object.fromEntries(reasons.map((reason) => [reason, 0])) as Record<DropReason, number>;
   #before = new Map<string, number>();
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
 
   /**
    * The totals never fall, although the kernel's counters end with their table or device.
    * @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED, HOST_COMMAND_FAILED
    */
   read(): Promise<Totals> {
-    return this.#inTurn(() => this.#read());
+    return this.#serialize(() => this.#read());
   }
 
   async #read(): Promise<Totals> {

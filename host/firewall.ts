@@ -16,7 +16,7 @@ import { bridgeOf, separateBridgePrefix, separateNetworks } from "./network-devi
 import { hasChain, hasTable, listRules } from "./nftables/listing.ts";
 import type { Table } from "./nftables/transaction.ts";
 import { anyStatus, run } from "./run.ts";
-import { oneAtATime } from "./turns.ts";
+import { oneAtATime } from "./serialize.ts";
 
 /** A `bridge` argument that matches all separate networks in iptables and firewalld. network-isolation.ts keeps them apart. */
 export const separateBridges = `${separateBridgePrefix}+`;
@@ -52,7 +52,7 @@ const publishedPortsRule = "-i docker_gwbridge -o docker_gwbridge -m conntrack -
 /** kube-proxy holds the lock for tens of seconds in a large cluster. `weave launch` waits a minute for the router. */
 const lockSecondsMax = 45;
 /** Two changes at once would each add the missing rules. */
-const [inTurn, firewalldsTurn] = [oneAtATime(), oneAtATime()];
+const [serialize, serializeFirewalld] = [oneAtATime(), oneAtATime()];
 
 /**
  * Makes other firewalls accept traffic between ports of the bridge, or to and from the bridge; `isRouted`: also between
@@ -65,7 +65,7 @@ export async function allowForwarding(bridge: string, netns?: string, isRouted =
 
 /** The same without firewalld, whose command takes seconds during a reload. A reload keeps our zone, but deletes Docker's chains. */
 export function allowInIptables(bridge: string, netns?: string, isRouted = false): Promise<void> {
-  return inTurn(async () => {
+  return serialize(async () => {
     if (bridge === overlayBridge) await insertMissing({ ...ufwInput, netns }, dnsRules);
     const isGateway = !isRouted && (await hasAddress(bridge, netns));
     const last = isGateway ? gatewayRulesFor(bridge) : [];
@@ -260,7 +260,7 @@ async function mayExist({ family, name }: Chain): Promise<boolean> {
 }
 
 export function allowInFirewalld(bridge: string): Promise<void> {
-  return firewalldsTurn(async () => {
+  return serializeFirewalld(async () => {
     if (!(await firewalldIsOurs())) return;
     const asked = [...trustedZone, `--query-interface=${bridge}`];
     if ((await run("firewall-cmd", asked, { acceptStatus: [0, 1] })).status === 1)

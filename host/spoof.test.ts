@@ -255,17 +255,17 @@ test("another host is the IPv6 router only of containers that may use further ad
   await using host = await hostWithBridge();
   await using remote = await scratchNamespace("remote");
   await using plain = await scratchNamespace("plain");
-  await using guest = await scratchNamespace("guest");
+  await using vm = await scratchNamespace("vm");
   await host.run("sh", "-ec", `ip link add weave-tap up master weave type veth peer name ethwe netns ${remote.path}`);
   await remote.run("ip", "link", "set", "ethwe", "up");
   await attach(plain, host, 1);
-  await attach(guest, host, 2, { allowed: ["2001:db8::/64"] });
+  await attach(vm, host, 2, { allowed: ["2001:db8::/64"] });
   // As Docker leaves it.
-  for (const one of [plain, guest]) await one.run("sysctl", "-w", "net.ipv6.conf.ethwe.accept_ra=1");
+  for (const one of [plain, vm]) await one.run("sysctl", "-w", "net.ipv6.conf.ethwe.accept_ra=1");
   const hasRouter = async (one: ScratchNamespace) =>
     (await one.run("ip", "-6", "route", "show", "default")).stdout !== "";
   const advertise = () => send(remote, `[ipv6("${allNodes}", "fe80::9", "ff02::1", 58, router("fe80::9"))]`);
-  await expect.poll(() => advertise().then(() => hasRouter(guest)), { timeout: 30_000 }).toBe(true);
+  await expect.poll(() => advertise().then(() => hasRouter(vm)), { timeout: 30_000 }).toBe(true);
   expect(await hasRouter(plain)).toBe(false);
 });
 

@@ -13,8 +13,8 @@ import { loadAddon } from "./addon.ts";
 import { hostError } from "./error.ts";
 import { describeErrno } from "./netlink/socket.ts";
 import { netnsIdentity } from "./netns.ts";
+import { oneAtATime } from "./serialize.ts";
 import { readText } from "./text-file.ts";
-import { oneAtATime } from "./turns.ts";
 
 const root = "/proc/sys";
 
@@ -23,7 +23,7 @@ const kept = new Map<string, string>();
 /** The values that other programs gave to kept settings, until `restoreSysctls` reports them. */
 let resets = new Map<string, string>();
 /** A restore during a write would take the new value for another program's, and write the old one again. */
-const inTurn = oneAtATime();
+const serialize = oneAtATime();
 
 /** False when the kernel was started without IPv6. */
 export const hasIpv6: boolean = existsSync(`${root}/net/ipv6`);
@@ -68,7 +68,7 @@ export async function switchOffIpv6(interfaces: readonly string[], netns?: strin
 /** Writes the values that differ. A file that cannot be written fails with the system's own error, which names it. */
 export async function writeSysctls(settings: Readonly<Record<string, string>>, netns?: string): Promise<void> {
   if (netns !== undefined) return writeInNamespace(settings, netns);
-  await inTurn(async () => {
+  await serialize(async () => {
     for (const [name, value] of Object.entries(settings)) {
       const found = await readSysctl(name);
       if (found !== value) await writeFile(`${root}/${name}`, value);
@@ -84,7 +84,7 @@ export async function writeSysctls(settings: Readonly<Record<string, string>>, n
  * that cannot be written goes to `refused`, and the next call tries it again.
  */
 export function restoreSysctls(refused: (name: string, error: Error) => void): Promise<ReadonlyMap<string, string>> {
-  return inTurn(async () => {
+  return serialize(async () => {
     for (const [name, value] of kept) {
       const found = await readSysctl(name);
       // It may have been released while the file was read.

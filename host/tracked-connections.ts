@@ -11,7 +11,7 @@ import {
   NLM_F_DUMP,
   NLM_F_REQUEST,
 } from "./netlink/socket.ts";
-import { sharedTurns } from "./turns.ts";
+import { coalesced } from "./serialize.ts";
 
 /** IPCTNL_MSG_CT_* of linux/netfilter/nfnetlink_conntrack.h, with their subsystem. */
 const [CT_GET, CT_DELETE] = [0x101, 0x102];
@@ -32,7 +32,7 @@ export function forgetConnections(address: string): Promise<void> {
 }
 
 /** For a list the kernel visits each bucket of its table, however empty. So all addresses share one list. */
-const forgetWaiting = sharedTurns(async () => {
+const forgetWaiting = coalesced(async () => {
   const wanted = Array.from(waiting, (address) => encodeIp(address).bytes);
   const addresses = new Set(wanted.map(decodeIp));
   waiting.clear();

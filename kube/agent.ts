@@ -69,21 +69,21 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
     return trigger.fire;
   };
 
-  let pluginTrouble = "";
+  let pluginProblem = "";
   async function installPlugins(): Promise<void> {
     try {
       placePlugins(folders);
       if (!options.isSecondary) placeStandardPlugins(folders.binDir);
-      pluginTrouble = "";
+      pluginProblem = "";
     } catch (cause) {
       const error = unwritable(folders.binDir, cause);
-      pluginTrouble = error.message;
+      pluginProblem = error.message;
       throw error;
     }
   }
 
   async function startPodNetwork(): Promise<() => void> {
-    const network = new HostNetwork(parts, folders, () => pluginTrouble);
+    const network = new HostNetwork(parts, folders, () => pluginProblem);
     await network.prepareFiles();
     const tell = start("condition", () => network.tell());
     const reconcile = start("network", () => network.reconcile().finally(tell));

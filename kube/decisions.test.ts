@@ -10,7 +10,7 @@ describe("the verdict on a host's network", () => {
     expect(verdict.update(1, true)).toBe(true);
   });
 
-  it("outlives a short trouble, however often it comes", () => {
+  it("outlives a short problem, however often it comes", () => {
     const verdict = new Verdict();
     verdict.update(0, true);
     for (let now = 1; now < 10 * badAfterMs; now += badAfterMs / 2) {
@@ -19,7 +19,7 @@ describe("the verdict on a host's network", () => {
     }
   });
 
-  it("turns bad when trouble stays, and good again when it is over for a while", () => {
+  it("turns bad when a problem stays, and good again when it is over for a while", () => {
     const verdict = new Verdict();
     verdict.update(0, true);
     verdict.update(1, false);

@@ -34,7 +34,7 @@ const provenAfterMs: Millis = 10_000;
 export class HostNetwork {
   readonly #parts: Parts;
   readonly #folders: CniFolders;
-  readonly #pluginTrouble: () => string;
+  readonly #pluginProblem: () => string;
   readonly #verdict = new Verdict();
   #works: boolean | undefined;
   /** The host's own on the mesh; undefined: it has none yet. */
@@ -43,17 +43,17 @@ export class HostNetwork {
   #services: readonly string[] | undefined;
   /** Empty: the router's range avoids `#services`. Undefined: not compared yet. */
   #refusal: string | undefined;
-  #trouble = "";
+  #problem = "";
   #earlier = "";
   #hasWatchFailed = false;
   /** The time since which the network works while the controller reports that the router is not ready. */
   #doubtedSince: Millis | undefined;
 
-  /** `pluginTrouble` returns why the plugins are not installed; empty: they are. */
-  constructor(parts: Parts, folders: CniFolders, pluginTrouble = () => "") {
+  /** `pluginProblem` returns why the plugins are not installed; empty: they are. */
+  constructor(parts: Parts, folders: CniFolders, pluginProblem = () => "") {
     this.#parts = parts;
     this.#folders = folders;
-    this.#pluginTrouble = pluginTrouble;
+    this.#pluginProblem = pluginProblem;
   }
 
   /**
@@ -61,8 +61,8 @@ export class HostNetwork {
    * @returns why pods cannot use the CNI files; empty: they can
    */
   async prepareFiles(): Promise<string> {
-    const trouble = this.#pluginTrouble();
-    if (trouble !== "" || weaveNetsFiles(this.#folders).length === 0) return trouble;
+    const problem = this.#pluginProblem();
+    if (problem !== "" || weaveNetsFiles(this.#folders).length === 0) return problem;
     return this.#place(networkFile(this.#folders));
   }
 
@@ -83,22 +83,22 @@ export class HostNetwork {
 
   async reconcile(): Promise<Progress> {
     const file = networkFile(this.#folders);
-    const fileTrouble = await this.prepareFiles();
+    const fileProblem = await this.prepareFiles();
     const knowsServices = this.#services !== undefined;
-    this.#trouble = (await this.#troubleNow()) || fileTrouble;
+    this.#problem = (await this.#problemNow()) || fileProblem;
     // The first pods would keep addresses of a family that the cluster does not have.
-    if (!knowsServices && !existsSync(file)) this.#trouble ||= "the cluster's ServiceCIDRs are not known yet";
-    const works = this.#verdict.update(this.#parts.now(), this.#trouble === "");
+    if (!knowsServices && !existsSync(file)) this.#problem ||= "the cluster's ServiceCIDRs are not known yet";
+    const works = this.#verdict.update(this.#parts.now(), this.#problem === "");
     this.#tellEarlier(file);
     const isThere = existsSync(file);
     const unplaced = works === true && !isThere ? await this.#place(file) : "";
-    this.#trouble ||= unplaced;
+    this.#problem ||= unplaced;
     this.#works = works && unplaced === "";
     if (works === false && isThere && !hasAttachments()) {
       putNetworkAside(this.#folders);
-      this.#parts.say("warn", "cni-configuration-put-aside", { reason: this.#trouble });
+      this.#parts.say("warn", "cni-configuration-put-aside", { reason: this.#problem });
     }
-    return this.#works === true && this.#trouble === "" && !this.#hasWatchFailed ? "settled" : "waiting";
+    return this.#works === true && this.#problem === "" && !this.#hasWatchFailed ? "settled" : "waiting";
   }
 
   /** Reads the Service ranges. A cluster can gain a range, and with it an IP family, while it runs. */
@@ -140,7 +140,7 @@ export class HostNetwork {
   }
 
   /** Empty: packets can flow. */
-  async #troubleNow(): Promise<string> {
+  async #problemNow(): Promise<string> {
     const { router } = this.#parts;
     try {
       if (this.#refusal !== "") {
@@ -148,9 +148,9 @@ export class HostNetwork {
         this.#refusal = rangeRefusal(this.#parts, this.#services ?? [], status);
         if (this.#refusal !== "") return this.#refusal;
       }
-      const trouble = whyNotReady(await router.call("GET /v1/ready"));
-      if (trouble === "") this.#addresses = (await router.call("POST /v1/gateway")).addresses;
-      return trouble;
+      const problem = whyNotReady(await router.call("GET /v1/ready"));
+      if (problem === "") this.#addresses = (await router.call("POST /v1/gateway")).addresses;
+      return problem;
     } catch (error) {
       return (error as Error).message;
     }
@@ -170,7 +170,7 @@ export class HostNetwork {
     const mesh = own?.slice(0, meshAddressesMax) ?? known.mesh;
     const isSaid = known.network?.status === status && known.network.reason === reason;
     if (isSaid && known.mesh.join() === mesh.join()) return "settled";
-    const message = this.#works ? "packets pass between containers" : this.#trouble;
+    const message = this.#works ? "packets pass between containers" : this.#problem;
     await server.call("PATCH", `/api/v1/nodes/${node}/status`, {
       metadata: { annotations: { [meshAddresses]: mesh.join() } },
       status: { conditions: [networkConditionOf(status, reason, message)] },

@@ -33,7 +33,7 @@ export class Policies {
   readonly #cluster: ClusterState;
   readonly #changed = new Trigger();
   /** The API server's last logged error; empty after it has sent an update. */
-  #trouble = "";
+  #problem = "";
   #pauseMs = pauseMsFirst;
   /** The router has all changes that were taken. */
   #isInStep = false;
@@ -42,7 +42,7 @@ export class Policies {
     this.#parts = parts;
     this.#pacing = pacing;
     this.#cluster = new ClusterState(parts.nodes, () => {
-      this.#trouble = "";
+      this.#problem = "";
       this.#changed.fire();
     });
   }
@@ -53,8 +53,8 @@ export class Policies {
     const { sleep, random } = this.#pacing;
     const { namespaces, pods, policies, clusterPolicies } = this.#cluster;
     const failed = ({ code, message }: WeaveError) => {
-      if (message !== this.#trouble) say("warn", "policy-unknown", { code, reason: message });
-      this.#trouble = message;
+      if (message !== this.#problem) say("warn", "policy-unknown", { code, reason: message });
+      this.#problem = message;
     };
     const watching = { sleep, random, failed };
     const policiesPath = "/apis/networking.k8s.io/v1/networkpolicies";

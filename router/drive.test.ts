@@ -21,7 +21,7 @@ function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
   driver.on("event", ({ name }) => done.push(name));
   driver.on(transportKinds, (output) => {
     done.push(output.kind);
-    // A transport may report at once; that input waits for its turn.
+    // A transport may report at once; that input is queued.
     if (output.kind === "write") driver.feed({ kind: "closed", connection: output.connection, reason: "" });
   });
   return { driver, done };

@@ -41,7 +41,7 @@ import { hostNameFeature } from "./host-name.ts";
 import { ownTrafficFeature } from "./own-traffic.ts";
 import { containerReport } from "./status/container-report.ts";
 import { Overview } from "./status/overview.ts";
-import { bridgeTrouble, readiness } from "./status/readiness.ts";
+import { bridgeProblem, readiness } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
 export type Features = ReturnType<typeof featuresOf>;
@@ -88,10 +88,10 @@ export function featuresOf(
   policy.services = () => routes.services();
   const ready = async (): Promise<ReadyView> =>
     readiness(status(), context.clock.now(), {
-      bridge: await bridgeTrouble(),
+      bridge: await bridgeProblem(),
       protection: missingProtections().join("; ") || undefined,
-      policy: policy.state().trouble ?? undefined,
-      names: names.trouble() ?? docker.namesTrouble(),
+      policy: policy.state().problem ?? undefined,
+      names: names.problem() ?? docker.namesProblem(),
     });
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, ingress, policy, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });

@@ -34,9 +34,9 @@ export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies
           : [
               `the kernel refuses a BPF program on ${shown}. So ${flush}, forbidden packets pass there until the router has restored the rules. Use a kernel with CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS; with the CNI plugin bandwidth, use Linux 6.6 or later`,
             ]),
-        ...(kernel.gate.trouble === undefined
+        ...(kernel.gate.problem === undefined
           ? []
-          : [`${flush}, forbidden connections may survive: ${kernel.gate.trouble}`]),
+          : [`${flush}, forbidden connections may survive: ${kernel.gate.problem}`]),
       ];
     },
   };

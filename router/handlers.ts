@@ -38,7 +38,7 @@ import type { Ends } from "./shutdown.ts";
 import { explainView } from "./status/explain-view.ts";
 import { lostRingText } from "./status/ipam-text.ts";
 import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
-import { bridgeTrouble } from "./status/readiness.ts";
+import { bridgeProblem } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 import { statusView } from "./status/status-view.ts";
 import { awaitAnswer, traceView } from "./status/trace.ts";
@@ -145,7 +145,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
     "GET /v1/trace": async ({ to }) => {
       const host = context.peerKeyOf(to);
       if (host !== context.self) await awaitAnswer(drive, host, now);
-      return traceView(drive.status(), { now: now(), host, bridgeTrouble: await bridgeTrouble() });
+      return traceView(drive.status(), { now: now(), host, bridgeProblem: await bridgeProblem() });
     },
     ...hostsHandlers({
       drive,

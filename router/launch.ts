@@ -27,7 +27,7 @@ import { kernelOf } from "../host/kernel/reconciler.ts";
 import { announceUnknownChanges, watchKernel } from "../host/kernel/watch.ts";
 import { startTasks } from "../host/periodic.ts";
 import { assertRequirements } from "../host/preflight.ts";
-import { sparingly } from "../host/turns.ts";
+import { sparingly } from "../host/serialize.ts";
 import { underlayDevices } from "../host/underlay-devices.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
 import { requestOf } from "./allocations.ts";

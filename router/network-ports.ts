@@ -13,7 +13,7 @@ import { kernelOf } from "../host/kernel/reconciler.ts";
 import { listLinks } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, networksPerHostMax, separateNetworks, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
-import { oneAtATime, sharedTurns } from "../host/turns.ts";
+import { coalesced, oneAtATime } from "../host/serialize.ts";
 import { type BridgeSettings, ensureSeparateDevices, removeSeparateDevices } from "./network.ts";
 
 interface NetworkPortsParts {
@@ -40,10 +40,10 @@ export class NetworkPorts {
   #process: Set<number> | "down" = "down";
   #isClosed = false;
   readonly #events = new EventEmitter<{ process: [] }>();
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   /** A new process has no TAP devices, and a process loses one that another program deletes. */
-  readonly #reconnect = sharedTurns(() =>
-    this.#inTurn(async () => {
+  readonly #reconnect = coalesced(() =>
+    this.#serialize(async () => {
       if (this.#cutOff().length > 0) await this.#restore();
     }).catch((error: Error) => this.#parts.event(event("warn", "network-not-restored", { reason: error.message }))),
   );
@@ -56,7 +56,7 @@ export class NetworkPorts {
   async begin(): Promise<void> {
     for (const network of await separateNetworks()) this.#present.add(network);
     void this.#checkAdopted();
-    kernelOf().watch(({ devices }) => (devices ? this.#inTurn(() => this.#restore()) : undefined));
+    kernelOf().watch(({ devices }) => (devices ? this.#serialize(() => this.#restore()) : undefined));
   }
 
   close(): void {
@@ -74,12 +74,12 @@ export class NetworkPorts {
    */
   async ensure(network: number): Promise<void> {
     if (network === defaultNetwork) return;
-    await this.#inTurn(() => (this.#present.has(network) ? this.#connect(network) : this.#add(network)));
+    await this.#serialize(() => (this.#present.has(network) ? this.#connect(network) : this.#add(network)));
   }
 
   /** Removes the network's devices. The process notices that by itself. */
   async remove(network: number): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       if (!this.#present.has(network)) return;
       await this.#removeDevices(network);
       this.#present.delete(network);
@@ -104,10 +104,10 @@ export class NetworkPorts {
     return [`containers on ${cutOff.map(bridgeOf).join(", ")} do not reach other hosts; see the router's log`];
   }
 
-  /** One turn for each, so that a container of another network need not wait for all. */
+  /** One job for each, so that a container of another network need not wait for all. */
   async #checkAdopted(): Promise<void> {
     for (const network of this.present()) {
-      await this.#inTurn(async () => {
+      await this.#serialize(async () => {
         if (this.#present.has(network) && !this.#isClosed) await this.#ensureDevices(network);
       }).catch((error: Error) => this.#notRestored(network, error));
     }

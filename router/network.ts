@@ -53,8 +53,8 @@ import { removeAllTables } from "../host/kernel/tables.ts";
 import { deleteLinkOfKind, getLink, listLinks, setLink } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, egressBridge, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
+import { coalesced } from "../host/serialize.ts";
 import { ensureTap, overlayTap } from "../host/tap.ts";
-import { sharedTurns } from "../host/turns.ts";
 import type { RouterLog } from "./log.ts";
 
 /** The same for the bridges of all networks. */
@@ -146,7 +146,7 @@ export class HostNetwork {
   readonly name = "host network";
   readonly tasks: readonly Task[] = [{ everyMs: controlPortsEveryMs, run: () => this.#closeControlPorts() }];
   readonly #parts: HostNetworkParts;
-  readonly #allowInFirewalld = sharedTurns(() => this.allowForwarding(allowInFirewalld));
+  readonly #allowInFirewalld = coalesced(() => this.allowForwarding(allowInFirewalld));
   #firewallsRevision = "";
   /** They stay closed while their hosts are away. */
   readonly #closedPorts = new Map<string, Endpoint>();

@@ -6,7 +6,7 @@
 import { defaultMtu, tunnelBytes } from "../api/defaults.ts";
 import type { Feature } from "../features/feature.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
-import { sharedTurns } from "../host/turns.ts";
+import { coalesced } from "../host/serialize.ts";
 import { type UnderlayDevice, underlayDevices } from "../host/underlay-devices.ts";
 
 /** The range of MTUs that the sleeve supports (`datapath/native/wire.h`). */
@@ -44,7 +44,7 @@ const everyMs = 5_000;
 /** Finds the interfaces through which this host reaches its peers, again when the peers or the host's network change. */
 export function underlayOf(parts: UnderlayParts): Feature {
   let known: string | undefined;
-  const find = sharedTurns(async () => {
+  const find = coalesced(async () => {
     const addresses = addressesNow();
     const devices = await underlayDevices(addresses);
     known = addresses.join();

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
 import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
-import { failedAtTlsAddress, failingConnections, failureText } from "./connection-troubles.ts";
+import { failedAtTlsAddress, failingConnections, failureText } from "./connection-problems.ts";
 import { cliError } from "./error.ts";
 import { note } from "./output.ts";
 

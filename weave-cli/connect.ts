@@ -7,7 +7,7 @@ import { configFile } from "../api/launch-options.ts";
 import type { ConnectionView, StatusView } from "../api/status.ts";
 import { formatTarget, parseTarget } from "../base/dial-target.ts";
 import { WeaveError } from "../base/error.ts";
-import { failureText } from "./connection-troubles.ts";
+import { failureText } from "./connection-problems.ts";
 import { cliError } from "./error.ts";
 import { note, print } from "./output.ts";
 import { readSettings, storeSettings, withChanges } from "./stored-settings.ts";

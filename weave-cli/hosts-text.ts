@@ -6,7 +6,7 @@ import type { HostView } from "../api/hosts.ts";
 import type { ReadyView, StatusView } from "../api/status.ts";
 import { abridged } from "../base/lists.ts";
 import { newIdentityRemedy } from "../base/remedies.ts";
-import { areBehindNats, failedInTunnel, failingConnections, failureText, needsTunnel } from "./connection-troubles.ts";
+import { areBehindNats, failedInTunnel, failingConnections, failureText, needsTunnel } from "./connection-problems.ts";
 import { policyStateText } from "./policy-text.ts";
 import { duration, roundTrip, table } from "./render.ts";
 import { directRoutesText } from "./routes-text.ts";

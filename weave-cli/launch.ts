@@ -23,7 +23,7 @@ import { placeFile } from "../host/place-file.ts";
 import { routerProgram } from "../host/program.ts";
 import { awaitAdmission, awaitFounding, isOutsider } from "./admission.ts";
 import { awaitHostNames } from "./await-host-names.ts";
-import { failingConnections, failureText } from "./connection-troubles.ts";
+import { failingConnections, failureText } from "./connection-problems.ts";
 import { assertRoot } from "./error.ts";
 import { claimLaunch } from "./launch-claim.ts";
 import { awaitDockerNetwork } from "./launch-docker.ts";

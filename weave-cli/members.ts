@@ -79,7 +79,7 @@ weave: warning: the token has no public IPv4 address, only ${invited.addresses.j
 async function warnOfDenials(client: WeaveClient, cluster: string): Promise<void> {
   const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
   const denials = [...policies, ...meshPolicies].flatMap(({ name, rules }) =>
-    rules.flatMap(({ rule, deniesOtherSides }) => (deniesOtherSides ? `${name} ${rule}` : [])),
+    rules.flatMap(({ rule, deniesOtherDomains }) => (deniesOtherDomains ? `${name} ${rule}` : [])),
   );
   if (denials.length > 0)
     note(`weave: warning: these Deny rules will match all pods of ${cluster}, whatever their labels: ${denials.join(", ")}.

@@ -38,7 +38,7 @@ export function verdictText(verdict: PolicyVerdictView): string {
 
 const effects = { Accept: "allows it", Deny: "denies it", Pass: "passes it on" };
 
-/** @example "the Admin rule guard ingress 1 (no-guests)" */
+/** @example "the Admin rule guard ingress 1 (no-visitors)" */
 function clusterRuleText({ tier, rule, name }: NonNullable<PolicyEndView["clusterRules"]>[number]): string {
   return `the ${tier} rule ${rule}${name === undefined ? "" : ` (${name})`}`;
 }
@@ -117,23 +117,23 @@ function isolationText({ pod, isolatedBy }: PolicyEndView): string {
 
 /** A line for each end. */
 function endsText({ from, to }: PolicyRelationView, egress: string, ingress: string): string {
-  const bySide = ({ otherSide }: PolicyEndView, text: string) => {
-    if (otherSide === undefined) return text;
-    if (otherSide.isService)
-      return `a Service, whose pods see an anonymous client. On a node of ${otherSide.cluster} run: weave policy explain ${anonymousClient} POD:PORT`;
-    if (otherSide.cluster === null) return `by the mesh's policies: ${text}`;
-    return `unknown here. Run this command on a node of the cluster ${otherSide.cluster}`;
+  const byDomain = ({ otherDomain }: PolicyEndView, text: string) => {
+    if (otherDomain === undefined) return text;
+    if (otherDomain.isService)
+      return `a Service, whose pods see an anonymous client. On a node of ${otherDomain.cluster} run: weave policy explain ${anonymousClient} POD:PORT`;
+    if (otherDomain.cluster === null) return `by the mesh's policies: ${text}`;
+    return `unknown here. Run this command on a node of the cluster ${otherDomain.cluster}`;
   };
   const rows = [
-    [`egress of ${from.pod ?? from.address}`, bySide(from, egress)],
-    [`ingress of ${to.pod ?? to.address}`, bySide(to, ingress)],
+    [`egress of ${from.pod ?? from.address}`, byDomain(from, egress)],
+    [`ingress of ${to.pod ?? to.address}`, byDomain(to, ingress)],
   ];
   return table(rows, "  ");
 }
 
 /** `-p` may publish a range of thousands. */
 const publishedNotesMax = 10;
-const sidesNote =
+const domainsNote =
   "  ! to select a peer across the border of a cluster, a podSelector must require weave.cluster or weave.host. Other selectors allow no such peer, and in a Deny rule match all";
 
 function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] {
@@ -151,11 +151,11 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
   if (published.length > publishedNotesMax)
     published.splice(publishedNotesMax, Infinity, "  ! more ports are published: name one, or use --json");
   return [
-    ...(view.state === "unused" && ends.some(({ otherSide }) => otherSide) ? [] : stateNotes(view)),
+    ...(view.state === "unused" && ends.some(({ otherDomain }) => otherDomain) ? [] : stateNotes(view)),
     ...new Set(ends.flatMap(ownNetworkNotes)),
     ...floating,
-    ...(!isAllowed && ends.every(({ pod }) => pod) && view.from.otherSide?.cluster !== view.to.otherSide?.cluster
-      ? [sidesNote]
+    ...(!isAllowed && ends.every(({ pod }) => pod) && view.from.otherDomain?.cluster !== view.to.otherDomain?.cluster
+      ? [domainsNote]
       : []),
     ...(published.length > 0 ? published : outsiderNotes(view, isAllowed)),
   ];
@@ -164,14 +164,14 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
 /** Hints about an address that no known container has. */
 function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: boolean): readonly string[] {
   const [outsider, pod] = from.pod === null ? [from, to] : [to, from];
-  if (outsider.otherSide) return [];
+  if (outsider.otherDomain) return [];
   const isStranger = pod.clusterRules?.some(({ unknownPeer }) => unknownPeer);
   const mayBeHost =
     source === "kubernetes" &&
     !isAllowed &&
     outsider.pod === null &&
     !pod.here &&
-    !pod.otherSide &&
+    !pod.otherDomain &&
     from.clusterRules === undefined;
   return [
     ...(mayBeHost

@@ -6,7 +6,7 @@ import { labelled, table } from "./render.ts";
 /** For `weave status`. Undefined for a host without policies. */
 export function policyStateText(view: PolicyStateView | undefined): string | undefined {
   if (view === undefined || view.state === "unused") return undefined;
-  return view.state === "in-force" ? "in force" : `FAILING: ${view.trouble?.split("\n")[0]}`;
+  return view.state === "in-force" ? "in force" : `FAILING: ${view.problem?.split("\n")[0]}`;
 }
 
 /**
@@ -22,7 +22,7 @@ export function policiesText(status: PolicyStatusView): string {
     .filter(({ tier }) => tier === undefined)
     .map((policy) => [
       policyIdOf(policy),
-      policy.sides.join(", "),
+      policy.directions.join(", "),
       String(policy.pods.length),
       countText(totalOf(policy)),
     ]);
@@ -45,11 +45,11 @@ export function policiesText(status: PolicyStatusView): string {
     [["POLICY", "ISOLATES", "SELECTS HERE", "ALLOWED"], ...rows],
   ].flatMap((lines) => (lines.length > 1 ? [table(lines)] : []));
   const counts = `refused on this host: ${countText(dropped.egress)} connections from containers, ${countText(dropped.ingress)} to containers`;
-  const notes = [...stateNotes(status), ...sideNotes(status), ...(status.uncovered ?? []).flatMap(ownNetworkNotes)];
+  const notes = [...stateNotes(status), ...domainNotes(status), ...(status.uncovered ?? []).flatMap(ownNetworkNotes)];
   return [tables.length === 0 ? "no policies" : [...tables, counts].join("\n\n"), ...notes].join("\n");
 }
 
-function sideNotes({ meshPolicies = [], otherClusters = [] }: PolicyStatusView): readonly string[] {
+function domainNotes({ meshPolicies = [], otherClusters = [] }: PolicyStatusView): readonly string[] {
   const ofMesh = `  ! these are this cluster's policies. The containers of other hosts follow the mesh's: ${meshPolicies.map(policyIdOf).join(", ")}`;
   return [
     ...(meshPolicies.length > 0 ? [ofMesh] : []),
@@ -84,7 +84,7 @@ export function policyText(policy: PolicyView, isOfMesh = false): string {
   const head = labelled(
     [
       ["Policy", policyIdOf(policy)],
-      tier === undefined ? ["Isolates", policy.sides.join(" and ")] : ["Tier", `${tier}, priority ${priority}`],
+      tier === undefined ? ["Isolates", policy.directions.join(" and ")] : ["Tier", `${tier}, priority ${priority}`],
       ["Selects", policy.pods.length === 0 ? "none on this host" : policy.pods.join(", ")],
     ],
     width,
@@ -106,7 +106,7 @@ function clusterRulesText({ rules }: PolicyView): readonly string[] {
 
 function rulesText(policy: PolicyView): readonly string[] {
   const rules = policy.rules.map(({ rule, connections }) => [rule, countText(connections)]);
-  const without = policy.sides.filter((side) => !policy.rules.some(({ rule }) => rule.startsWith(side)));
+  const without = policy.directions.filter((direction) => !policy.rules.some(({ rule }) => rule.startsWith(direction)));
   return [
     ...(rules.length === 0 ? [] : [table([["RULE", "ALLOWED"], ...rules])]),
     ...(without.length === 0 ? [] : [`no rule for ${without.join(" and ")}: all such connections are refused`]),
@@ -116,7 +116,7 @@ function rulesText(policy: PolicyView): readonly string[] {
 const width = 8;
 
 /** Why the policies shown may not be in force. */
-export function stateNotes({ state, trouble }: PolicyStateView): readonly string[] {
+export function stateNotes({ state, problem }: PolicyStateView): readonly string[] {
   if (state === "unused") return ["  ! this host has no policies, so it allows all connections"];
-  return state === "failing" ? [`  ! the last change failed, so the previous policies are in force: ${trouble}`] : [];
+  return state === "failing" ? [`  ! the last change failed, so the previous policies are in force: ${problem}`] : [];
 }

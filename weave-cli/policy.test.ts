@@ -42,7 +42,7 @@ test.each([
 const policy = (namespace: string, name: string, counts: readonly (number | null)[] = []): PolicyView => ({
   namespace,
   name,
-  sides: ["egress", "ingress"],
+  directions: ["egress", "ingress"],
   pods: ["shop/db-0"],
   rules: counts.map((connections, at) => ({ rule: `ingress ${at + 1}`, connections })),
 });

@@ -9,7 +9,7 @@ type Options = OutputOptions & { readonly network?: string; readonly masquerade?
 export async function add(name: string, ports: string, { json = false, network, masquerade }: Options) {
   const answer = await new WeaveClient().call("PUT /v1/published", { name, ports, network, masquerade });
   print({ json }, answer, (one) => publishedText([one]));
-  if (answer.trouble) note(`weave: the port ${answer.hostPorts} does not work yet: it ${answer.trouble}`);
+  if (answer.problem) note(`weave: the port ${answer.hostPorts} does not work yet: it ${answer.problem}`);
 }
 
 export async function remove(ports: string, options: Options): Promise<void> {
@@ -34,11 +34,11 @@ export async function approve(host: string, name: string, ports: string, { json 
 }
 
 function publishedText(published: readonly PublicationView[]): string {
-  const rows = published.map(({ hostPorts, name, ports, host, masquerade, trouble }) => [
+  const rows = published.map(({ hostPorts, name, ports, host, masquerade, problem }) => [
     hostPorts,
     `${name}:${ports}`,
     host ?? "-",
-    trouble ?? (masquerade ? "active, masqueraded" : "active"),
+    problem ?? (masquerade ? "active, masqueraded" : "active"),
   ]);
   return table([["PORT", "CONTAINER", "HOST", "STATE"], ...rows]);
 }

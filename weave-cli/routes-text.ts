@@ -23,9 +23,9 @@ export function routesText({ routes, uses, exported }: RoutesView, datapath: Dat
 
 function noteOf({ twoWay, conflict, services }: RouteView): string {
   if (services !== null) {
-    const trouble =
+    const problem =
       services.refusal ?? (conflict && `not used here, because this host reaches ${conflict} outside the mesh`);
-    return `Services of ${services.cluster} (${services.domain})${trouble === null ? "" : `: ${trouble}`}`;
+    return `Services of ${services.cluster} (${services.domain})${problem === null ? "" : `: ${problem}`}`;
   }
   const conflicts = conflict === null ? [] : [`only for containers: this host has its own route to ${conflict}`];
   return [...(twoWay ? ["two-way"] : []), ...conflicts].join("; ");

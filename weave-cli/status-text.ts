@@ -5,7 +5,7 @@ import { pathText, pathTo } from "../api/host-path.ts";
 import type { ConnectionView, DatapathPeerView, DatapathView, ReadyView, StatusView } from "../api/status.ts";
 import { type DropReason, dropReasons } from "../base/drop-reasons.ts";
 import { dropPrefix } from "../base/metric.ts";
-import { agoText, areBehindNats, hasDatagramLink, isBeyondTunnel, isReachable } from "./connection-troubles.ts";
+import { agoText, areBehindNats, hasDatagramLink, isBeyondTunnel, isReachable } from "./connection-problems.ts";
 import { bytes, duration, labelled, rate, roundTrip, table } from "./render.ts";
 import { carrierNames } from "./routes-text.ts";
 

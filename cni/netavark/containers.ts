@@ -18,8 +18,8 @@ import {
   podmansOwnNetworks,
   watchPodman,
 } from "../../host/podman.ts";
+import { atMost, coalesced, queuesByName } from "../../host/serialize.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
-import { atMost, queuesByName, sharedTurns } from "../../host/turns.ts";
 import { StoppedContainers } from "./stopped.ts";
 
 /** In the rows of podman's interfaces. No CNI network can have this name. */
@@ -75,14 +75,14 @@ export class PodmanContainers {
   readonly #deps: Deps;
   readonly #stopped: StoppedContainers;
   /** podman does not run on a host whose containers have never used it. A container may be removed while it answers. */
-  readonly #reconcileStopped = sharedTurns(async () => {
+  readonly #reconcileStopped = coalesced(async () => {
     if (this.#isClosed || this.#deps.overlay.containers.stored.withNames("podman").length === 0) return;
     await this.#stopped.reconcile().catch(() => ignoreError("podman-is-asked-again"));
   });
   /** As `podmansOwnNetworks` last returned it. */
   #ownNetworks: ReadonlyMap<string, readonly PodmansNetwork[]> = new Map();
   /** Also polled, because podman does not call the plugin when it connects a container to another driver's network. */
-  readonly #readOwnNetworks = sharedTurns(async () => {
+  readonly #readOwnNetworks = coalesced(async () => {
     const { endpoints, containers } = this.#deps.overlay;
     const rows = endpoints
       .all()
@@ -98,11 +98,11 @@ export class PodmanContainers {
   readonly #byContainer = queuesByName();
   readonly #limited = atMost(readsAtOnce);
   readonly #watched = new Map<string, Watched>();
-  readonly #retries = new Map<string, { readonly timer: NodeJS.Timeout; readonly trouble: string | undefined }>();
+  readonly #retries = new Map<string, { readonly timer: NodeJS.Timeout; readonly problem: string | undefined }>();
   /** Ends the subscription to podman's events; undefined: there is none. */
   #unsubscribe: (() => void) | undefined;
   /** From the end of a subscription to the next event. */
-  #eventsTrouble: string | undefined;
+  #eventsProblem: string | undefined;
   #isClosed = false;
 
   constructor(deps: Deps) {
@@ -124,8 +124,8 @@ export class PodmanContainers {
   }
 
   warnings(): readonly string[] {
-    const troubles = Array.from(this.#retries.values(), ({ trouble }) => trouble);
-    return [...troubles, this.#eventsTrouble, ...this.#twoServersWarnings()].filter((trouble) => trouble !== undefined);
+    const problems = Array.from(this.#retries.values(), ({ problem }) => problem);
+    return [...problems, this.#eventsProblem, ...this.#twoServersWarnings()].filter((problem) => problem !== undefined);
   }
 
   /** podman lists the servers of a container's networks in random order, and neither knows the other's names (decision 0116). */
@@ -155,19 +155,19 @@ export class PodmanContainers {
       } catch (error) {
         // podman also connects containers that it starts later, or that end at once.
         const isStopped = error instanceof WeaveError && error.code === "HOST_CONTAINER_NOT_RUNNING";
-        const trouble = `cannot read the labels and the health of podman's container ${id.slice(0, 12)}: ${(error as Error).message}`;
-        this.#retry(id, retryMs, isStopped || retryMs === firstRetryMs ? undefined : trouble);
+        const problem = `cannot read the labels and the health of podman's container ${id.slice(0, 12)}: ${(error as Error).message}`;
+        this.#retry(id, retryMs, isStopped || retryMs === firstRetryMs ? undefined : problem);
       }
     });
   }
 
-  #retry(id: string, afterMs: Millis, trouble: string | undefined): void {
+  #retry(id: string, afterMs: Millis, problem: string | undefined): void {
     const before = this.#retries.get(id);
     clearTimeout(before?.timer);
-    if (trouble !== undefined && trouble !== before?.trouble)
-      this.#deps.event(event("warn", "container-settings-missing", { reason: trouble }));
+    if (problem !== undefined && problem !== before?.problem)
+      this.#deps.event(event("warn", "container-settings-missing", { reason: problem }));
     const timer = setTimeout(() => this.reconcile(id, Math.min(2 * afterMs, retryMsMax)), afterMs).unref();
-    this.#retries.set(id, { timer, trouble });
+    this.#retries.set(id, { timer, problem });
   }
 
   /** False: its labels could not be applied, which `describe` has reported. */
@@ -216,7 +216,7 @@ export class PodmanContainers {
     const onEnd = (reason: string) => {
       if (this.#unsubscribe !== unsubscribe) return;
       this.#unsubscribe = undefined;
-      this.#eventsTrouble = `names follow the health of podman's containers only every ${retryMsMax / 1_000} seconds, because podman events ${reason}. Check events_logger in containers.conf`;
+      this.#eventsProblem = `names follow the health of podman's containers only every ${retryMsMax / 1_000} seconds, because podman events ${reason}. Check events_logger in containers.conf`;
       for (const one of this.#watched.keys()) this.#retry(one, retryMsMax, undefined);
     };
     const unsubscribe = watchPodman(sinceMs, (happened) => this.#onEvent(happened), onEnd);
@@ -228,12 +228,12 @@ export class PodmanContainers {
     if (this.#watched.size > 0) return;
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
-    this.#eventsTrouble = undefined;
+    this.#eventsProblem = undefined;
   }
 
   /** podman reports each run of a health check, also if the result is the same. */
   #onEvent({ container, pod, status }: PodmanEvent): void {
-    this.#eventsTrouble = undefined;
+    this.#eventsProblem = undefined;
     for (const [id, watched] of this.#watched) {
       const isMeant = id === container || (pod !== undefined && pod === watched.pod);
       if (!isMeant || watched.statuses.get(container) === status) continue;

@@ -13,7 +13,7 @@ import type { Millis } from "../../base/time.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
 import type { Task } from "../../host/periodic.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { ownAddresses, type UnderlayDevice } from "../../host/underlay-devices.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
 import type { FastPathSettings } from "../kernel/fast-path.ts";
@@ -83,9 +83,9 @@ export class FloodFilter {
   /** Undefined: there is no flood. */
   #dropsUntil: Millis | undefined;
   #xdp: XdpFilter | undefined;
-  #troubles: { rules?: string; xdp?: string } = {};
+  #problems: { rules?: string; xdp?: string } = {};
   #isClosed = false;
-  readonly #write = sharedTurns(() => this.#writeNow());
+  readonly #write = coalesced(() => this.#writeNow());
 
   constructor(
     mode: FloodFilterView["mode"],
@@ -150,7 +150,7 @@ export class FloodFilter {
     return {
       mode: this.#mode,
       xdpInterfaces: this.#devices.filter((device) => this.#xdp?.runsOn(device)).map(({ name }) => name),
-      trouble: this.#troubles.rules ?? this.#troubles.xdp ?? null,
+      problem: this.#problems.rules ?? this.#problems.xdp ?? null,
       flooded: flooded.flatMap((elements) => (elements ?? []).map(({ key }) => String(key[0]))),
       dropped: (counters?.get(floodCounters.dropped)?.packets ?? 0) + (this.#xdp?.dropped() ?? 0),
     };
@@ -189,9 +189,9 @@ export class FloodFilter {
     try {
       const table = floodRules(this.#ports, known, this.#dropsUntil !== undefined);
       await kernelOf().set(owner, { tables: [{ ...table, revision }] });
-      delete this.#troubles.rules;
+      delete this.#problems.rules;
     } catch (error) {
-      this.#troubles.rules = (error as Error).message;
+      this.#problems.rules = (error as Error).message;
       await removeFloodFilter();
     }
   }
@@ -222,11 +222,11 @@ export class FloodFilter {
       this.#xdp.write(this.#ports, known, this.#own);
       if (!isNew) return;
       const refusals = this.#xdp.attach(this.#devices);
-      if (refusals.length === 0) delete this.#troubles.xdp;
-      else this.#troubles.xdp = refusals.join("; ");
+      if (refusals.length === 0) delete this.#problems.xdp;
+      else this.#problems.xdp = refusals.join("; ");
     } catch (error) {
       this.#closeXdp();
-      this.#troubles.xdp = (error as Error).message.split("\n")[0] as string;
+      this.#problems.xdp = (error as Error).message.split("\n")[0] as string;
     }
   }
 

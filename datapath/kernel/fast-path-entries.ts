@@ -79,7 +79,7 @@ export async function changeFastPathEntries(
     return present.forwarded.get(mac) !== wanted.forwarded.get(mac);
   }
   const strangers = [...present.addresses].filter((address) => !wanted.addresses.has(address));
-  const guests = [...wanted.addresses].filter((address) => !present.addresses.has(address));
+  const admitted = [...wanted.addresses].filter((address) => !present.addresses.has(address));
   const ofGuard = (address: string): readonly SetElement[] => {
     const { senders, receivers } = setsOf[familyOf(address)];
     return [senders, receivers].map((set) => [set, { key: address }]);
@@ -89,7 +89,7 @@ export async function changeFastPathEntries(
   await changeElements(steeringTable, "deleteElements", leaving, netns);
   await changeElements(guardTable, "deleteElements", strangers.flatMap(ofGuard), netns);
   await changeForwarding(present, wanted, netns);
-  await changeElements(guardTable, "addElements", guests.flatMap(ofGuard), netns);
+  await changeElements(guardTable, "addElements", admitted.flatMap(ofGuard), netns);
   await changeElements(steeringTable, "addElements", arriving, netns);
 }
 

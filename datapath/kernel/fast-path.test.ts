@@ -157,7 +157,7 @@ test("a remote host's word does not move a MAC that is here", async () => {
   expect(shown).not.toMatch(/02:aa:00:00:00:02 dev weave-tap/);
 });
 
-test("frames take the device only between a flip that renews and one that ends, and only to guests", async () => {
+test("frames take the device only between a flip that renews and one that ends, and only to admitted addresses", async () => {
   await using host = await ground("h");
   const path = host.path;
   await ipBatch(["link add u0 type veth peer name u1"], path);

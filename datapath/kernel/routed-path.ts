@@ -17,8 +17,8 @@ import { event } from "../../base/machine.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import { overlayTap } from "../../host/tap.ts";
-import { oneAtATime } from "../../host/turns.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { notRoutedYet } from "../fast-path-reason.ts";
 import type { Carrier, FastPathKernel, RouteState } from "../fast-path-types.ts";
@@ -31,7 +31,7 @@ import { type Attempt, routeStateOf } from "./route-reason.ts";
 import { countRoutedPackets, ensureRouted, guardRouted, routedHolds, setHostAddress } from "./routed.ts";
 import { routedTable } from "./routed-rules.ts";
 import { tunnels } from "./routed-tunnels.ts";
-import { type Segment, segmentsOf, troubleOf } from "./segment.ts";
+import { problemOf, type Segment, segmentsOf } from "./segment.ts";
 import type { KernelPathParts } from "./settings.ts";
 
 const reconcileEveryMs = 200;
@@ -46,12 +46,12 @@ export class RoutedShell {
   #agreed: readonly Agreed[] = [];
   #segments: ReadonlyMap<string, Segment> = new Map();
   #ejected: ReadonlySet<string> = new Set();
-  #troubles = "";
+  #problems = "";
   readonly #tunnels: HostTunnels;
   /** This host's underlay addresses when the tunnels were last reconciled. */
   #sources: string | undefined;
   /** Serializes changes of devices, addresses and guard. */
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   /** Carriers for which `#openSocket` was called. */
   readonly #opened = new Set<Carrier>();
   /** `own`: this host's address in the range for the carrier. */
@@ -108,7 +108,7 @@ export class RoutedShell {
 
   /** Restores the parts of the host's network that other programs may have changed. */
   #mend(changed: KernelChanges): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       if (this.#isEnded) return;
       await this.#mendRouted(changed);
       await this.#mendTunnels(changed.devices || changed.routes);
@@ -132,7 +132,7 @@ export class RoutedShell {
 
   /** After a failure `#mend` tries again. */
   #mendTunnelsSoon(): void {
-    this.#inTurn(() => this.#mendTunnels(false)).catch((error: Error) =>
+    this.#serialize(() => this.#mendTunnels(false)).catch((error: Error) =>
       this.#parts.event(event("warn", "tunnels-not-changed", { reason: error.message })),
     );
   }
@@ -157,7 +157,7 @@ export class RoutedShell {
     this.#isEnded = true;
     clearInterval(this.#timer);
     for (const socket of this.#sockets.values()) socket.close();
-    await this.#inTurn(() => this.#routes.withdraw());
+    await this.#serialize(() => this.#routes.withdraw());
   }
 
   /** The status shows the ways, so idle ones are probed again. */
@@ -193,9 +193,9 @@ export class RoutedShell {
   /** Settings of the underlay's interfaces. Probes pass even where forwarding is off. */
   async #haveSettingsChanged(): Promise<boolean> {
     const devices = new Set([...this.#segments.values()].flatMap(({ device }) => device ?? []));
-    const troubles = JSON.stringify(await Promise.all([...devices].map(troubleOf)));
-    const haveChanged = troubles !== this.#troubles;
-    this.#troubles = troubles;
+    const problems = JSON.stringify(await Promise.all([...devices].map(problemOf)));
+    const haveChanged = problems !== this.#problems;
+    this.#problems = problems;
     return haveChanged;
   }
 

@@ -21,8 +21,8 @@ export async function segmentsOf(addresses: readonly string[]): Promise<Readonly
     addresses.map(async (address) => (familyOf(address) === "IPv4" && isIp(address) ? routeTo(address) : undefined)),
   );
   const devices = [...new Set(routes.flatMap((route) => route?.device ?? []))];
-  const troubles = new Map(
-    await Promise.all(devices.map(async (device) => [device, await troubleOf(device)] as const)),
+  const problems = new Map(
+    await Promise.all(devices.map(async (device) => [device, await problemOf(device)] as const)),
   );
   return new Map(
     addresses.map((address, at): [string, Segment] => {
@@ -33,13 +33,13 @@ export async function segmentsOf(addresses: readonly string[]): Promise<Readonly
         return [address, { device: undefined, why: `this host reaches ${address} only through the mesh` }];
       if (gateway !== undefined)
         return [address, { device, source, why: `${address} is on another segment, behind the router ${gateway}` }];
-      return [address, { device, source, why: troubles.get(device) }];
+      return [address, { device, source, why: problems.get(device) }];
     }),
   );
 }
 
 /** Describes a setting that blocks containers' packets on an interface of the underlay. Reads files only. */
-export async function troubleOf(device: string): Promise<string | undefined> {
+export async function problemOf(device: string): Promise<string | undefined> {
   const setting = async (interfaceName: string, name: string) =>
     Number((await readSysctl(`net/ipv4/conf/${interfaceName}/${name}`)) ?? 0);
   if ((await setting(device, "forwarding")) === 0) {

@@ -8,7 +8,7 @@ import { cached } from "../../base/cached.ts";
 import { event } from "../../base/machine.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
 import {
   damagedNetworks,
@@ -46,7 +46,7 @@ export class FastPathShell {
   #present: FastPathEntries | undefined;
   #isChanging = false;
   /** Serializes changes of the host's rules. */
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   #counted = new Map<number, number>();
   readonly #counters = cached(countersFreshMs, () => performance.now(), countFastPath);
   /** Undefined: there are none, by choice or since the host cannot. */
@@ -64,7 +64,7 @@ export class FastPathShell {
     this.#wanted = kernel;
     if (this.#isChanging) return;
     this.#isChanging = true;
-    void this.#inTurn(() => this.#change());
+    void this.#serialize(() => this.#change());
   }
 
   /** Restores the devices and the entries. The reconciler has restored the rules, unless the kernel refuses them. */
@@ -72,7 +72,7 @@ export class FastPathShell {
     const { settings } = this.#parts;
     // The steering's table has the same name.
     const isTableChanged = changed.table(guardTable.name);
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const devices = this.#devices;
       if (this.#isRetired || devices === undefined || !(isTableChanged || changed.devices)) return;
       const isIntact = await hasDevices(devices);
@@ -88,7 +88,7 @@ export class FastPathShell {
 
   /** Gives a separate network its VXLAN devices, if the default network has some. Its bridge and TAP device exist. */
   addNetwork(network: number): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       this.#networks.add(network);
       if (this.#devices === undefined || this.#isRetired) return;
       await ensureNetworkDevices(network, this.#parts.settings);
@@ -97,7 +97,7 @@ export class FastPathShell {
   }
 
   removeNetwork(network: number): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       this.#networks.delete(network);
       if (this.#devices === undefined) return;
       this.#listAgain();
@@ -105,7 +105,7 @@ export class FastPathShell {
     });
   }
 
-  /** Devices come or go with their entries, so the next turn compares with the kernel. */
+  /** Devices come or go with their entries, so the next run compares with the kernel. */
   #listAgain(): void {
     this.#present = undefined;
     if (this.#wanted) this.want(this.#wanted);
@@ -129,7 +129,7 @@ export class FastPathShell {
     this.#wanted = undefined;
     this.#isRetired = true;
     if (this.#parts.settings.mode === "off") return Promise.resolve();
-    return this.#inTurn(async () => changeFastPathEntries(await listFastPathEntries(), noFastPathEntries));
+    return this.#serialize(async () => changeFastPathEntries(await listFastPathEntries(), noFastPathEntries));
   }
 
   /** Removes devices and rules permanently. */
@@ -137,7 +137,7 @@ export class FastPathShell {
     this.#wanted = undefined;
     this.#isUnusable = true;
     this.#isRetired = true;
-    return this.#inTurn(removeFastPath);
+    return this.#serialize(removeFastPath);
   }
 
   /** The kernel's counters; undefined without a guard. */

@@ -13,7 +13,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import { atMost } from "../../host/turns.ts";
+import { atMost } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
 
@@ -29,7 +29,7 @@ interface Wanted {
   readonly address: Cidr;
   /** Aborted when it is forgotten. */
   readonly withdrawal: AbortController;
-  /** Waits for its turn or for its answer. */
+  /** Is queued, or waits for its answer. */
   isClaimed: boolean;
   /** Why the last claim was refused; empty: it was not yet. */
   reason: string;
@@ -38,7 +38,7 @@ interface Wanted {
 export class Adoption {
   readonly #deps: AdoptionDeps;
   readonly #wanted = new Map<string, Wanted>();
-  readonly #inTurn = atMost(claimsAtOnce);
+  readonly #limited = atMost(claimsAtOnce);
 
   constructor(deps: AdoptionDeps) {
     this.#deps = deps;
@@ -60,7 +60,7 @@ export class Adoption {
       if (before?.isClaimed) continue;
       const one = { ...found, withdrawal: new AbortController(), isClaimed: true, reason: before?.reason ?? "" };
       this.#wanted.set(name, one);
-      void this.#inTurn(() => this.#claim(one));
+      void this.#limited(() => this.#claim(one));
     }
   }
 

@@ -12,8 +12,8 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { type AttachExtras, attachContainer, detachContainers } from "../../host/attach.ts";
 import { identityOf } from "../../host/attachment.ts";
 import { getLink } from "../../host/netlink/link.ts";
+import { atMost, queuesByName } from "../../host/serialize.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
-import { atMost, queuesByName } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
@@ -59,7 +59,8 @@ const changesAtOnce = 6;
 
 export class Attacher {
   /** Runs the changes of one `AddressOwner.container` one after the other. */
-  readonly inTurn = queuesByName();
+  /** The lock of each container, by its id. */
+  readonly withLock = queuesByName();
   readonly #deps: AttachDeps;
   readonly #inKernel = atMost(changesAtOnce);
 
@@ -70,7 +71,7 @@ export class Attacher {
   /** Makes the interface, or changes it. */
   join(joining: Joining, signal?: AbortSignal): Promise<EndpointRow> {
     return this.#deps.networks.during(joining.network ?? defaultNetworkName, (network) =>
-      this.inTurn(joining.id, () => this.#join(network, joining, signal)),
+      this.withLock(joining.id, () => this.#join(network, joining, signal)),
     );
   }
 
@@ -90,7 +91,7 @@ export class Attacher {
       for (const one of addressRequests) wanted.push(...(await granted(request, owner, one, signal, joining.leaseKey)));
       assertAwaited(signal);
       const row = await this.#plug(network, joining, distinct([...(existing?.addresses ?? []), ...wanted]), signal);
-      // Clean up within the container's turn, because the next operation belongs to another caller.
+      // Clean up under the container's lock, because the next operation belongs to another caller.
       if (signal?.aborted && existing === undefined) await this.remove(owner);
       if (existing === undefined) assertAwaited(signal);
       return row;
@@ -141,7 +142,7 @@ export class Attacher {
     }
   }
 
-  /** Removes interfaces and their rows, with one change of each feature's rules. Call it in their turns, like the next two methods. */
+  /** Removes interfaces and their rows, with one change of each feature's rules. Call it with their containers' locks held, like the next two methods. */
   async unplugAll(owners: readonly AddressOwner[]): Promise<void> {
     const { adoption, writer } = this.#deps;
     for (const owner of owners) adoption.forget(owner);

@@ -41,7 +41,7 @@ interface OtherMacDeps {
   event(event: EventOutput): void;
 }
 
-/** The runtime gave the interface another MAC than weave did. Call it in the container's turn. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
+/** The runtime gave the interface another MAC than weave did. Call it with the container's lock held. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
 export async function takeMac(deps: OtherMacDeps, owner: AddressOwner, mac: string): Promise<void> {
   const { container, interface: name } = owner;
   const [attached, own] = [deps.writer.table.all(), deps.writer.table.get(portOf(owner))];

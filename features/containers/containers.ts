@@ -10,7 +10,7 @@ import type { EgressInterface } from "../../host/attachment.ts";
 import { type Container, resolveContainer } from "../../host/container.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
-import { queuesByName } from "../../host/turns.ts";
+import { queuesByName } from "../../host/serialize.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
@@ -71,7 +71,7 @@ export class Containers implements Feature {
   readonly #attacher: Attacher;
   readonly #described: DescribedInterfaces;
   readonly #vanished: VanishedContainers;
-  /** By the container's id, because its interfaces share one description. Always taken before `Attacher.inTurn`. */
+  /** By the container's id, because its interfaces share one description. Always taken before `Attacher.withLock`. */
   readonly #byDescription = queuesByName();
 
   /** `domain`: of the containers' DNS names. */
@@ -100,8 +100,8 @@ export class Containers implements Feature {
   }
 
   warnings(): readonly string[] {
-    const troubles = new Set(this.#table.all().flatMap(({ trouble }) => trouble ?? []));
-    return [...this.#adoption.warnings(), ...this.offered.warnings(), ...troubles];
+    const problems = new Set(this.#table.all().flatMap(({ problem }) => problem ?? []));
+    return [...this.#adoption.warnings(), ...this.offered.warnings(), ...problems];
   }
 
   /** `weave attach`. */
@@ -214,7 +214,7 @@ export class Containers implements Feature {
    */
   describe(owner: AddressOwner, container: Reported | Container, changes?: Settings): Promise<Described> {
     return this.#byDescription(container.id, () =>
-      this.#attacher.inTurn(owner.container, () => this.#described.apply(owner, container, changes)),
+      this.#attacher.withLock(owner.container, () => this.#described.apply(owner, container, changes)),
     );
   }
 
@@ -223,7 +223,7 @@ export class Containers implements Feature {
     { containerId, hostInterface }: EndpointRow,
     egressInterface: EgressInterface | undefined,
   ): Promise<void> {
-    return this.#attacher.inTurn(containerId, async () => {
+    return this.#attacher.withLock(containerId, async () => {
       const row = this.#table.get(hostInterface);
       if (row === undefined) return;
       // Without addresses the port is shut, so there are no rules to wait for.
@@ -276,7 +276,7 @@ export class Containers implements Feature {
         network === undefined || (row ? row.network === network.number : owner.interface === interfaceFor(network))
       );
     };
-    return this.#attacher.inTurn(id, async () => {
+    return this.#attacher.withLock(id, async () => {
       const owned = ipam().allocations.filter(({ owner }) => isMeant(owner));
       const owners = [...this.#table.all().map(ownerBy).filter(isMeant), ...owned.map(({ owner }) => owner)];
       const names = new Set(owners.map((owner) => owner.interface));
@@ -295,17 +295,17 @@ export class Containers implements Feature {
 
   /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
   takeMac(owner: AddressOwner, mac: string): Promise<void> {
-    return this.#attacher.inTurn(owner.container, () => takeMac({ ...this.#deps, writer: this.#writer }, owner, mac));
+    return this.#attacher.withLock(owner.container, () => takeMac({ ...this.#deps, writer: this.#writer }, owner, mac));
   }
 
   /** Removes one interface of a container, with its addresses. A missing interface is not an error. */
   leave(owner: AddressOwner): Promise<void> {
-    return this.#attacher.inTurn(owner.container, () => this.#attacher.remove(owner));
+    return this.#attacher.withLock(owner.container, () => this.#attacher.remove(owner));
   }
 
   /** The same, and the addresses stay the owner's. */
   unplug(owner: AddressOwner): Promise<void> {
-    return this.#attacher.inTurn(owner.container, () => this.#attacher.unplug(owner));
+    return this.#attacher.withLock(owner.container, () => this.#attacher.unplug(owner));
   }
 
   /** The rows by name, and then the addresses that are held without one. */

@@ -47,7 +47,7 @@ export class DescribedInterfaces {
   }
 
   /**
-   * Call it in the turns of the container and of the owner. Without `netns` the container does not run yet: its runtime then adds the
+   * Call it with the locks of the container and of the owner held. Without `netns` the container does not run yet: its runtime then adds the
    * routes. `changes` are those of `weave attach`.
    * @throws CONTAINER_UNKNOWN, and the errors of `describe` and of an attach. A closed port then stays closed
    */
@@ -146,9 +146,9 @@ export class DescribedInterfaces {
     if (this.#writer.table.get(port) !== before) await this.#writer.reconcileClosedPorts();
   }
 
-  #report({ hostInterface: port }: EndpointRow, trouble: string | undefined): void {
-    if (trouble !== undefined && trouble !== this.#writer.table.get(port)?.trouble)
-      this.#deps.event(event("warn", "container-settings-missing", { reason: trouble }));
-    this.#writer.table.change(port, { trouble });
+  #report({ hostInterface: port }: EndpointRow, problem: string | undefined): void {
+    if (problem !== undefined && problem !== this.#writer.table.get(port)?.problem)
+      this.#deps.event(event("warn", "container-settings-missing", { reason: problem }));
+    this.#writer.table.change(port, { problem });
   }
 }

@@ -115,8 +115,8 @@ test("the rows of a container agree about it, and an undone change leaves them a
   const undo = table.put(rowOf("db", "10.32.0.2", { interface: "second", labelled, isNew: true }));
   expect(table.all().map((row) => row.labelled)).toEqual([labelled, labelled]);
   expect(files.read()).toHaveLength(1);
-  table.change(before[0]?.hostInterface ?? "", { trouble: "meanwhile" });
+  table.change(before[0]?.hostInterface ?? "", { problem: "meanwhile" });
   undo();
-  const after = [{ ...before[0], trouble: "meanwhile" }];
+  const after = [{ ...before[0], problem: "meanwhile" }];
   expect([table.all(), files.read()]).toEqual([after, after]);
 });

@@ -80,7 +80,7 @@ export const RowSchema = v.object({
   returnRoutes: v.optional(texts),
   returnRoutesTag: v.optional(v.string()),
   /** A sentence about settings that are not in force. */
-  trouble: v.optional(v.string()),
+  problem: v.optional(v.string()),
   /** This and the next two are as the container's runtime last reported them. */
   ownNetworks: v.optional(v.array(v.object({ name: v.string(), hasEgress: v.boolean() }))),
   /** As `PodObject.resolvers`. */

@@ -26,7 +26,7 @@ import { closeWithoutAddress } from "../../host/bridge.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
 import { routesOverlapping } from "../../host/route.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted } from "./address-requests.ts";
@@ -50,7 +50,7 @@ export class Exposure {
   readonly name = "exposure";
   readonly #deps: ExposureDeps;
   readonly #bridges: BridgeAddresses;
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   /** Gateways that are ready, by request; forgotten when the host's settings change. */
   readonly #gateways = new Map<string, Promise<Gateways>>();
   /** The separate networks in which this host has a gateway. */
@@ -116,7 +116,7 @@ export class Exposure {
       .exposed()
       .filter(({ network }) => name === undefined || network === meant.number)
       .filter(({ cidr }) => addressRequests?.some((requested) => means(requested, cidr, meant)) ?? true);
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       const addresses = new Set(hidden.map(({ cidr }) => cidr.address));
       await bridges.declare(bridges.held().filter(({ cidr }) => !addresses.has(cidr.address)));
       for (const { owner, network, cidr } of hidden) {
@@ -166,7 +166,7 @@ export class Exposure {
   }
 
   #reconcile(): Promise<void> {
-    return this.#inTurn(() => {
+    return this.#serialize(() => {
       const gateways = this.#bridges.held().filter((one) => isGateway(one) && one.network !== defaultNetwork);
       this.#withGateway = new Set(gateways.map(({ network }) => network));
       return this.#bridges.reconcile();

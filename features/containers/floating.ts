@@ -11,7 +11,7 @@ import { event } from "../../base/machine.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { Task } from "../../host/periodic.ts";
-import { atMost, oneAtATime } from "../../host/turns.ts";
+import { atMost, oneAtATime } from "../../host/serialize.ts";
 import { givable } from "../../ipam-crdt/address-checks.ts";
 import { floatingOwner, type IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { type Range, within } from "../../ipam-crdt/range.ts";
@@ -29,7 +29,7 @@ export class FloatingAddresses {
   readonly name = "floating addresses";
   readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
   readonly #deps: FeatureContext;
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   readonly #claims = atMost(claimsAtOnce);
   /** The borrowed addresses that this host last wrote to the ring; undefined: none since the launch. */
   #borrowed: string | undefined;
@@ -42,7 +42,7 @@ export class FloatingAddresses {
   /** Before the table has the row, so that a refused address is never borrowed. @throws IPAM_ADDRESS_IN_USE and the other errors of a claim */
   async admit(container: Container, signal?: AbortSignal): Promise<void> {
     if (!container.allowed?.length) return;
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       const own = floatingIn(container, this.#deps.ipam());
       if (new Set([...this.#wanted(), ...own]).size > floatingMax) {
         const text = `this host's containers would have more than ${floatingMax} floating addresses. Allow fewer`;
@@ -55,7 +55,7 @@ export class FloatingAddresses {
   /** Reserves again, because the task may have released an address since `admit`. */
   async prepare(container: Container): Promise<void> {
     if (!container.allowed?.length) return;
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       await this.#reserve(floatingIn(container, this.#deps.ipam()));
       await this.#borrow();
     });
@@ -77,7 +77,7 @@ export class FloatingAddresses {
   async #reconcile(): Promise<void> {
     const users = this.#deps.addressUsers();
     if (users === undefined || (users.floating.size + this.#wanted().length === 0 && this.#borrowed === "")) return;
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       await this.#borrow();
       await this.#releaseUnused();
       try {

@@ -24,7 +24,7 @@ import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import type { Task } from "../../host/periodic.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -110,7 +110,7 @@ export class HostAddress {
   }
 
   /** Takes the address if the host should have one and the mesh has a ring. Reports a failure, and tries again later. */
-  readonly reconcile = sharedTurns(async () => {
+  readonly reconcile = coalesced(async () => {
     const { clock } = this.#deps;
     const { mode, state } = this.#deps.ipam();
     if (!this.#isRunning || mode !== "bridged" || state === "left") return;
@@ -168,7 +168,7 @@ export class HostAddress {
   }
 
   /** A router that lost its state first claims the address that the bridge has. If all claims fail, any address will do. */
-  readonly #allocate = sharedTurns(async () => {
+  readonly #allocate = coalesced(async () => {
     const { request, self, networks } = this.#deps;
     const subnet = this.#deps.settings().defaultSubnet;
     const former = (await listAddresses(overlayBridge))
@@ -188,7 +188,7 @@ export class HostAddress {
   });
 
   /** The guard comes before the address, and goes after it. */
-  readonly #declare = sharedTurns(async () => {
+  readonly #declare = coalesced(async () => {
     const { ingress, kernel } = this.#deps;
     const address = this.#held();
     const text = address === undefined ? "" : formatCidr(address);

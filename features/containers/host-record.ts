@@ -9,7 +9,7 @@ import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import { networkOfBridge } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import { exposedOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
@@ -38,7 +38,7 @@ export class HostRecord {
   /** By port. */
   readonly #ofRow = new Map<string, readonly RecordEntry[]>();
   readonly #watchers: (() => void)[] = [];
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   #ofHost: readonly RecordEntry[] = [];
   /** By number, the pages of this host that the mesh has. */
   readonly #published = new Map<number, string>();
@@ -161,7 +161,7 @@ export class HostRecord {
   }
 
   #publishPages(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       if (!this.#isDue) return;
       this.#isDue = false;
       const pages = pagesOf(this.#shared());

@@ -13,7 +13,7 @@ import { listLinks } from "../../host/netlink/link.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -64,7 +64,7 @@ export class Ingress {
   }
 
   /** Call it before a bridge gets an address, and after it lost one. @throws HOST_NFTABLES_REFUSED */
-  readonly apply = sharedTurns(async () => {
+  readonly apply = coalesced(async () => {
     const ipam = this.#deps.ipam();
     const own = ipam.allocations.filter(
       ({ owner }) => owner.container.startsWith(hostsPrefix) && networkOfBridge(owner.interface) !== undefined,

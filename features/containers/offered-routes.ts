@@ -9,7 +9,7 @@ import { routesThrough } from "../../host/inside.ts";
 import { mainTable, replaceRoutes } from "../../host/netlink/route.ts";
 import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { EndpointTable } from "./endpoint-table.ts";
 
@@ -18,7 +18,7 @@ const metric = 6783;
 
 export class OfferedRoutes {
   readonly #table: EndpointTable;
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   /** Undefined: not known yet in this launch. */
   #networks: readonly string[] | undefined;
   /** The ports whose routes the last visit did not change. */
@@ -56,7 +56,7 @@ export class OfferedRoutes {
 
   /** For the interfaces in one namespace. @throws HOST_NETLINK_REFUSED, HOST_NAMESPACE_INVALID */
   reconcile(netns: string): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const rows = this.#outdated();
       for (const { attachment: row, name: device } of rows.length > 0 ? await interfacesIn(netns, rows) : []) {
         const offered = this.wantedBy(row);

@@ -28,7 +28,7 @@ export class RowWriter {
 
   /**
    * Puts a row, or changes the present one. When it returns, all features' rules for the row are in force, and the host's record has
-   * it. Call it in the container's turn, before the interface is made or changed. Returns a function that undoes it.
+   * it. Call it with the container's lock held, before the interface is made or changed. Returns a function that undoes it.
    * @throws POLICY_INVALID, HOST_TOO_MANY_ADDRESSES, and the errors of features. The table is then as before
    */
   async enforce(row: EndpointRow, changes: Partial<EndpointRow>, signal?: AbortSignal): Promise<() => void> {

@@ -1,7 +1,7 @@
 /** Each change of the rules takes time for every container, so containers that vanish together must share one. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { queuesByName } from "../../host/turns.ts";
+import { queuesByName } from "../../host/serialize.ts";
 import { type AddressOwner, ownerBy, portOf } from "./owners.ts";
 import { a, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
 import { goneAfterMs, VanishedContainers } from "./vanished.ts";
@@ -22,7 +22,7 @@ test("300 vanished containers cost one change of the rules, and one that came ba
   let now = 0;
   const vanished = new VanishedContainers({
     table,
-    attacher: { inTurn: queuesByName(), unplugAll },
+    attacher: { withLock: queuesByName(), unplugAll },
     ipam: () => ({ allocations: Array.from(held.values(), (owner) => ({ owner })) }),
     request: ({ owner }: { owner: AddressOwner }) => nextTurn(held.delete(owner.container)),
     clock: { now: () => now },

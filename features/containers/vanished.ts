@@ -8,7 +8,7 @@ import type { Millis } from "../../base/time.ts";
 import { isWaiting } from "../../host/attachment.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Attacher } from "./attach.ts";
 import type { EndpointTable } from "./endpoint-table.ts";
@@ -16,7 +16,7 @@ import { type AddressOwner, isDockers, isKept, ownerBy, portOf } from "./owners.
 
 type Deps = Pick<FeatureContext, "ipam" | "clock" | "request" | "event"> & {
   readonly table: EndpointTable;
-  readonly attacher: Pick<Attacher, "inTurn" | "unplugAll">;
+  readonly attacher: Pick<Attacher, "withLock" | "unplugAll">;
 };
 
 /** Docker asks for an address before the container has the interface. */
@@ -30,10 +30,10 @@ export class VanishedContainers {
   #missingSince: ReadonlyMap<string, Millis> = new Map();
   /** The holders of addresses at the launch. Docker releases later ones itself. */
   readonly #older: ReadonlySet<string>;
-  /** Each waits for `#unplugDue` in its container's turn. */
+  /** Each waits for `#unplugDue` with its container's lock held. */
   readonly #due: AddressOwner[] = [];
   /** One run for many, because a change of the rules takes time for each container. The networks' own sweep prunes. */
-  readonly #unplugDue = sharedTurns(async () => {
+  readonly #unplugDue = coalesced(async () => {
     if (this.#due.length > 0) await this.#deps.attacher.unplugAll(this.#due.splice(0));
   });
 
@@ -56,7 +56,7 @@ export class VanishedContainers {
       if (port !== undefined) table.change(port.name, { waits: isWaiting(port) || undefined });
       else if (table.get(portOf(owner)) !== undefined) await this.#unplug(owner);
     };
-    await Promise.all(doubtful.map(ownerBy).map((owner) => attacher.inTurn(owner.container, () => check(owner))));
+    await Promise.all(doubtful.map(ownerBy).map((owner) => attacher.withLock(owner.container, () => check(owner))));
   }
 
   /** Releases the addresses that have had no interface in a container for `goneAfterMs`. */
@@ -71,7 +71,7 @@ export class VanishedContainers {
     while (due.length > 0) await Promise.all(due.splice(0, releasesAtOnce).map((owner) => this.#releaseIfGone(owner)));
   }
 
-  /** Releases these addresses now if their holders are gone, as after a power failure. Call it outside of all turns. */
+  /** Releases these addresses now if their holders are gone, as after a power failure. Call it without any container's lock. */
   async makeRoom(claimant: AddressOwner, wanted: readonly Ipv4[]): Promise<void> {
     for (const address of wanted) {
       const { state } = this.#deps.ipam().explainAddress(address);
@@ -82,7 +82,7 @@ export class VanishedContainers {
 
   /** Releases the addresses now, unless the container has the interface. */
   #releaseIfGone(owner: AddressOwner): Promise<void> {
-    return this.#deps.attacher.inTurn(owner.container, async () => {
+    return this.#deps.attacher.withLock(owner.container, async () => {
       const port = await getLink(portOf(owner));
       if (port !== undefined && !isWaiting(port)) return;
       if (port !== undefined || this.#deps.table.get(portOf(owner)) !== undefined) await this.#unplug(owner);

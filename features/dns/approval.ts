@@ -1,6 +1,6 @@
 /**
  * Which names a host may publish (decision 0062). Every member may name the addresses that it owns. A wildcard, an address outside
- * the mesh, or a name outside the mesh's domain on the default network or of a guest, needs an admin: the host is one, or an admin has
+ * the mesh, or a name outside the mesh's domain on the default network or of a confined host, needs an admin: the host is one, or an admin has
  * written the shared value `name/KEY/NAME`.
  */
 import * as v from "valibot";
@@ -17,7 +17,7 @@ import type { Level, NameRecord } from "./name-index.ts";
 export interface Publisher {
   readonly isAdmin: boolean;
   /** It is confined to separate networks. */
-  readonly isGuest: boolean;
+  readonly isConfined: boolean;
   /** An admin has approved the name for it. */
   readonly hasApproval: (name: string) => boolean;
 }
@@ -37,10 +37,10 @@ export const approvedName = (id: string): string | undefined => nameOf(id.replac
 export function countedNames(
   entry: DirectoryEntry,
   domain: string,
-  { isAdmin, isGuest, hasApproval }: Publisher,
+  { isAdmin, isConfined, hasApproval }: Publisher,
 ): readonly Omit<NameRecord, "isAway">[] {
   const { host, id: owner, network, isUnhealthy } = entry;
-  const common = { host, owner, network, isUnhealthy, isGuest };
+  const common = { host, owner, network, isUnhealthy, isConfined };
   // A host has only its signed name, because it could choose any other.
   if (entry.kind === "host") {
     const isNamed = entry.isExposed && entry.hostName !== "" && entry.addresses.length > 0;
@@ -51,8 +51,8 @@ export function countedNames(
     const { name } = one;
     const isInside = name.endsWith(`.${domain}`);
     if (isInside ? name === `*.${domain}` : outsideName(name, domain) === undefined) return [];
-    // Otherwise any member could take a public name from all containers of the mesh, and a guest from those that it may reach.
-    const needsApproval = isWildcard(name) || (!isInside && (network === defaultNetwork || isGuest));
+    // Otherwise any member could take a public name from all containers of the mesh, and a confined host from those that it may reach.
+    const needsApproval = isWildcard(name) || (!isInside && (network === defaultNetwork || isConfined));
     const isApproved = isAdmin || hasApproval(name);
     if (needsApproval && !isApproved) return [];
     const addresses = isInside && isApproved ? [...entry.addresses, ...entry.outside] : entry.addresses;

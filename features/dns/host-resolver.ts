@@ -4,7 +4,7 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { resolvedInstance, resolvedSearches, routeDomain, unrouteDomain } from "../../host/resolved.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 
 const checkEveryMs: Millis = 2_000;
@@ -26,7 +26,7 @@ export function hostResolverFeature(
   let attempts = 0;
   let nextAttemptAt: Millis = 0;
 
-  const reconcile = sharedTurns(async () => {
+  const reconcile = coalesced(async () => {
     const { domain, zones = [] } = domainsOf() ?? {};
     if (domain === undefined) return withdraw();
     if (zones.join() !== routed) [routed, instance] = [zones.join(), undefined];

@@ -176,7 +176,7 @@ test("a name that the mesh refuses is not kept", async () => {
   expect([office.find("vip"), office.stored.size]).toEqual([[], 0]);
 });
 
-test("a guest's name counts only if the client's other networks do not have it", () => {
+test("a confined host's name counts only if the client's other networks do not have it", () => {
   const index = new NameIndex({ isOwn: () => true, networkName: () => undefined });
   const db = { name: `db.${domain}`, owner: "db", level: "container", isAway: false } as const;
   const found = () =>
@@ -184,7 +184,7 @@ test("a guest's name counts only if the client's other networks do not have it",
       .seenFrom([7, 0])
       .named(db.name)
       ?.flatMap(({ addresses }) => addresses);
-  index.add({ ...db, host: b, network: 7, addresses: ["10.40.0.1"], isGuest: true });
+  index.add({ ...db, host: b, network: 7, addresses: ["10.40.0.1"], isConfined: true });
   expect(found()).toEqual(["10.40.0.1"]);
   index.add({ ...db, host: a, network: 0, addresses: ["10.32.0.1"] });
   expect(found()).toEqual(["10.32.0.1"]);
@@ -195,14 +195,14 @@ test("after each change of a host's role or reachability its names count as they
   await office.add(`*.apps.${domain}`, "10.40.0.1");
   await office.put(rowOf("web", "10.40.0.3"));
   await office.put(rowOf("db", "10.40.0.2", { network: 7, names: [{ name: "db.example.com", source: "user" }] }));
-  const states = ["", "admin", "guest", "away", "admin away", "guest away"];
+  const states = ["", "admin", "confined", "away", "admin away", "confined away"];
   let state = "";
   const deps = {
     ...home.context,
     directory: home.directory,
     networks: { usedHere: () => [], find: () => undefined },
     isAdmin: () => state.includes("admin"),
-    mayUseNetwork: () => !state.includes("guest"),
+    mayUseNetwork: () => !state.includes("confined"),
     host: (key: PeerKey) => ({ ...home.context.host(key)!, isAway: state.includes("away") }),
   };
   const open = () => new MeshNames({ domain, ttl: 1, listenAt: [] }, deps);

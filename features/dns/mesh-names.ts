@@ -61,7 +61,7 @@ interface Indexed {
   readonly records: Map<DirectoryEntry, readonly NameRecord[]>;
   readonly isAway: boolean;
   readonly isAdmin: boolean;
-  readonly isGuest: boolean;
+  readonly isConfined: boolean;
 }
 
 const listenEveryMs: Millis = 2_000;
@@ -116,7 +116,7 @@ export class MeshNames {
   }
 
   /** Why containers get no answers; undefined: they do, or this host is to have no DNS server. */
-  trouble(): string | undefined {
+  problem(): string | undefined {
     const { addresses, failures } = this.server.listening;
     const [address] = this.#options.listenAt;
     if (address === undefined || addresses.length > 0) return undefined;
@@ -140,8 +140,12 @@ export class MeshNames {
   /** Reads the hosts that have become reachable or unreachable, or have another role. */
   hostsChanged(): void {
     // A copy, because `#readHost` adds the host again.
-    for (const [host, { isAway, isAdmin, isGuest }] of new Map(this.#hosts))
-      if (isAway !== this.#isAway(host) || isAdmin !== this.#deps.isAdmin(host) || isGuest !== this.#isGuest(host))
+    for (const [host, { isAway, isAdmin, isConfined }] of new Map(this.#hosts))
+      if (
+        isAway !== this.#isAway(host) ||
+        isAdmin !== this.#deps.isAdmin(host) ||
+        isConfined !== this.#isConfined(host)
+      )
         this.#readHost(host);
   }
 
@@ -171,7 +175,7 @@ export class MeshNames {
     const ignored = entries.flatMap((entry) => entry.names.flatMap(({ name }) => (counts(entry, name) ? [] : name)));
     const unapproved = [...new Set(ignored)].map(
       (name) =>
-        `other hosts do not find ${name}, because it is outside ${domain}. ${this.#isGuest(self) ? "Run" : "Use a separate network, or run"} this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
+        `other hosts do not find ${name}, because it is outside ${domain}. ${this.#isConfined(self) ? "Run" : "Use a separate network, or run"} this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
     );
     const unserved = Object.entries(this.server.listening.failures).map(
       ([address, reason]) =>
@@ -272,7 +276,7 @@ export class MeshNames {
       return name === undefined ? [] : [{ name, host: this.#hostView(host) }];
     });
     return {
-      approvals: approvals.filter(({ host }) => !this.#isGuest(self) || host.id === this.#hostView(self).id),
+      approvals: approvals.filter(({ host }) => !this.#isConfined(self) || host.id === this.#hostView(self).id),
       domain: this.#options.domain,
       ttl: this.#options.ttl,
       listening: listening.addresses,
@@ -284,7 +288,7 @@ export class MeshNames {
   }
 
   #take({ host, added, removed }: DirectoryChange): void {
-    const facts = { isAway: this.#isAway(host), isAdmin: this.#deps.isAdmin(host), isGuest: this.#isGuest(host) };
+    const facts = { isAway: this.#isAway(host), isAdmin: this.#deps.isAdmin(host), isConfined: this.#isConfined(host) };
     const indexed = this.#hosts.get(host) ?? { records: new Map<DirectoryEntry, readonly NameRecord[]>(), ...facts };
     for (const entry of removed) {
       for (const record of indexed.records.get(entry) ?? []) this.server.index.delete(record);
@@ -328,13 +332,13 @@ export class MeshNames {
     return host !== this.#deps.self && (this.#deps.host(host)?.isAway ?? true);
   }
 
-  #isGuest(host: PeerKey): boolean {
+  #isConfined(host: PeerKey): boolean {
     return !this.#deps.mayUseNetwork(host, defaultNetwork);
   }
 
   #publisher(host: PeerKey): Publisher {
     return {
-      isGuest: this.#isGuest(host),
+      isConfined: this.#isConfined(host),
       isAdmin: this.#deps.isAdmin(host),
       hasApproval: (name) => this.#approvals.get(approvalKey(host, name)) !== undefined,
     };

@@ -18,7 +18,7 @@ export interface NameRecord extends Pick<RecordEntry, "network" | "addresses" | 
   /** Its host is unreachable, so it counts only if no reachable replica has the name. */
   readonly isAway: boolean;
   /** Its host is confined to separate networks, so it cannot take the name from a client's other networks. */
-  readonly isGuest?: boolean;
+  readonly isConfined?: boolean;
 }
 
 type Name = RecordEntry["names"][number];
@@ -130,8 +130,8 @@ export class NameIndex {
       named: (name) => {
         const found = networks.map((network) => this.#named(keyOf(name, network)));
         const existing = found.filter((records) => records?.length);
-        const withoutGuests = existing.find((records) => !records?.some(({ isGuest }) => isGuest));
-        return noted(withoutGuests ?? existing[0] ?? found.find((records) => records !== undefined));
+        const unconfined = existing.find((records) => !records?.some(({ isConfined }) => isConfined));
+        return noted(unconfined ?? existing[0] ?? found.find((records) => records !== undefined));
       },
       outside: (name, domain) => {
         const qualified = networks.flatMap((network) => {

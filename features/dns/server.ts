@@ -11,7 +11,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { type Clients, networksOf } from "./clients.ts";
@@ -89,7 +89,7 @@ export class DnsServer {
   #ranges: readonly Prefix[] = [];
   readonly #isOfMesh = (address: string) => this.#ranges.some((range) => prefixContains(range, address));
   /** Serializes the queries of all TCP connections. */
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   readonly #queue = new FairQueue();
 
   constructor(zone: Zone, { onUse, clients, networkName, held }: Deps) {
@@ -235,7 +235,7 @@ export class DnsServer {
     };
     for await (const data of connection.iterator({ destroyOnReturn: false }))
       for (const query of reader.take(data as Buffer)) {
-        await this.#inTurn(() => nextTurn());
+        await this.#serialize(() => nextTurn());
         if (connection.destroyed) return;
         this.#take({ query, isStream: true, client, send });
       }

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { FrameReader } from "./stream.ts";
 
-test("connections full of empty messages take little memory while they wait for their turn", () => {
+test("connections full of empty messages take little memory while they wait in the queue", () => {
   const before = process.memoryUsage().heapUsed;
   const waiting = Array.from({ length: 128 }, () => new FrameReader().take(Buffer.alloc(65_536))[Symbol.iterator]());
   for (const messages of waiting) expect(messages.next().value).toHaveLength(0);

@@ -4,7 +4,7 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { answerDocker } from "./answer.ts";
 import type { DockerOverlay } from "./network-names.ts";
-import { PoolTurns } from "./pool-turns.ts";
+import { PoolLock } from "./pool-lock.ts";
 
 const range = parseCidr("10.32.0.0/12") as Cidr;
 const signal = new AbortController().signal;
@@ -16,7 +16,7 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
     subnet: () => range,
     mtu: 1_400,
     ipv6Prefix: () => Uint8Array.of(0xfd, ...new Uint8Array(11)),
-    pools: new PoolTurns(),
+    pools: new PoolLock(),
     latestIpv6: new Map(),
     networks: { get: () => ({ number: 0 }), separate: () => [{ name: "db", subnet: parseCidr("10.46.16.0/20") }] },
     dockerNetworks: { names: () => [] },
@@ -90,14 +90,14 @@ test("networks that Docker creates at the same time each get the IPv6 pool of th
   const ask = (call: string, request: object) => answerDocker(call, request, overlay, signal);
   const create = async (Pool: string, isGivenUp = false) => {
     await ask("IpamDriver.RequestPool", { Pool });
-    // A network that has outlasted its turn, and a request that Docker has abandoned.
+    // A network that has held the lock too long, and a request that Docker has abandoned.
     await ask("NetworkDriver.CreateNetwork", { IPv4Data: [{ ...pool, Pool: "10.36.0.0/16" }] });
     void answerDocker("IpamDriver.RequestPool", {}, overlay, AbortSignal.abort());
     const ipv6 = await ask("IpamDriver.RequestPool", { V6: true });
     if (isGivenUp) return ask("IpamDriver.ReleasePool", { PoolID: Pool });
     return ask("NetworkDriver.CreateNetwork", { IPv4Data: [{ ...pool, Pool }], IPv6Data: [ipv6] });
   };
-  // No turn may have to wait for its time limit.
+  // No request may have to wait for the lock's time limit.
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const answers = await Promise.all([create("10.33.0.0/16"), create("10.34.0.0/16", true), create("10.35.0.0/16")]);

@@ -6,16 +6,16 @@ import { fieldsAt, isFields } from "../../base/fields.ts";
 import { askDocker, readDocker } from "../../host/docker.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { egressBridge as name } from "../../host/network-devices.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import { refusal } from "./error.ts";
 import { mtuOption } from "./network-names.ts";
 
 const usualMtu = 1_500;
-const inTurn = oneAtATime();
+const serialize = oneAtATime();
 
 /** Leaves an existing bridge as it is, because Swarm or the administrator may have made it. @throws DOCKER_REFUSED */
 export function ensureEgressBridge(): Promise<void> {
-  return inTurn(async () => {
+  return serialize(async () => {
     if ((await getLink(name)) !== undefined) return;
     const bridge = await readDocker("/networks/bridge");
     const mtu = Number(fieldsAt(isFields(bridge) ? bridge : {}, "Options")[mtuOption] ?? usualMtu);

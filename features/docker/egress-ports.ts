@@ -19,9 +19,9 @@ import { getLink, type Link, namesOf } from "../../host/netlink/link.ts";
 import type { LinkSummary } from "../../host/netlink/link-message.ts";
 import { resolveNeighbours } from "../../host/netlink/neighbour.ts";
 import { egressBridge } from "../../host/network-devices.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { egressInterfacesOf, guardEgressPorts } from "../../host/spoof.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
-import { sharedTurns } from "../../host/turns.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 
@@ -34,11 +34,11 @@ const answerMsMax: Millis = 1_000;
 
 export class EgressPorts {
   /** In force when it returns. @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED, HOST_COMMAND_FAILED */
-  readonly reconcile = sharedTurns(() => this.#reconcile());
+  readonly reconcile = coalesced(() => this.#reconcile());
   /** The same, only for the hold. It does not wait for Docker. */
-  readonly hold = sharedTurns(() => this.#hold());
+  readonly hold = coalesced(() => this.#hold());
   /** Why the last reconciliation failed. */
-  trouble: string | undefined;
+  problem: string | undefined;
   readonly #overlay: Overlay;
   readonly #kernel: Kernel;
   /** The ports that have the gate's programs and their rules, by name. Undefined: a foreign port. */
@@ -73,7 +73,7 @@ export class EgressPorts {
   /** Reconciles once, and then for as long as a port may come, is unknown or is still shut. */
   async #poll(): Promise<void> {
     const isDue = () =>
-      this.trouble !== undefined ||
+      this.problem !== undefined ||
       this.#hasUnknown ||
       this.#rows().some((row) => row.awaitsEgressInterface || isIncomplete(row));
     if (this.#isPolling) return this.#attempt();
@@ -85,14 +85,14 @@ export class EgressPorts {
         pollMs,
       ).unref();
       await this.#attempt();
-      await sleep(rounds < fastRounds && this.trouble === undefined ? pollMs : answerMsMax, undefined, { ref: false });
+      await sleep(rounds < fastRounds && this.problem === undefined ? pollMs : answerMsMax, undefined, { ref: false });
       clearInterval(holding);
     }
     this.#isPolling = false;
   }
 
   async #attempt(): Promise<void> {
-    this.trouble = await this.reconcile().then(
+    this.problem = await this.reconcile().then(
       () => undefined,
       ({ message }: Error) => `new containers of Docker cannot reach the internet or publish ports: ${message}`,
     );

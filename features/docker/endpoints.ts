@@ -129,7 +129,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   if (container !== undefined && !container.isInternal && container.egressNetwork === undefined)
     await ensureEgressBridge();
   // Programs join their groups at once. `reconcileMulticast` corrects a guess after the start.
-  const isFirst = container === undefined || (!container.isGuest && container.firstNetwork === network);
+  const isFirst = container === undefined || (!container.isForeign && container.firstNetwork === network);
   const hasMulticast = isFirst && !siblings().some((one) => one.hasMulticast);
   const resolvers = await serversAskedInside(container === undefined ? [] : serversOfStarting(container.id));
   overlay.containers.note(attachment.hostInterface, { hasMulticast, resolvers });

@@ -18,8 +18,8 @@ import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { listLinks } from "../../host/netlink/link.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
+import { atMost, oneAtATime, queuesByName } from "../../host/serialize.ts";
 import { slowNeighbourSettings, writeSysctls } from "../../host/sysctl.ts";
-import { atMost, oneAtATime, queuesByName } from "../../host/turns.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { isDockers, ownerBy } from "../containers/owners.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
@@ -34,7 +34,7 @@ import { type DockerContainer, inspectContainer } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
 import { DockerNetworkNames, type DockerOverlay } from "./network-names.ts";
 import { reconcileMulticast, reconcileRoutes } from "./network-routes.ts";
-import { PoolTurns } from "./pool-turns.ts";
+import { PoolLock } from "./pool-lock.ts";
 import { DockerResolvers } from "./resolvers.ts";
 import { serversAskedInside } from "./upstream-servers.ts";
 
@@ -77,7 +77,7 @@ export class HostDocker {
   readonly #resolvers: DockerResolvers | undefined;
   readonly #egressPorts: EgressPorts;
   readonly #network = new DockerNetworkKeeper();
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   readonly #byContainer = queuesByName();
   /** Ids of containers whose ports are still closed, or that lack the DNS server. The next check tries again. */
   readonly #unfinished = new Set<string>();
@@ -102,7 +102,7 @@ export class HostDocker {
       dockerNetworks: new DockerNetworkNames(deps.store),
       isDockerUp: () => this.#unsubscribe !== undefined,
       holdNewPorts: () => this.#egressPorts.hold(),
-      pools: new PoolTurns(),
+      pools: new PoolLock(),
       latestIpv6: new Map(),
     };
     this.#deps = deps;
@@ -122,7 +122,7 @@ export class HostDocker {
   }
 
   /** Why containers that ran before the router get no names from the mesh; undefined: they do. */
-  namesTrouble(): string | undefined {
+  namesProblem(): string | undefined {
     if (this.#hasReadAll || this.#resolvers === undefined || !this.#hasContainers()) return undefined;
     return "Docker has not reported its containers yet, so they do not find the mesh's names";
   }
@@ -168,8 +168,8 @@ export class HostDocker {
   warnings(): readonly string[] {
     return [
       this.#areRulesGone ? dockerRulesWarning : [],
-      this.#egressPorts.trouble ?? [],
-      this.#network.trouble ?? [],
+      this.#egressPorts.problem ?? [],
+      this.#network.problem ?? [],
       this.#resolvers?.warnings() ?? [],
     ].flat();
   }
@@ -191,10 +191,10 @@ export class HostDocker {
     if (this.#unsubscribe === undefined && !(await this.#subscribe())) return;
     for (const id of this.#unfinished) if (this.#unfinished.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#subnet();
-    const before = this.#network.trouble;
+    const before = this.#network.problem;
     if (subnet !== undefined && !this.#isClosed && (await this.#network.keep(subnet, this.#socket)))
       this.#deps.event(event("info", "docker-network-created", { subnet }));
-    const reason = this.#network.trouble;
+    const reason = this.#network.problem;
     if (reason !== undefined && reason !== before)
       this.#deps.event(event("warn", "docker-network-missing", { reason }));
   }
@@ -284,7 +284,7 @@ export class HostDocker {
     }
   }
 
-  /** Notes the names that a container has also without a row. Undefined: it is removed. Call it in the container's turn. */
+  /** Notes the names that a container has also without a row. Undefined: it is removed. Call it with the container's lock held. */
   async #read(id: string): Promise<DockerContainer | undefined> {
     // Before the question, whose answer waits for a start that is under way.
     const waiting = this.overlay.endpoints.all().filter((row) => row.waits && row.description?.id === id);
@@ -357,13 +357,13 @@ export class HostDocker {
     const { sandbox, isPending } = attachment;
     try {
       const running = await resolveContainer(`docker:${id}`);
-      const { isInternal, isGuest, ownNetworks } = (await containerNamed(running.name)) ?? {};
+      const { isInternal, isForeign, ownNetworks } = (await containerNamed(running.name)) ?? {};
       if (isPending && isInternal === undefined) throw new Error(`Docker did not list ${running.name}`);
       if (ownNetworks !== undefined) this.overlay.containers.note(attachment.hostInterface, { ownNetworks });
       await this.overlay.containers.describe(ownerBy(attachment), { ...running, isInternal });
       if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, this.overlay);
-      if (sandbox !== undefined && isGuest !== undefined)
-        await reconcileMulticast({ sandbox, netns: running.netns, isGuest }, this.overlay);
+      if (sandbox !== undefined && isForeign !== undefined)
+        await reconcileMulticast({ sandbox, netns: running.netns, isForeign }, this.overlay);
       // The container may have ended already.
       void setArpRequests(running.netns, 3).catch(() => ignoreError("arp-setting-of-ended-container"));
       return true;
@@ -397,14 +397,14 @@ export class HostDocker {
     if (!isUnused || this.#usedAt !== usedAt) return this.#redirect();
     this.#usedAt = undefined;
     this.#redirected = "";
-    await this.#inTurn(removeDockerDns);
+    await this.#serialize(removeDockerDns);
   }
 
   /** Never fails: containers must start even if they cannot find names. */
   #redirect(): Promise<void> {
     const report = ({ message }: Error) =>
       this.#deps.event(event("warn", "docker-dns-incomplete", { reason: message }));
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const [domain, pid] = [this.#domain, dockerPid()];
       if (this.#isClosed || this.#usedAt === undefined || domain === undefined || pid === undefined) return;
       const wanted = await readDockerDns(domain, pid);

@@ -14,8 +14,8 @@ const startingMs = 2_000;
 const busyMs = 10_000;
 
 export interface Joining extends Reported {
-  /** It was created on a network of another driver, and is still on it. */
-  readonly isGuest: boolean;
+  /** A foreign container: it was created on a network of another driver, and is still on it. */
+  readonly isForeign: boolean;
   /** The id of the first of its networks whose driver is weave. */
   readonly firstNetwork: string | undefined;
   /** Its networks of other drivers. */
@@ -66,7 +66,7 @@ export async function containerNamed(name: string, timeoutMs = startingMs): Prom
       .map((one) => ({ name: String(one["Name"]), hasEgress: one["Internal"] !== true })),
     firstNetwork: inNetworkOrder(ours, (one) => one.name)[0]?.id,
     isOnWeave: networks.some((one) => one["Name"] === "weave"),
-    isGuest: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),
+    isForeign: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),
   };
 }
 

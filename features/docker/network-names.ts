@@ -5,11 +5,11 @@
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt, isFields, jsonIn, listAt, textAt } from "../../base/fields.ts";
 import { readDocker } from "../../host/docker.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
 import { refusal } from "./error.ts";
-import type { PoolTurns } from "./pool-turns.ts";
+import type { PoolLock } from "./pool-lock.ts";
 
 /** The router as Docker's plugin uses it. */
 export interface DockerOverlay extends Overlay {
@@ -18,7 +18,7 @@ export interface DockerOverlay extends Overlay {
   /** In force when it returns, if a row `awaitsEgressInterface`. */
   holdNewPorts(): Promise<void>;
   readonly dockerNetworks: DockerNetworkNames;
-  readonly pools: PoolTurns;
+  readonly pools: PoolLock;
   /** The last IPv6 address of each pool. Docker's request for it does not name the IPv4 address that it follows. */
   readonly latestIpv6: Map<string, string>;
 }
@@ -46,7 +46,7 @@ const listPath = `/networks?filters=${encodeURIComponent(JSON.stringify({ driver
 
 export class DockerNetworkNames {
   readonly #store: FeatureContext["store"];
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
 
   constructor(store: FeatureContext["store"]) {
     this.#store = store;
@@ -67,7 +67,7 @@ export class DockerNetworkNames {
 
   /** The same, when the calls of `read` that are under way have ended. */
   namesWhenRead(): Promise<readonly string[]> {
-    return this.#inTurn(async () => this.names());
+    return this.#serialize(async () => this.names());
   }
 
   #allStored(): readonly StoredNetwork[] {
@@ -80,7 +80,7 @@ export class DockerNetworkNames {
 
   /** Asks Docker, stores new names and forgets those of removed networks. Empty if Docker does not answer. */
   read(): Promise<readonly DockerNetwork[]> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const listed = await readDocker(listPath);
       if (!Array.isArray(listed)) return [];
       const networks = listed.filter(isFields).map(networkOf);

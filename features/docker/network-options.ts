@@ -45,7 +45,7 @@ const driverOptions = new Map<string, { readonly accepts: (value: string) => boo
 
 /** @throws DOCKER_REFUSED */
 export function createNetwork(request: Fields, overlay: DockerOverlay): object {
-  endTurnOfPool(request, overlay);
+  unlockPool(request, overlay);
   if (overlay.isRouted()) {
     throw refusal("this mesh routes, and Docker's networks are segments: attach containers by weave attach");
   }
@@ -66,7 +66,7 @@ export function createNetwork(request: Fields, overlay: DockerOverlay): object {
 }
 
 /** A pool without `--subnet` contains all addresses, and has its id as its gateway. */
-function endTurnOfPool(request: Fields, { pools }: DockerOverlay): void {
+function unlockPool(request: Fields, { pools }: DockerOverlay): void {
   for (const pool of listAt(request, "IPv4Data").filter(isFields)) {
     const subnet = textAt(pool, "Pool");
     pools.end(subnet === "0.0.0.0/0" ? textAt(pool, "Gateway")?.split("/")[0] : subnet);

@@ -11,7 +11,7 @@ import { getLink, listLinks } from "../../host/netlink/link.ts";
 import { listRoutes, mainTable, replaceRoutes } from "../../host/netlink/route.ts";
 import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { queuesByName } from "../../host/turns.ts";
+import { queuesByName } from "../../host/serialize.ts";
 import { alignedBlocks, joined, rangeOf, without } from "../../ipam-crdt/range.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
@@ -64,16 +64,16 @@ export async function reconcileRoutes(sandbox: string, netns: string, overlay: D
 }
 
 /**
- * Routes a running container's multicast through the first of its networks. That of a guest (`Joining.isGuest`) stays on its own
+ * Routes a running container's multicast through the first of its networks. That of a foreign container (`Joining.isForeign`) stays on its own
  * network. Does nothing until all interfaces are in the container, because Docker fails if it finds a route that it wants to add.
  */
 export function reconcileMulticast(
-  { sandbox, netns, isGuest }: { readonly sandbox: string; readonly netns: string; readonly isGuest: boolean },
+  { sandbox, netns, isForeign }: { readonly sandbox: string; readonly netns: string; readonly isForeign: boolean },
   overlay: DockerOverlay,
 ): Promise<void> {
   return bySandbox(sandbox, async () => {
     const rows = overlay.endpoints.all().filter((one) => one.sandbox === sandbox);
-    const [first] = isGuest
+    const [first] = isForeign
       ? []
       : inNetworkOrder(rows, ({ network }) => overlay.networks.find(network)?.name ?? defaultNetworkName);
     if (rows.some((one) => one.nameInside === undefined) || rows.find((one) => one.hasMulticast) === first) return;

@@ -6,7 +6,7 @@ const retryMs: Millis = 10_000;
 
 export class DockerNetworkKeeper {
   /** A problem that the user must fix, as a sentence. */
-  trouble: string | undefined;
+  problem: string | undefined;
   /** The subnet of the last attempt, and when another one is due. */
   #tried: { readonly subnet: string; readonly againAt: Millis } | undefined;
 
@@ -22,7 +22,7 @@ export class DockerNetworkKeeper {
     this.#tried = tried;
     installDockerPlugin(socket);
     const found = await ensureDockerNetwork(subnet);
-    this.trouble = found.state === "refused" ? found.why : undefined;
+    this.problem = found.state === "refused" ? found.why : undefined;
     if (found.state === "there" || found.state === "made") tried.againAt = Number.POSITIVE_INFINITY;
     return found.state === "made";
   }

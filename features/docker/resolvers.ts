@@ -8,7 +8,7 @@ import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { DnsServer } from "../dns/server.ts";
 import type { EndpointsView } from "../feature.ts";
@@ -34,13 +34,14 @@ export class DockerResolvers {
   readonly #sandboxes = new Map<string, Sandbox>();
   /** By the container's id, its places on Docker's own networks. Most of these containers have no row. */
   readonly #onOwnNetworks = new Map<string, readonly Membership[]>();
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
 
   constructor(server: DnsServer, table: EndpointsView<EndpointRow>) {
     this.#server = server;
     this.#table = table;
     table.watch(({ removed }) => {
-      for (const { sandbox } of removed) if (sandbox !== undefined) void this.#inTurn(() => this.#leaveIfGone(sandbox));
+      for (const { sandbox } of removed)
+        if (sandbox !== undefined) void this.#serialize(() => this.#leaveIfGone(sandbox));
     });
   }
 
@@ -104,7 +105,7 @@ export class DockerResolvers {
 
   /** Never fails: a container must start even if it cannot find names. */
   #serve(netns: string): Promise<Sandbox> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const id = recordTag(netns);
       const sandbox = this.#sandboxes.get(id) ?? { isLate: false, attempts: 0 };
       this.#sandboxes.set(id, sandbox);

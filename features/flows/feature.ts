@@ -12,7 +12,7 @@ import type { Millis } from "../../base/time.ts";
 import { countAttachedPackets } from "../../host/attachment.ts";
 import { areBridgedFramesFiltered } from "../../host/bridged-frames.ts";
 import type { Task } from "../../host/periodic.ts";
-import { oneAtATime, sharedTurns } from "../../host/turns.ts";
+import { coalesced, oneAtATime } from "../../host/serialize.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
 import { unjudged } from "../policy/verdict.ts";
@@ -52,15 +52,16 @@ export class HostFlows {
   readonly #deps: Deps;
   readonly #isCounting: boolean;
   readonly #table = new FlowTable();
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   readonly #read = cached(
     freshMs,
     () => performance.now(),
-    () => this.#inTurn(() => this.#take()),
+    () => this.#serialize(() => this.#take()),
   );
   readonly #holders: Holders;
-  readonly #readForChange = sharedTurns(async () => {
-    if (this.#trouble === "") await this.#inTurn(() => this.#take()).catch(() => ignoreError("flows-are-read-again"));
+  readonly #readForChange = coalesced(async () => {
+    if (this.#problem === "")
+      await this.#serialize(() => this.#take()).catch(() => ignoreError("flows-are-read-again"));
     await sleep(pauseMs + pausePerCounterMs * this.#counters, undefined, { ref: false });
   });
   /** The policies that were in force since the last reading, oldest first. */
@@ -83,7 +84,7 @@ export class HostFlows {
   /** When the counting began, or resumed after a failure. */
   #beganAt: Millis = 0;
   /** Why nothing is counted. */
-  #trouble = "the router is launched with --flows off";
+  #problem = "the router is launched with --flows off";
 
   constructor(deps: Deps, isCounting: boolean) {
     this.#deps = deps;
@@ -93,7 +94,7 @@ export class HostFlows {
 
   /** New rules of policies are in force. */
   enforced(judge: Judge): void {
-    this.#judges = [...(this.#trouble === "" ? this.#judges : []), { since: performance.now(), judge }];
+    this.#judges = [...(this.#problem === "" ? this.#judges : []), { since: performance.now(), judge }];
     void this.#readForChange();
   }
 
@@ -107,7 +108,7 @@ export class HostFlows {
 
   /** On a busy host, counts the packets of a short time as a sample of all (RFC 5475, 5.1). */
   async #pace(): Promise<void> {
-    if (this.#trouble !== "") return;
+    if (this.#problem !== "") return;
     const passed = { at: performance.now(), packets: countAttachedPackets() };
     const before = this.#passed;
     this.#passed = passed;
@@ -116,7 +117,7 @@ export class HostFlows {
     // Hysteresis, so that the mode does not change at each check.
     const isBusy = perSecond > (this.#isSampling ? allCountedMax / 2 : allCountedMax);
     if (!(await this.#hasFilteringChanged()) && !isBusy && !this.#isSampling) return;
-    await this.#inTurn(() => (isBusy ? this.#sample() : this.#countAll()).catch(() => this.#begin()));
+    await this.#serialize(() => (isBusy ? this.#sample() : this.#countAll()).catch(() => this.#begin()));
   }
 
   async #hasFilteringChanged(): Promise<boolean> {
@@ -129,7 +130,7 @@ export class HostFlows {
   /** The flows of the last hour, or the `limit` busiest. `ends`: as in `hasEnd`. @throws FLOWS_NOT_COUNTED */
   async busiest(limit: number, ends: readonly string[] = []): Promise<FlowsView> {
     await this.#readIfCounting();
-    if (this.#trouble !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#trouble}`);
+    if (this.#problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#problem}`);
     const now = performance.now();
     const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow) && hasEnd(flow, ends));
     const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
@@ -142,12 +143,12 @@ export class HostFlows {
       await endCountingFlows();
       await this.#hasFilteringChanged();
       await this.#countAll();
-      if (this.#trouble !== "") this.#beganAt = performance.now();
-      this.#trouble = "";
+      if (this.#problem !== "") this.#beganAt = performance.now();
+      this.#problem = "";
     } catch (error) {
       const { message } = error as Error;
-      if (message !== this.#trouble) this.#deps.event(event("warn", "flows-not-counted", { reason: message }));
-      this.#trouble = message;
+      if (message !== this.#problem) this.#deps.event(event("warn", "flows-not-counted", { reason: message }));
+      this.#problem = message;
       // The kernel may lack an option permanently, so the reconciler must not retry.
       await endCountingFlows();
     }

@@ -83,8 +83,8 @@ export function flowRules(switched: readonly Version[] | undefined): readonly Ta
 function baseChains(family: FlowFamily): readonly ChainSpec[] {
   const count = goto("counted");
   if (family === "bridge") return [filterChain("prerouting", -299, [[match("meta pkttype", "!=", "host"), count]])];
-  const by = (side: "iifname" | "oifname", ...then: Rule) =>
-    [overlayBridge, `${separateBridgePrefix}*`, egressBridge].map((bridge) => [match(side, "==", bridge), ...then]);
+  const by = (field: "iifname" | "oifname", ...then: Rule) =>
+    [overlayBridge, `${separateBridgePrefix}*`, egressBridge].map((bridge) => [match(field, "==", bridge), ...then]);
   // The gate's rules in the bridge have marked the frame. This spares it a look-up in the routes.
   const isBridged = match("meta mark &", "==", acceptedMark);
   const isOwn = match("fib saddr type", "==", "local");

@@ -5,7 +5,7 @@ import type { LanPortView } from "../../api/lan.ts";
 import { event } from "../../base/machine.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -31,7 +31,7 @@ const holderOf = (port: string) => `LAN port ${port}`;
 export class HostLan {
   readonly name = "LAN ports";
   readonly #parts: HostLanParts;
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   readonly #shared: ReturnType<typeof lanPorts.on>;
   readonly #ends: ReturnType<typeof tunnelEnds.on>;
   #settings: readonly PortSetting[];
@@ -40,7 +40,7 @@ export class HostLan {
   readonly #unusable = new Map<string, string>();
   /** By port, the JSON of the filter that its rules have. */
   readonly #written = new Map<string, string>();
-  /** A reconciliation waits for its turn, and will see all changes until then. */
+  /** A reconciliation is queued, and will see all changes until then. */
   #isFilterDue = false;
   #hasBegun = false;
   #isClosed = false;
@@ -64,9 +64,9 @@ export class HostLan {
     this.#parts.directory.watch(({ added, removed }) => {
       if ([...added, ...removed].some(({ macs }) => macs !== undefined)) this.#filterChanged();
     });
-    await this.#inTurn(() => this.#readSettings());
-    this.#parts.kernel.watch(() => this.#inTurn(() => this.#reconcile(true)), pauseMs);
-    this.#parts.kernel.watch(({ host }) => (host ? this.#inTurn(() => this.#shareEnds()) : undefined), pauseMs);
+    await this.#serialize(() => this.#readSettings());
+    this.#parts.kernel.watch(() => this.#serialize(() => this.#reconcile(true)), pauseMs);
+    this.#parts.kernel.watch(({ host }) => (host ? this.#serialize(() => this.#shareEnds()) : undefined), pauseMs);
     this.#inBackground(() => this.#shareEnds());
   }
 
@@ -119,7 +119,7 @@ export class HostLan {
   }
 
   #inBackground(work: () => Promise<void>): void {
-    this.#inTurn(work).catch(({ message }: Error) =>
+    this.#serialize(work).catch(({ message }: Error) =>
       this.#parts.event(event("warn", "kernel-not-restored", { reason: message })),
     );
   }
@@ -150,7 +150,7 @@ export class HostLan {
   /** Returns when the port forwards or stands by, or after some seconds. @throws LAN_PORT_UNKNOWN, LAN_PORT_REFUSED, NETWORK_UNKNOWN */
   async bridge(wanted: Omit<PortSetting, "network"> & { readonly network?: string | undefined }): Promise<LanPortView> {
     const setting = { port: wanted.port, network: wanted.network ?? defaultNetworkName, shareDhcp: wanted.shareDhcp };
-    await this.#inTurn(() => this.#add(setting));
+    await this.#serialize(() => this.#add(setting));
     const deadline = this.#parts.clock.now() + 2 * silenceMs;
     // The kernel reports the carrier of an interface that has just come up with a delay.
     while (["no-link", "listening"].includes(this.#viewOf(setting).state) && this.#parts.clock.now() < deadline)
@@ -160,7 +160,7 @@ export class HostLan {
 
   /** @throws LAN_PORT_UNKNOWN */
   unbridge(port: string): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const others = this.#settings.filter((one) => one.port !== port);
       if (others.length === this.#settings.length) return this.#assertInterface(port);
       await this.#release(port);

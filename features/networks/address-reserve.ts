@@ -2,7 +2,7 @@
 import { formatCidr } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "./host-networks.ts";
 
@@ -14,7 +14,7 @@ const retryMs: Millis = 30_000;
 export function addressReserveFeature(context: FeatureContext, networks: Pick<Networks, "separate">): Feature {
   /** The subnets of the last attempt, and when to repeat it. */
   let last = { subnets: "", retryAt: 0 };
-  const reconcile = sharedTurns(async () => {
+  const reconcile = coalesced(async () => {
     if (context.ipam().range === undefined) return;
     const avoid = networks.separate().map(({ subnet }) => subnet);
     const wanted = context.confinement()?.map(({ subnet }) => subnet) ?? [context.settings().defaultSubnet, ...avoid];

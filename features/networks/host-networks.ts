@@ -19,7 +19,7 @@ import { dockerPid } from "../../host/docker.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
-import { oneAtATime, sharedTurns } from "../../host/turns.ts";
+import { coalesced, oneAtATime } from "../../host/serialize.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
 import { grantsNetwork, isSameNetwork, type Terms } from "../../mesh/members/terms.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -60,7 +60,7 @@ export class Networks implements Feature {
   readonly #holds = new Map<string | symbol, Network>();
   readonly #listeners: (() => void | Promise<void>)[] = [];
   /** Serializes changes of devices and of this host's declarations. */
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   #view: { readonly mesh: MeshNetworks; readonly present: ReadonlySet<PeerKey> } | undefined;
   /** Until then the devices do not show which networks this host uses. */
   #hasBegun = false;
@@ -189,7 +189,7 @@ export class Networks implements Feature {
       throw refused(name, "it exists. For IPv6 run weave set ipv6=true on each host");
     if (name !== defaultNetworkName) await this.#deps.awaitRing(signal);
     this.#assertMayUse(name);
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#deps.ipam());
       if (subnet !== undefined && !isSameCidr(subnet, network.subnet))
         throw refused(name, `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`);
@@ -227,7 +227,7 @@ export class Networks implements Feature {
         `it is granted to ${abridged(confined.toSorted(), namedMax)}. Change that with weave host confine, and cancel the invitations`,
       );
     await this.prune();
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       if (this.find(name) === undefined) return false;
       const { users = [], ids = [] } = this.#mesh().named(name) ?? {};
       if (users.length > 0) throw this.#inUse(name, users);
@@ -251,7 +251,7 @@ export class Networks implements Feature {
     if (this.find(name) !== undefined && this.#deps.ipam().range === undefined) await this.#deps.awaitRing(undefined);
     const wasHeld = this.#holds.has(holder);
     try {
-      return await this.#inTurn(async () => {
+      return await this.#serialize(async () => {
         const network = this.get(name);
         if (!this.usedHere().some((one) => one.name === name))
           assertUsable(network, this.#mesh(), this.#deps.ipam().range, this.#deps.endpoints.all());
@@ -284,9 +284,11 @@ export class Networks implements Feature {
   }
 
   /** Removes the devices of networks without container and holder. A failure is reported and left to the next sweep. */
-  readonly prune = sharedTurns(async () => {
+  readonly prune = coalesced(async () => {
     if (this.here().length === 1) return;
-    await this.#inTurn(() => this.#removeUnused()).catch((error: Error) => this.#report("network-not-removed", error));
+    await this.#serialize(() => this.#removeUnused()).catch((error: Error) =>
+      this.#report("network-not-removed", error),
+    );
   });
 
   /** The numbers of the networks that have a bridge on this host, the default network first. */
@@ -325,7 +327,7 @@ export class Networks implements Feature {
     };
   }
 
-  readonly #redeclare = sharedTurns(() => this.#inTurn(() => this.#share(this.#revised())));
+  readonly #redeclare = coalesced(() => this.#serialize(() => this.#share(this.#revised())));
 
   async #share({ networks, removed }: HostDeclarations): Promise<void> {
     const key = { host: this.#deps.self };
@@ -396,9 +398,9 @@ export class Networks implements Feature {
 
   async #sweep({ interfaces }: KernelChanges): Promise<void> {
     const hasBridges = this.here().length > 1;
-    if (hasBridges && interfaces) await this.#inTurn(() => this.#removeUnused());
+    if (hasBridges && interfaces) await this.#serialize(() => this.#removeUnused());
     // Docker may have started.
-    if (hasBridges && interfaces) await this.#inTurn(() => this.#isolate());
+    if (hasBridges && interfaces) await this.#serialize(() => this.#isolate());
     await this.#redeclare();
   }
 

@@ -14,8 +14,8 @@ import { mainTable } from "../../host/netlink/route.ts";
 import { anyBridge, bridgeOf, defaultNetwork, isOverlayDevice } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { drop, match, resetTcp } from "../../host/nftables/rules.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { readSysctl } from "../../host/sysctl.ts";
-import { sharedTurns } from "../../host/turns.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "./host-networks.ts";
 
@@ -29,7 +29,7 @@ export function reversePathFeature(context: FeatureContext, networks: Networks):
   /** It stays true, so that the routes are there when firewalld returns. */
   let isNeeded = false;
 
-  const declare = sharedTurns(async () => {
+  const declare = coalesced(async () => {
     isNeeded ||= (await hasTable(firewalldTable)) || (await hasTable(ipv6GuardTable));
     if (!isNeeded || (await readSysctl(switchOf(defaultNetwork))) === undefined) return;
     const { mode, ipv6Prefix } = context.ipam();

@@ -6,7 +6,7 @@ import { commit, packetsGone } from "../../host/nftables/kernel.ts";
 import { listCounters } from "../../host/nftables/listing.ts";
 import { goto } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import { entry, entryHook, hostEntries, start } from "./compiler/frame.ts";
 import { addChanges, type RuleSet } from "./compiler/rule-set.ts";
 import { ownName, policyTable, readTable, type TableState } from "./listing.ts";
@@ -19,7 +19,7 @@ export class Enforcement {
   #inForce: TableState | null | undefined;
   /** The copy that packets entered before, by all of them. */
   #left: Promise<void> = Promise.resolve();
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
 
   constructor(netns?: string) {
     this.#netns = netns;
@@ -30,7 +30,7 @@ export class Enforcement {
    * @throws HOST_NFTABLES_REFUSED: then nothing has changed
    */
   enforce(rules: RuleSet): Promise<void> {
-    return this.#inTurn(() => this.#enforce(rules));
+    return this.#serialize(() => this.#enforce(rules));
   }
 
   async #enforce(rules: RuleSet): Promise<void> {
@@ -87,7 +87,7 @@ export class Enforcement {
    * @throws as `enforce`
    */
   align(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const state = this.#inForce;
       if (!state) return;
       const { entered, copies } = state;
@@ -102,7 +102,7 @@ export class Enforcement {
 
   /** Another program changed the table: the next `enforce` writes all rules again. */
   doubt(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       this.#inForce = undefined;
     });
   }

@@ -22,8 +22,8 @@ import type { Attachment } from "../../host/attachment.ts";
 import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
-import { sharedTurns } from "../../host/turns.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
@@ -40,7 +40,7 @@ import { policyTable } from "./listing.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
-import { OtherSides } from "./other-sides.ts";
+import { OtherDomains } from "./other-domains.ts";
 import { judgedAddresses, withFloating } from "./pod-interface.ts";
 import { reconcilePodLabels } from "./pod-labels.ts";
 import {
@@ -52,7 +52,7 @@ import {
 } from "./policy-view.ts";
 import { proxyGuard } from "./proxy-guard.ts";
 import { egressAddressesOfAll, type HostView, readHost } from "./published-ports.ts";
-import type { Service, Sides } from "./verdict.ts";
+import type { PolicyDomains, Service } from "./verdict.ts";
 
 export interface PolicyDeps extends FeatureContext {
   readonly endpoints: EndpointsView<EndpointRow> & Pick<EndpointTable, "change">;
@@ -102,17 +102,17 @@ export class HostPolicy {
   readonly #shared = new Objects("mesh");
   readonly #kubernetes: KubernetesObjects;
   readonly #mesh: MeshObjects;
-  readonly #outsideCluster: OtherSides;
-  readonly #outsideMesh: OtherSides;
+  readonly #outsideCluster: OtherDomains;
+  readonly #outsideMesh: OtherDomains;
   readonly #kernel: PolicyKernel;
   readonly #compiler = new Compiler();
-  readonly #reconcile = sharedTurns(() => this.#enforce());
+  readonly #reconcile = coalesced(() => this.#enforce());
   #isHandedIn = false;
   #hasBegun = false;
   #compiled: Compiled | undefined;
   /** The arguments of the `groupGuard` in force. */
   #guarded: string | undefined;
-  #trouble: string | undefined;
+  #problem: string | undefined;
   #labelWarnings: readonly string[] = [];
   #cancelAlign = () => {};
   #cancelRest = () => {};
@@ -123,8 +123,8 @@ export class HostPolicy {
     this.#deps = deps;
     this.#kubernetes = new KubernetesObjects(this.#handedIn, deps.store, (told) => deps.event(told));
     this.#mesh = new MeshObjects(this.#shared, deps);
-    this.#outsideCluster = new OtherSides(this.#handedIn, deps.directory, this.#shared);
-    this.#outsideMesh = new OtherSides(this.#shared, deps.directory, this.#shared);
+    this.#outsideCluster = new OtherDomains(this.#handedIn, deps.directory, this.#shared);
+    this.#outsideMesh = new OtherDomains(this.#shared, deps.directory, this.#shared);
   }
 
   /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
@@ -212,7 +212,7 @@ export class HostPolicy {
   /** Retries after a failure. */
   async #retry(): Promise<void> {
     try {
-      if (this.#trouble !== undefined) await this.#reconcile();
+      if (this.#problem !== undefined) await this.#reconcile();
       await this.#filterBridgedFrames();
     } catch (error) {
       this.#fails(error as Error);
@@ -282,7 +282,7 @@ export class HostPolicy {
   async prepare({ hostInterface }: Attachment): Promise<void> {
     const { pod, labelled } = this.#deps.endpoints.get(hostInterface) ?? {};
     const matters = pod !== undefined || labelled !== undefined || this.#mesh.hasPolicies;
-    if (matters || this.#trouble !== undefined) await this.#reconcile();
+    if (matters || this.#problem !== undefined) await this.#reconcile();
   }
 
   async status(): Promise<PolicyStatusView> {
@@ -311,7 +311,7 @@ export class HostPolicy {
   }
 
   #host(): HostView {
-    const at: Sides["at"] = (address) => {
+    const at: PolicyDomains["at"] = (address) => {
       const entry = this.#deps.directory.at(address);
       if (entry?.kind !== "container" || entry.cluster === this.#objects.cluster) return undefined;
       return entry.cluster ?? this.#shared;
@@ -324,7 +324,7 @@ export class HostPolicy {
     const host = readHost(this.isOfKubernetes ? [] : this.#deps.endpoints.all());
     // The client's address is on a device of the node, but has no exemption.
     const addresses = host.addresses.filter((text) => client === undefined || text !== formatIpv4(client.address));
-    return { ...host, addresses, sides: { at, serving } };
+    return { ...host, addresses, domains: { at, serving } };
   }
 
   #endsMeant(from: string, to: string): ReturnType<typeof endsMeant> {
@@ -340,8 +340,8 @@ export class HostPolicy {
 
   /** The part of `status` that needs no counters. */
   state(): PolicyStateView {
-    const state = this.#trouble !== undefined ? "failing" : this.#isKnown ? "in-force" : "unused";
-    return { state, trouble: this.#trouble ?? null };
+    const state = this.#problem !== undefined ? "failing" : this.#isKnown ? "in-force" : "unused";
+    return { state, problem: this.#problem ?? null };
   }
 
   close(): void {
@@ -382,8 +382,8 @@ export class HostPolicy {
       // Rules of an earlier launch stay in force until the objects are known. A failure of either step must not prevent the other.
       if (this.#isKnown) await this.#writeRules().finally(() => this.#reconcilePodLabels());
       await this.#filterBridgedFrames();
-      if (this.#trouble !== undefined) this.#deps.event(event("info", "policy-in-force"));
-      this.#trouble = undefined;
+      if (this.#problem !== undefined) this.#deps.event(event("info", "policy-in-force"));
+      this.#problem = undefined;
     } catch (error) {
       this.#fails(error as Error);
       throw error;
@@ -457,8 +457,8 @@ export class HostPolicy {
 
   /** Reports the failure until a later reconciliation succeeds. */
   #fails({ message }: Error): void {
-    if (message !== this.#trouble) this.#deps.event(event("error", "policy-not-enforced", { reason: message }));
-    this.#trouble = message;
+    if (message !== this.#problem) this.#deps.event(event("error", "policy-not-enforced", { reason: message }));
+    this.#problem = message;
   }
 
   async #objectOf(pod: PodTag, signal: AbortSignal | undefined): Promise<void> {

@@ -1,4 +1,4 @@
-/** A node writes the labels of its pods into their rows, and so into its record. Other sides have no other source for them. */
+/** A node writes the labels of its pods into their rows, and so into its record. Other policy domains have no other source for them. */
 import { isDeepStrictEqual } from "node:util";
 import type { EndpointRow, PodFacts } from "../containers/endpoint-row.ts";
 import type { EndpointTable } from "../containers/endpoint-table.ts";

@@ -79,7 +79,7 @@ test("a pod that comes back under its name is the new one, also while the old on
 });
 
 test("what the kernel does not tell is no zero", () => {
-  const state = { state: "in-force", trouble: null } as const;
+  const state = { state: "in-force", problem: null } as const;
   const [policy] = objects.policies.values();
   const [letting] = policy?.ingress ?? [];
   const view = (counts: ReadonlyMap<string, number> | undefined) => {

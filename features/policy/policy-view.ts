@@ -75,7 +75,7 @@ export function policyAppliedView(cluster: Cluster, applied: readonly PolicyName
 }
 
 function selectedBy({ subjects }: Policy, pods: readonly Pod[], { namespaces }: Cluster): readonly Pod[] {
-  return pods.filter((pod) => pod.otherSide === undefined && selectsPod(subjects, pod, namespaces));
+  return pods.filter((pod) => pod.otherDomain === undefined && selectsPod(subjects, pod, namespaces));
 }
 
 function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Rule) => number | null): PolicyView {
@@ -85,13 +85,15 @@ function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Ru
     namespace: namespaceOf(policy) ?? "",
     name: id.slice(id.indexOf("/") + 1),
     ...(tier !== "NetworkPolicy" && { tier, priority }),
-    sides: directions.filter((direction) => policy[direction] !== undefined),
+    directions: directions.filter((direction) => policy[direction] !== undefined),
     pods: selected.map((pod) => pod.id).sort(),
     rules: rules.map((rule) => ({
       rule: rule.id.slice(id.length + 1),
       ...(rule.name && { name: rule.name }),
       ...(isOfClusterPolicy(rule) && { action: rule.action }),
-      ...(rule.peers?.some((peer) => peer.kind === "pods" && peer.otherSides === "all") && { deniesOtherSides: true }),
+      ...(rule.peers?.some((peer) => peer.kind === "pods" && peer.otherDomains === "all") && {
+        deniesOtherDomains: true,
+      }),
       connections: rule.action === "Pass" ? null : countOf(rule),
     })),
   };
@@ -179,14 +181,14 @@ function relationView(ends: EndsMeant, relation: Relation, rules: Verdict["appli
   const end = (
     ip: NumberedIp,
     pod: Pod | undefined,
-    { isolatedBy, otherSide }: DirectionRelation,
+    { isolatedBy, otherDomain }: DirectionRelation,
     those: readonly Rule[],
   ): PolicyEndView => ({
     address: ip.text,
     pod: pod?.id ?? null,
     here: pod?.isHere ?? (isMesh && host.addresses.includes(ip.text)),
     isolatedBy,
-    ...(otherSide && { otherSide }),
+    ...(otherDomain && { otherDomain }),
     ...(exempt === undefined && clusterRulesView(those)),
     ...(pod?.ownNetworks?.length ? { ownNetworks: pod.ownNetworks.map(({ name }) => name) } : {}),
     ...(isMesh && pod && !identifies(ip, pod) && !host.egressAddresses.includes(ip.text) && { floating: true }),
@@ -217,7 +219,7 @@ function passView({ egress, ingress }: Passes): PolicyPassView {
 type EndsMeant = Ends & Pick<PolicyVerdictView, "source">;
 
 /**
- * The ends that a user means, addresses or pods: by `namespace/name`, or by a name that only one pod has. Another side's may have `@OWNER` behind that.
+ * The ends that a user means, addresses or pods: by `namespace/name`, or by a name that only one pod has. Another policy domain's may have `@OWNER` behind that.
  * Both have an address of one family, IPv4 when they can choose.
  * @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID
  */
@@ -249,7 +251,7 @@ function addressesMeant({ pods }: Cluster, text: string, source: keyof typeof na
   if (pod === undefined) throw unknown(`${text} is not an address, and ${nameless[source]}`);
   if (named.some(({ id }) => id !== pod.id))
     throw unknown(`${text} is in several namespaces: write a whole name, such as ${pod.id}`);
-  if ((source === "mesh" || pod.otherSide) && named.length > 1)
+  if ((source === "mesh" || pod.otherDomain) && named.length > 1)
     throw unknown(`several containers are called ${pod.id}: use an address from weave ps --all`);
   if (pod.addresses.length === 0) throw unknown(`${pod.id} has no address yet`);
   return pod.addresses;

@@ -11,7 +11,7 @@ import type { EndpointRow, PublishedPort } from "../containers/endpoint-row.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import { egressAddressesOf } from "./pod-interface.ts";
-import { type Ends, isInRange, podAt, type Service, type Sides } from "./verdict.ts";
+import { type Ends, isInRange, type PolicyDomains, podAt, type Service } from "./verdict.ts";
 
 /** The facts about this host that verdicts depend on. */
 export interface HostView {
@@ -21,7 +21,7 @@ export interface HostView {
   readonly publications: readonly Publication[];
   /** False with dockerd's `--userland-proxy=false`. */
   readonly hasProxy: boolean;
-  readonly sides?: Sides;
+  readonly domains?: PolicyDomains;
 }
 
 export interface Publication extends PublishedPort {

@@ -43,11 +43,11 @@ export interface DirectionRelation {
   /** Rules that match the other end, on some port, in the order in which they decide. */
   readonly rules: readonly Rule[];
   /** As in `PolicyEndView`. */
-  readonly otherSide?: { readonly cluster: string | null; readonly isService?: boolean };
+  readonly otherDomain?: { readonly cluster: string | null; readonly isService?: boolean };
 }
 
-export interface Sides {
-  /** The side whose policies apply at an address: its objects, or only the name of a cluster. Undefined: this host's side. */
+export interface PolicyDomains {
+  /** The policy domain whose policies apply at an address: its objects, or only the name of a cluster. Undefined: this host's policy domain. */
   at(address: string): Cluster | string | undefined;
   /** The cluster that offers the address as a Service's. */
   serving(address: string): string | undefined;
@@ -108,25 +108,25 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
   return { ...relation, egress: { isolatedBy: [], rules: [...rules, byDefault] } };
 }
 
-/** Each end by the policies of its own side. An end whose policies this host cannot know lets everything pass. */
+/** Each end by the policies of its own policy domain. An end whose policies this host cannot know lets everything pass. */
 export function relationAcross(
   cluster: Cluster,
   ends: Ends,
-  { addresses, sides }: { readonly addresses: readonly string[]; readonly sides?: Sides },
+  { addresses, domains }: { readonly addresses: readonly string[]; readonly domains?: PolicyDomains },
 ): Relation {
   const relation = relationOf(cluster, ends, addresses);
   const on = (direction: Direction, { text }: NumberedIp): DirectionRelation => {
-    const side = sides?.at(text);
-    if (side === undefined) return relation[direction];
-    if (typeof side === "string") return { isolatedBy: [], rules: [byDefault], otherSide: { cluster: side } };
-    return { ...relationOf(side, ends, [])[direction], otherSide: { cluster: null } };
+    const domain = domains?.at(text);
+    if (domain === undefined) return relation[direction];
+    if (typeof domain === "string") return { isolatedBy: [], rules: [byDefault], otherDomain: { cluster: domain } };
+    return { ...relationOf(domain, ends, [])[direction], otherDomain: { cluster: null } };
   };
   const egress = on("egress", ends.from);
   // Nodes and their pods do not use offers.
-  const usesOffers = egress.otherSide === undefined ? cluster.judgesHost : egress.otherSide.cluster === null;
-  const serving = usesOffers ? sides?.serving(ends.to.text) : undefined;
+  const usesOffers = egress.otherDomain === undefined ? cluster.judgesHost : egress.otherDomain.cluster === null;
+  const serving = usesOffers ? domains?.serving(ends.to.text) : undefined;
   if (serving === undefined) return { ...relation, egress, ingress: on("ingress", ends.to) };
-  const ingress = { isolatedBy: [], rules: [byDefault], otherSide: { cluster: serving, isService: true } };
+  const ingress = { isolatedBy: [], rules: [byDefault], otherDomain: { cluster: serving, isService: true } };
   return { ...relation, exempt: undefined, egress, ingress };
 }
 
@@ -200,7 +200,7 @@ export function decisionOn(relation: Relation, service: Service | undefined): De
   // A packet that the client's end denies does not reach the server's.
   const denying = ends.find(({ isAllowed }) => !isAllowed);
   if (denying !== undefined) return { verdict: "denied", policies: denying.policies };
-  if ([egress, ingress].some(({ otherSide }) => otherSide?.cluster)) return unjudged;
+  if ([egress, ingress].some(({ otherDomain }) => otherDomain?.cluster)) return unjudged;
   return { verdict: "allowed", policies: [...new Set(ends.flatMap(({ policies }) => policies))] };
 }
 
@@ -238,7 +238,7 @@ function holdersOf({ pods, judgesHost }: Cluster, address: string): readonly Pod
   const all = [...pods.values()].filter(({ addresses }) => addresses.some(({ text }) => text === ip?.text));
   const isLabelled = ({ namespace }: Pod) => namespace !== noNamespace;
   if (!judgesHost || ip === undefined)
-    return [...all.filter(({ otherSide }) => otherSide), ...all.filter(isLabelled)].slice(0, 1);
+    return [...all.filter(({ otherDomain }) => otherDomain), ...all.filter(isLabelled)].slice(0, 1);
   const [here, owners] = [all.filter(({ isHere }) => isHere), all.filter((pod) => identifies(ip, pod))];
   return here.length > 0 ? here : (owners.length > 0 ? owners : all).filter(isLabelled).slice(0, 1);
 }

@@ -3,7 +3,7 @@ import { portMappingTexts } from "../../api/port-mapping.ts";
 import { type Endpoint, formatEndpoint, parseHostPort } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import { listRoutes, mainTable, routeTo } from "../../host/netlink/route.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Way } from "./gateway.ts";
@@ -85,7 +85,7 @@ export class PortMapping implements Feature {
   }
 
   /** Never fails. */
-  readonly #reconcile = sharedTurns(async () => {
+  readonly #reconcile = coalesced(async () => {
     const before = { line: this.statusLine(), failure: this.#failure };
     try {
       if (this.#hasEnded) {

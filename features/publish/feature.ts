@@ -1,6 +1,6 @@
 /** `weave publish`: a host forwards its ports to containers on any host (decision 0134). */
 import { event } from "../../base/machine.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import type { Feature } from "../feature.ts";
 import { tableName } from "./forwarding-rules.ts";
 import { publishHandlers } from "./handlers.ts";
@@ -12,7 +12,7 @@ export function publishFeature(deps: PublishDeps): Feature {
   const publisher = new Publisher(deps);
   let isRunning = false;
   let warnings: readonly string[] = [];
-  const apply = sharedTurns(async () => {
+  const apply = coalesced(async () => {
     if (!isRunning) return;
     await publisher.reconcile();
     warnings = await keepReturnRoutes(deps, publisher.granted());
@@ -24,8 +24,8 @@ export function publishFeature(deps: PublishDeps): Feature {
       warnings = [warning];
     });
   const portWarnings = () =>
-    [...publisher.troubles()].flatMap(([{ hostPorts }, trouble]) =>
-      trouble ? `the published port ${portsText(hostPorts)} ${trouble}` : [],
+    [...publisher.problems()].flatMap(([{ hostPorts }, problem]) =>
+      problem ? `the published port ${portsText(hostPorts)} ${problem}` : [],
     );
   return {
     name: "Published",

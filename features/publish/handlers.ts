@@ -40,12 +40,12 @@ function serviceOf(deps: PublishDeps, request: Record<"name" | "network" | "port
 export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: () => Promise<void>) {
   const mayUse = ({ network }: Service) => deps.mayUseNetwork(deps.self, numberOf(network));
   const publishedAt = (ports: Publication["ports"]) => publisher.all.find(({ hostPorts }) => overlap(hostPorts, ports));
-  const viewOf = (one: Publication, trouble: string | undefined) => ({
+  const viewOf = (one: Publication, problem: string | undefined) => ({
     ...one,
     hostPorts: portsText(one.hostPorts),
     ports: portsText(one.ports),
     host: deps.directory.at(one.target ?? "")?.hostName,
-    trouble,
+    problem,
   });
 
   /** Undefined withdraws the approval. @throws NOT_AN_ADMIN, PUBLISH_UNKNOWN */
@@ -87,7 +87,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
         // A new host may have an ejected host's name, but never its approvals.
         return mayUse(one) && state !== "ejected" ? { ...one, ports: portsText(one.ports), host: name } : [];
       });
-      return { published: Array.from(publisher.troubles(), ([one, trouble]) => viewOf(one, trouble)), approvals };
+      return { published: Array.from(publisher.problems(), ([one, problem]) => viewOf(one, problem)), approvals };
     },
     "PUT /v1/published": async (request, signal) => {
       await deps.awaitRing(signal);
@@ -105,7 +105,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const stored = () => publishedAt(added.hostPorts) ?? added;
       await waitWhile(() => publisher.awaitsReturnRoute(stored()));
       await apply();
-      return { changed, ...viewOf(stored(), publisher.troubles().get(stored())) };
+      return { changed, ...viewOf(stored(), publisher.problems().get(stored())) };
     },
     "DELETE /v1/published": ({ ports }) => {
       const { hostPorts } = parsePorts(ports);

@@ -38,7 +38,7 @@ test("a host that lacks its address is told to expose itself only on a separate 
   const [onDefault, onSeparate] = await Promise.all(
     ["weave", "back"].map(async (network) => {
       const publisher = await publisherWith([{ ...web, ...ports, network }], [], false);
-      return [...publisher.troubles().values()].join();
+      return [...publisher.problems().values()].join();
     }),
   );
   expect(onDefault).toMatch(/^waits until this host has its address(?!.*expose)/);

@@ -131,11 +131,11 @@ export class Publisher {
     });
   }
 
-  /** Each trouble completes the sentence "the port ...". Undefined: this host knows of none. Reads the list of all sockets. */
-  troubles(): ReadonlyMap<Publication, string | undefined> {
+  /** Each problem completes the sentence "the port ...". Undefined: this host knows of none. Reads the list of all sockets. */
+  problems(): ReadonlyMap<Publication, string | undefined> {
     if (this.all.length === 0) return new Map();
     const listening = listeningPorts();
-    return new Map(this.all.map((one) => [one, this.#troubleOf(one, listening)]));
+    return new Map(this.all.map((one) => [one, this.#problemOf(one, listening)]));
   }
 
   /** The return routes that this host's containers get. It needs no approval for its own: it is their root anyway. */
@@ -160,7 +160,7 @@ export class Publisher {
     return publication.target === undefined && this.#replicasOf(publication).length > 0;
   }
 
-  #troubleOf(publication: Publication, listening: ListeningPorts): string | undefined {
+  #problemOf(publication: Publication, listening: ListeningPorts): string | undefined {
     const { self, directory, table, present } = this.#deps;
     const { name, network, ports, hostPorts, target = "" } = publication;
     const option = network === defaultNetworkName ? "" : ` --network ${network}`;

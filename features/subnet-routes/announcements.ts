@@ -4,7 +4,7 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -41,7 +41,7 @@ export class Announcements {
   readonly #uses: ReturnType<typeof useApprovals.on>;
   readonly #grants: ReturnType<typeof grants.on>;
   /** Each change reads this host's value and writes it again. */
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
 
   constructor(deps: AnnouncementsDeps) {
     this.#deps = deps;
@@ -236,7 +236,7 @@ export class Announcements {
   }
 
   #change(changed: (own: Announcement) => Announcement): Promise<boolean> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const [key, value] = [{ host: this.#deps.self }, changed(this.own())];
       return !this.#announced.has(key, value) && this.#announced.change(key, value);
     });

@@ -23,7 +23,7 @@ import { clientAddress } from "./anonymous-client.ts";
 import { destinationText, everywhere, isDefault, overlap, whyNotRoutable } from "./destinations.ts";
 import { compareCandidates, type Election } from "./election.ts";
 import type { MeshRoutes } from "./mesh-routes.ts";
-import { troubleOf } from "./offers.ts";
+import { problemOf } from "./offers.ts";
 
 type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
 
@@ -157,7 +157,7 @@ function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Ele
     twoWay,
     conflict: conflict === undefined ? null : formatCidr(conflict),
     services: offer
-      ? { cluster: offer.cluster, domain: offer.domain, refusal: troubleOf(offer, hostView(parts, host).id) ?? null }
+      ? { cluster: offer.cluster, domain: offer.domain, refusal: problemOf(offer, hostView(parts, host).id) ?? null }
       : null,
   };
 }

@@ -22,7 +22,7 @@ import type { Task } from "../../host/periodic.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { resolvedConf } from "../../host/resolved.ts";
 import { ownNetworks } from "../../host/route.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 import type { HostAddress } from "../containers/host-address.ts";
@@ -34,7 +34,7 @@ import { clientAddress, setAnonymousClient } from "./anonymous-client.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
-import { isAccepted, troubleOf } from "./offers.ts";
+import { isAccepted, problemOf } from "./offers.ts";
 import { conflictOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
 import type { RoutedPod } from "./pod-routes.ts";
 import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
@@ -113,7 +113,7 @@ export class MeshRoutes {
   }
 
   /** Brings the kernel up to date. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED, the errors of an allocation */
-  readonly apply = sharedTurns(async () => {
+  readonly apply = coalesced(async () => {
     const { range, mode } = this.#deps.ipam();
     if (!this.#isRunning || range === undefined) return;
     this.#isUsed ??= await this.#deps.machine.hasRouteGuard();
@@ -304,15 +304,15 @@ export class MeshRoutes {
     return this.#deps.offered.set(this.#offersUsed.map(({ network }) => formatCidr(network)));
   }
 
-  /** A node reports the troubles of its cluster's offer. An admin reports those of all clusters, and grants the offers in use. */
+  /** A node reports the problems of its cluster's offer. An admin reports those of all clusters, and grants the offers in use. */
   async #reviewOffers(range: Cidr): Promise<void> {
     const { self, isAdmin, host } = this.#deps;
     const routes = this.announcements.all(range).filter((route) => route.host === self || isAdmin(self));
     const warnings = [...Map.groupBy(routes, ({ offer }) => offer)].flatMap(([offer, nodes]) => {
       const node = (nodes[0] as HostRoute).host;
-      const trouble = offer && troubleOf(offer, host(node)?.id ?? node);
-      return offer && trouble
-        ? `the cluster ${offer.cluster} offers Services at ${formatCidr(offer.network)}, but ${trouble}`
+      const problem = offer && problemOf(offer, host(node)?.id ?? node);
+      return offer && problem
+        ? `the cluster ${offer.cluster} offers Services at ${formatCidr(offer.network)}, but ${problem}`
         : [];
     });
     for (const reason of warnings)

@@ -74,7 +74,7 @@ export function judgeOffers(
 export const isAccepted = ({ needsApproval, refusal }: JudgedOffer): boolean => !needsApproval && refusal === undefined;
 
 /** Why hosts do not use a part of the offer, with the remedy. `node`: the id of one that announces it. */
-export function troubleOf(offer: JudgedOffer, node: string): string | undefined {
+export function problemOf(offer: JudgedOffer, node: string): string | undefined {
   const approval = `an admin must approve the range: weave route approve ${formatCidr(offer.network)} ${node}`;
   return offer.refusal ?? (offer.needsApproval ? approval : offer.domainRefusal);
 }

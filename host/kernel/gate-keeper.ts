@@ -13,8 +13,8 @@ import { listRules } from "../nftables/listing.ts";
 import { accept, addToMark, labelConnection, match, type NamedSet, set } from "../nftables/rules.ts";
 import { gateTableName as name } from "../nftables/transaction.ts";
 import { assertProtected, recordProtection } from "../protections.ts";
+import { oneAtATime } from "../serialize.ts";
 import { forgetUnlabelled } from "../tracked-connections.ts";
-import { oneAtATime } from "../turns.ts";
 import { filterChain, setOf, type TableSpec } from "./state.ts";
 import { namesIn, tableChanges } from "./tables.ts";
 import { type KernelWatch, linkSummaries, watchKernel } from "./watch.ts";
@@ -63,10 +63,10 @@ function marking(borrowedPorts: readonly string[]): TableSpec {
 
 export class GateKeeper {
   /** Why connections that began without rules may have survived. */
-  trouble: string | undefined;
+  problem: string | undefined;
   readonly #netns: string | undefined;
   #watch: KernelWatch | undefined;
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   #isLaunch = true;
   #egressPorts: readonly string[] = [];
   /** The marking table as we wrote it last. */
@@ -78,7 +78,7 @@ export class GateKeeper {
 
   /** Opens the gate without a check of other rules. For a namespace that no router keeps. */
   open(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       this.#written = await this.#marking();
       await commit(tableChanges(await namesIn(this.#written, this.#netns), this.#written), this.#netns);
     });
@@ -119,7 +119,7 @@ export class GateKeeper {
       writeUnlessChanged(labelling(false), watch),
     );
     if (!isWritten) return false;
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const table = await this.#marking();
       if (!(await writeUnlessChanged(table, watch))) return false;
       this.#written = table;
@@ -129,7 +129,7 @@ export class GateKeeper {
 
   /** Removes what the kernel has kept from the time without rules. */
   async #forgetGap({ judged }: GateDeps): Promise<void> {
-    this.trouble = await forgetUnlabelled(judgedLabel, judged()).then(() => undefined, messageOf);
+    this.problem = await forgetUnlabelled(judgedLabel, judged()).then(() => undefined, messageOf);
     const links = [...(await linkSummaries()).values()];
     const bridges = links.filter((one) => one.name === egressBridge || networkOfBridge(one.name) !== undefined);
     await dropWaitingPackets((index) => bridges.some((one) => one.index === index));
@@ -138,7 +138,7 @@ export class GateKeeper {
   /** Call it after a LAN port has joined its bridge, and with new `egressPorts`. It does not open a gate that is shut. */
   update(egressPorts = this.#egressPorts): Promise<void> {
     this.#egressPorts = egressPorts;
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const [known, table] = [this.#written, await this.#marking()];
       if (known === undefined) return;
       this.#written = table;

@@ -13,7 +13,7 @@ import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { gateTableName } from "../nftables/transaction.ts";
 import { recordProtection } from "../protections.ts";
-import { sharedTurns } from "../turns.ts";
+import { coalesced } from "../serialize.ts";
 import { type GateDeps, GateKeeper } from "./gate-keeper.ts";
 import { Routing } from "./routing.ts";
 import type { Kernel, KernelState, TableSpec } from "./state.ts";
@@ -56,7 +56,7 @@ export class Reconciler implements Kernel {
   start(report: (event: EventOutput) => void): void {
     this.#report = report;
     const watch = watchKernel();
-    this.#restore = sharedTurns(() => this.restore(watch.take()));
+    this.#restore = coalesced(() => this.restore(watch.take()));
     this.watch(async ({ settings, routes, rules }) => {
       if (!(settings || routes || rules)) return;
       if (!(await reconcileSysctls(report))) throw new Error("the kernel refuses a setting");
@@ -71,7 +71,7 @@ export class Reconciler implements Kernel {
       await restore();
     };
     let isOpen = false;
-    const reconcile = sharedTurns(async () => {
+    const reconcile = coalesced(async () => {
       isOpen = false;
       await this.gate.reconcile({ restore: restoreAll, judged });
       isOpen = true;
@@ -169,7 +169,7 @@ class Owner {
   changes = 0;
   hasRemovedAddress = false;
   readonly routing: Routing;
-  readonly reconcile = sharedTurns(() => this.#write());
+  readonly reconcile = coalesced(() => this.#write());
   readonly #netns: string | undefined;
   #protection: string | undefined;
   #isProtecting = false;

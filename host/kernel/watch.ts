@@ -7,7 +7,7 @@ import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
 import type { LinkSummary } from "../netlink/link-message.ts";
 import { messagesIn } from "../netlink/message.ts";
-import { sharedTurns } from "../turns.ts";
+import { coalesced } from "../serialize.ts";
 import { anyInterfaceChange, dumpLinks, LinkCopy } from "./link-copy.ts";
 
 export interface KernelChanges {
@@ -51,7 +51,7 @@ interface Pending {
 /** All watches share two sockets, because the kernel copies each message for each socket. */
 const watches = new Set<Pending>();
 const copy = new LinkCopy();
-const loadCopy = sharedTurns(async () => (copy.links === undefined ? copy.load() : undefined));
+const loadCopy = coalesced(async () => (copy.links === undefined ? copy.load() : undefined));
 let isOpen = false;
 let isInBurst = false;
 

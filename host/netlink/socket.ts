@@ -5,7 +5,7 @@
 import { getSystemErrorMap } from "node:util";
 import { loadAddon } from "../addon.ts";
 import { netnsIdentity } from "../netns.ts";
-import { oneAtATime } from "../turns.ts";
+import { oneAtATime } from "../serialize.ts";
 import { type Message, messagesIn } from "./message.ts";
 
 export const NETLINK_ROUTE = 0;
@@ -40,7 +40,7 @@ export class NetlinkSocket {
   readonly #protocol: number;
   readonly #isUnwatched: boolean;
   #descriptor = -1;
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
 
   /** `isUnwatched`: changes of nftables through this socket are not reported as those of another program. */
   constructor(protocol: number, isUnwatched = false) {
@@ -62,7 +62,7 @@ export class NetlinkSocket {
       if (descriptor < 0) await netnsIdentity(netns);
       return ask(descriptor);
     }
-    return this.#inTurn(() => {
+    return this.#serialize(() => {
       if (this.#descriptor < 0) this.#descriptor = addon.openNetlink("", this.#protocol, this.#isUnwatched);
       return ask(this.#descriptor);
     });

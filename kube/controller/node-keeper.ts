@@ -137,7 +137,7 @@ export class NodeKeeper {
     await this.#write("PATCH", `/api/v1/nodes/${name}${change.subresource}`, body, event("info", what, { node: name }));
   }
 
-  /** A failure concerns only this object, and the next turn tries again. */
+  /** A failure concerns only this object, and the next round tries again. */
   async #write(method: "PATCH" | "DELETE", path: string, body: object, done: EventOutput): Promise<void> {
     if (!this.#deps.mayAct()) return;
     try {

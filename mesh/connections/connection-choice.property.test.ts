@@ -19,13 +19,13 @@ const none = () => false;
 function graphOf(
   peers: readonly PeerKey[],
   limit: number,
-  isTroubled: (a: PeerKey, b: PeerKey) => boolean = none,
+  hasProblem: (a: PeerKey, b: PeerKey) => boolean = none,
 ): Graph {
   return new Map(
     peers.map((self) => {
       const choice = new ConnectionChoice(self, limit);
       choice.update(new Set(peers.filter((peer) => peer !== self)), () => true);
-      return [self, choice.choose((peer) => isTroubled(self, peer)).needed];
+      return [self, choice.choose((peer) => hasProblem(self, peer)).needed];
     }),
   );
 }

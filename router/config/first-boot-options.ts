@@ -8,7 +8,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Feature } from "../../features/feature.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { routesOverlapping } from "../../host/route.ts";
-import { sharedTurns } from "../../host/turns.ts";
+import { coalesced } from "../../host/serialize.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { storeIn } from "../state-dir.ts";
 import type { RouterConfig } from "./config.ts";
@@ -75,7 +75,7 @@ export async function assertRangeFree(config: RouterConfig): Promise<void> {
 export function rangeOverlapFeature(config: RouterConfig, meshRange: () => Cidr | undefined): Feature {
   const proposed = config.join === undefined || config.rangeExplicit ? config.range : undefined;
   let found = { range: "", routes: "" };
-  const check = sharedTurns(async () => {
+  const check = coalesced(async () => {
     const range = meshRange() ?? proposed;
     if (range === undefined || (formatCidr(range) === found.range && found.routes === "")) return;
     found = { range: formatCidr(range), routes: await overlapWith(range) };

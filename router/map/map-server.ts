@@ -18,7 +18,7 @@ import { answererOf } from "../../api/server/http.ts";
 import { closeNow, isAskedByAddress, listenAt } from "../../api/server/loopback.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { installation } from "../../host/program.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 import { linkSeconds, MapAccess, mapKeyIn, sessionSeconds } from "./map-access.ts";
 
 const { createServer } = process.getBuiltinModule("node:http");
@@ -69,7 +69,7 @@ export class MapServer {
   readonly #options: MapOptions;
   readonly #answerRoute: Answers["answerRoute"];
   readonly #onFault: (error: unknown) => void;
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   #listening: Listening | undefined;
   #closing: NodeJS.Timeout | undefined;
 
@@ -112,7 +112,7 @@ export class MapServer {
   }
 
   #serveFor(ms: number): Promise<Listening> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       this.#listening ??= await this.#listen();
       clearTimeout(this.#closing);
       this.#closing = setTimeout(() => void this.#expire(), ms).unref();

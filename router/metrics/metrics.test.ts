@@ -102,13 +102,13 @@ test("a name of any text stays within its quotes", () => {
   expect(text.split("\n")).toContain('weave_peer_mtu_bytes{peer="02:00:00:00:00:01",name="a\\"b\\\\c\\nd"} 1500');
 });
 
-const inForce = { state: "in-force", trouble: null } as const;
+const inForce = { state: "in-force", problem: null } as const;
 
 function policyReading(rules: number, state: PolicyStateView = inForce): Reading {
   const policy = (name: string, pods: readonly string[]): PolicyView => ({
     namespace: "shop",
     name,
-    sides: ["ingress"],
+    directions: ["ingress"],
     pods,
     rules: Array.from({ length: rules }, (_, at) => ({ rule: `ingress ${at + 1}`, connections: at })),
   });
@@ -130,8 +130,8 @@ test("policies are counted by rule where they select a pod of this host", () => 
     'weave_policy_allowed_connections_total{policy="shop/here",rule="ingress 1"} 0',
     "weave_policy_rules_omitted 0",
   ]);
-  expect(policyLines(policyReading(1, { state: "failing", trouble: "nft" }))[0]).toBe("weave_policy_in_force 0");
-  expect(policyLines(policyReading(0, { state: "unused", trouble: null }))).toEqual([]);
+  expect(policyLines(policyReading(1, { state: "failing", problem: "nft" }))[0]).toBe("weave_policy_in_force 0");
+  expect(policyLines(policyReading(0, { state: "unused", problem: null }))).toEqual([]);
 });
 
 test("the rules that allowed most have series, and the others are counted", () => {

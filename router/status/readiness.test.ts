@@ -58,9 +58,9 @@ test.each<[string, Shape, string | undefined, string[]]>([
   ["waiting for the founder", { ipam: "idle", isAlone: false }, undefined, ["addresses"]],
   ["an older copy of the state", { ipam: "quarantined" }, undefined, ["addresses"]],
   ["a twin", { fenced: true }, undefined, ["addresses"]],
-])("%s", (_, shape, trouble, expected) => {
-  expect(failing(statusOf(shape), trouble)).toEqual(expected);
-  expect(readyWith(statusOf(shape), trouble).ready).toBe(expected.length === 0);
+])("%s", (_, shape, problem, expected) => {
+  expect(failing(statusOf(shape), problem)).toEqual(expected);
+  expect(readyWith(statusOf(shape), problem).ready).toBe(expected.length === 0);
 });
 
 test("policies that are not in force", () => {

@@ -10,7 +10,7 @@
  * - `policy`: the rules of NetworkPolicy are in force, if there are any;
  * - `names`: the DNS server answers, also in the Docker containers that ran before the router started.
  *
- * Only `bridgeTrouble` does I/O: it asks the kernel by netlink, and keeps the answer for a second.
+ * Only `bridgeProblem` does I/O: it asks the kernel by netlink, and keeps the answer for a second.
  */
 
 import type { ReadyView } from "../../api/status.ts";
@@ -31,7 +31,7 @@ const answerMsMax: Millis = 3_000;
 type Check = ReadyView["checks"][number];
 
 /** Each field describes a problem, or is undefined. */
-export interface Troubles {
+export interface Problems {
   readonly bridge: string | undefined;
   readonly protection: string | undefined;
   readonly policy: string | undefined;
@@ -39,8 +39,8 @@ export interface Troubles {
 }
 
 /** `now`: of the clock that drives the machines. */
-export function readiness(status: RouterStatus, now: Millis, troubles: Troubles): ReadyView {
-  const { bridge, protection, policy, names } = troubles;
+export function readiness(status: RouterStatus, now: Millis, problems: Problems): ReadyView {
+  const { bridge, protection, policy, names } = problems;
   const checks: readonly Check[] = [
     datapathCheck(status, now),
     { name: "bridge", ok: bridge === undefined, detail: bridge ?? `${overlayBridge} and ${overlayTap} are up` },
@@ -94,7 +94,7 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
 const freshMs: Millis = 1_000;
 
 /** Describes a problem with the bridge or the TAP device, if there is one. */
-export const bridgeTrouble = cached(freshMs, () => performance.now(), checkBridge);
+export const bridgeProblem = cached(freshMs, () => performance.now(), checkBridge);
 
 async function checkBridge(): Promise<string | undefined> {
   try {

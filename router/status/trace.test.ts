@@ -37,8 +37,8 @@ function statusWith(candidates: readonly PathCandidate[] | undefined, link?: obj
   } as unknown as RouterStatus;
 }
 
-const ask = (status: RouterStatus, host = "2", bridgeTrouble?: string) =>
-  traceView(status, { now: 0, host: host as PeerKey, bridgeTrouble });
+const ask = (status: RouterStatus, host = "2", bridgeProblem?: string) =>
+  traceView(status, { now: 0, host: host as PeerKey, bridgeProblem });
 const broken = { peer: "2", state: "retrying", address: "10.0.0.2:6783", reason: { code: "lost", message: "gone" } };
 
 test("a direct path needs no note on the control connection, which fails between two NATs", () => {

@@ -17,10 +17,10 @@ interface Question {
   readonly now: Millis;
   readonly host: PeerKey;
   /** From `readiness.ts`; undefined: none. */
-  readonly bridgeTrouble: string | undefined;
+  readonly bridgeProblem: string | undefined;
 }
 
-export function traceView(status: RouterStatus, { now, host, bridgeTrouble }: Question): TraceView {
+export function traceView(status: RouterStatus, { now, host, bridgeProblem }: Question): TraceView {
   const named = namesIn(status);
   const to = named(host);
   const name = hostLabel(to);
@@ -35,7 +35,7 @@ export function traceView(status: RouterStatus, { now, host, bridgeTrouble }: Qu
     sentence,
     notes: connectionNotes(status, host),
   });
-  if (bridgeTrouble !== undefined) return none(bridgeTrouble);
+  if (bridgeProblem !== undefined) return none(bridgeProblem);
   if (host === status.mesh.key) return { ...known, path: "local", sentence: "packets stay on this host" };
   if (seen === undefined) return none(`${name} is unreachable: no control connection leads to it`);
   const next = pathTo(seen).path;

@@ -111,7 +111,7 @@ async function main(): Promise<number> {
   process.stdout.write(`${machineText}; ${mtus}\n${set}\n\n${reportText(results)}\n`);
   save(options, { seconds, rounds, readings: Object.fromEntries(results.readings) });
   if (signal.aborted) return 130;
-  return Number(results.troubles.size > 0);
+  return Number(results.problems.size > 0);
 }
 
 async function chooseRows({ only, against, table }: Options): Promise<readonly Row[]> {
@@ -142,7 +142,7 @@ async function measureWithoutServer(options: Options): Promise<number> {
   if (signal.aborted) return 130;
   process.stdout.write(`${machineText}\n${serverOffText(outcomes)}\n`);
   save(options, { outcomes });
-  return Number(outcomes.some((outcome) => "trouble" in outcome));
+  return Number(outcomes.some((outcome) => "problem" in outcome));
 }
 
 /** Writes the file of `--json`. */

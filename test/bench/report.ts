@@ -9,7 +9,7 @@ const markdown = (rows: readonly (readonly string[])[]) => rows.map((cells) => `
 const three = (value: number) => (value >= 100 || value === 0 ? value.toFixed(0) : value.toPrecision(3));
 
 /** A Markdown table for each figure, with ranges and ratios. Then all medians in one table, with a column for each row. */
-export function reportText({ readings, troubles }: Results): string {
+export function reportText({ readings, problems }: Results): string {
   const names = [...readings.keys()];
   const valuesOf = (name: string, figure: Figure) => (readings.get(name) ?? []).map((reading) => reading[figure]);
   const summary = (name: string, figure: Figure) =>
@@ -30,8 +30,8 @@ export function reportText({ readings, troubles }: Results): string {
     ...names.map((name) => summary(name, figure)).map((own) => (own === undefined ? "" : three(own.median))),
   ]);
   const failures = Array.from(
-    troubles,
-    ([name, trouble]) => `${name} was not measured, or not in every round: ${trouble}`,
+    problems,
+    ([name, problem]) => `${name} was not measured, or not in every round: ${problem}`,
   );
   return [...tables.map(markdown), markdown([...header(["", ...names]), ...medians]), ...failures].join("\n\n");
 }

@@ -13,7 +13,7 @@ export interface Results {
   /** A reading for each round, in order; a row that failed in a round has an empty one. */
   readonly readings: ReadonlyMap<string, readonly Reading[]>;
   /** Why a row did not start, or failed in a round. */
-  readonly troubles: ReadonlyMap<string, string>;
+  readonly problems: ReadonlyMap<string, string>;
 }
 
 export interface RoundsOptions extends MeasureOptions {
@@ -29,7 +29,7 @@ const failoversMax = 3;
 /** All rows are up from the first round to the last: to start one takes longer than to measure it. */
 export async function playRounds(options: RoundsOptions): Promise<Results> {
   const { rows, figures = [], rounds, signal } = options;
-  const troubles = new Map<string, string>();
+  const problems = new Map<string, string>();
   const readings = new Map<string, Reading[]>();
   const ways: Started[] = [];
   await using grounds = new AsyncDisposableStack();
@@ -44,7 +44,7 @@ export async function playRounds(options: RoundsOptions): Promise<Results> {
       await serve(way, ground);
       ways.push([row.name, way, ground]);
     } catch (error) {
-      troubles.set(row.name, (error as Error).message);
+      problems.set(row.name, (error as Error).message);
     }
   }
   const take = async ([name, way, ground]: Started, round: number, taker: typeof measureAtRest) => {
@@ -53,7 +53,7 @@ export async function playRounds(options: RoundsOptions): Promise<Results> {
     try {
       if (!signal.aborted) Object.assign(own[round], await taker(way, ground, signal));
     } catch (error) {
-      troubles.set(name, (error as Error).message);
+      problems.set(name, (error as Error).message);
     }
   };
   // Rest and failover mostly wait, so all rows do them at once.
@@ -71,5 +71,5 @@ export async function playRounds(options: RoundsOptions): Promise<Results> {
     say(`failover ${round + 1} of ${failovers}`);
     await Promise.all(ways.map((started) => take(started, round, measureFailover)));
   }
-  return { readings, troubles };
+  return { readings, problems };
 }

@@ -31,7 +31,7 @@ const steps = {
   reboot: "traffic after a reboot of one home",
   rebootOfBoth: "traffic after a reboot of both",
 } as const;
-type Outcome = { readonly network: string } & (Record<keyof typeof steps, string> | { readonly trouble: string });
+type Outcome = { readonly network: string } & (Record<keyof typeof steps, string> | { readonly problem: string });
 
 /** Longer than the NATs remember, and than the networks' time limits for their servers. */
 const trafficSeconds = 120;
@@ -49,7 +49,7 @@ export function measureServerOff(networks: readonly Network[], signal: AbortSign
         const shape = { hosts: 3, containers: 1, topology: "full", encrypt: true, natTimeoutSeconds: 30 } as const;
         return { network: network.name, ...(await play(network, await buildLab({ name, nats, ...shape }), signal)) };
       } catch (error) {
-        return { network: network.name, trouble: (error as Error).message };
+        return { network: network.name, problem: (error as Error).message };
       } finally {
         await labDown(name);
       }
@@ -121,8 +121,8 @@ async function shareAnswered(check: () => Promise<boolean>, seconds: number, sig
 
 export function serverOffText(outcomes: readonly Outcome[]): string {
   const linesOf = (outcome: Outcome) =>
-    "trouble" in outcome
-      ? [`  failed: ${outcome.trouble}`]
+    "problem" in outcome
+      ? [`  failed: ${outcome.problem}`]
       : Object.entries(steps).map(([step, what]) => `  ${what.padEnd(40)}${outcome[step as keyof typeof steps]}`);
   return outcomes.flatMap((outcome) => [`\n${outcome.network}`, ...linesOf(outcome)]).join("\n");
 }

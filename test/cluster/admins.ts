@@ -26,14 +26,14 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
 
   test("the controller's pod takes an admin's commands, and invites a host that is not a node", limit, async () => {
     const { token } = JSON.parse(await onController("invite", "--json")) as { readonly token: string };
-    await lab.ok(outside, "weave", "join", token, "--name=guest");
+    await lab.ok(outside, "weave", "join", token, "--name=visitor");
     await lab.ok(outside, "weave", "route", "add", "192.0.2.0/24");
-    await onController("route", "approve", "192.0.2.0/24", "guest");
-    await onController("dns", "approve", "*.shop", "guest");
+    await onController("route", "approve", "192.0.2.0/24", "visitor");
+    await onController("dns", "approve", "*.shop", "visitor");
     await onController("network", "create", "robots");
-    await onController("host", "confine", "guest", "weave", "robots");
-    await onController("host", "confine", "guest", "--undo");
-    await onController("host", "rename", "guest", "office");
+    await onController("host", "confine", "visitor", "weave", "robots");
+    await onController("host", "confine", "visitor", "--undo");
+    await onController("host", "rename", "visitor", "office");
     const policy = networkPolicy("default/closed", { podSelector: {} });
     await inPod("deployment/weave-controller", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave policy apply -`);
     await expect.poll(() => lab.ok(outside, "weave", "policy", "ls"), patient).toContain("closed");

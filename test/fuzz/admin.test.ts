@@ -42,7 +42,7 @@ class Victim {
   writes = 0;
   signatureChecks = 0;
   readonly #disk = new Disk();
-  readonly #guests = new Map<number, Member>();
+  readonly #visitors = new Map<number, Member>();
   #now = 0;
 
   constructor() {
@@ -52,7 +52,7 @@ class Victim {
   }
 
   restart(): void {
-    this.#guests.clear();
+    this.#visitors.clear();
     this.router = this.#launch({});
     this.pass(100);
   }
@@ -74,9 +74,9 @@ class Victim {
 
   connect(identity: Identity, credentials?: Uint8Array) {
     const member = new Member(random, handshakeSecretOf(crypto, recoveryKey.key), identity, credentials);
-    const connection = 2 * (this.#guests.size + 1);
+    const connection = 2 * (this.#visitors.size + 1);
     const send = (bytes: Uint8Array) => this.#feed({ kind: "bytes", connection, bytes });
-    this.#guests.set(connection, member);
+    this.#visitors.set(connection, member);
     this.#feed({
       kind: "accepted",
       connection,
@@ -128,7 +128,7 @@ class Victim {
       }
       if (output.kind !== "write") continue;
       const { connection } = output;
-      for (const bytes of this.#guests.get(connection)?.received(output.bytes) ?? [])
+      for (const bytes of this.#visitors.get(connection)?.received(output.bytes) ?? [])
         answers.push({ kind: "bytes", connection, bytes });
     }
     for (const answer of answers) this.#feed(answer);

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The first process of a guest. It loads no module. The kernel's command line sets TEST, the program to run.
+# The first process of a virtual machine. It loads no module. The kernel's command line sets TEST, the program to run.
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin:/busybox HOME=/root NO_COLOR=1 NODE_COMPILE_CACHE=/tmp/compiled
 # The first file system is not a mount point, which `ip netns` and the lab need.
 if [ "${1:-}" != mounted ]; then

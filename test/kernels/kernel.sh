@@ -24,7 +24,7 @@ if [ ! -d "$folder" ]; then
   mv boot/vmlinuz-* new/vmlinuz
   mv boot/config-* new/config
   if [ -d lib/modules ]; then mv lib/modules new/lib/; else mv usr/lib/modules new/lib/; fi
-  # A guest holds all its files in memory.
+  # A virtual machine holds all its files in memory.
   find new/lib/modules -name '*.ko*' |
     grep -vE '/kernel/(net|crypto|lib|arch/[^/]*/(crypto|lib)|drivers/virtio)/|/kernel/drivers/net/([^/]*$|vxlan)' | xargs rm
   (cd new/lib/modules/*/kernel/net && rm -rf bluetooth ceph mac80211 rds smc sunrpc tipc wireless)

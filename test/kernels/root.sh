@@ -1,11 +1,11 @@
 #!/bin/sh
-# root.sh ARCHITECTURE: makes the files of a guest, once, and prints the path of their cpio archive. They are Debian 12's libraries and
+# root.sh ARCHITECTURE: makes the files of a virtual machine, once, and prints the path of their cpio archive. They are Debian 12's libraries and
 # programs that weave and the lab tests use. No program of that architecture is run.
 set -eu
 cd "$(dirname "$0")/../.."
 packages=base-files,bash,busybox-static,conntrack,coreutils,dash,ethtool,grep,iproute2,iptables,iputils-ping,kmod,libbpf1,libstdc++6
 packages=$packages,mount,netbase,nftables,procps,python3-minimal,sed,util-linux
-archive=$PWD/build/machines/guest-$1-$(echo $packages | sha256sum | cut -c1-8).cpio
+archive=$PWD/build/machines/vm-$1-$(echo $packages | sha256sum | cut -c1-8).cpio
 if [ ! -e "$archive" ]; then
   mkdir -p build/machines
   root=$(mktemp -d)

@@ -1,5 +1,5 @@
 /**
- * Takes the place of the module `vitest` in a guest, where vitest's compilers and workers would cost minutes. It runs the tests of
+ * Takes the place of the module `vitest` in a virtual machine, where vitest's compilers and workers would cost minutes. It runs the tests of
  * one file in order, and prints a report for summary.ts. The assertions are vitest's own.
  */
 import { execFileSync } from "node:child_process";
@@ -46,7 +46,7 @@ export function beforeAll(step: Step): void {
   setup.push(step);
 }
 
-/** The guest is discarded, so nothing needs to be removed. */
+/** The virtual machine is discarded, so nothing needs to be removed. */
 export function afterAll(): void {}
 
 /** Ends the process. If the setup fails, it prints no report. */
@@ -69,7 +69,7 @@ export async function runTests(): Promise<never> {
     assertionResults.push({ fullName, status, failureMessages });
   }
   const numFailedTests = assertionResults.filter(({ status }) => status === "failed").length;
-  const testResults = [{ name: process.env["GUEST"], assertionResults }];
+  const testResults = [{ name: process.env["VM"], assertionResults }];
   console.log(
     `report ${JSON.stringify({ numPassedTests: tests.length - numFailedTests, numFailedTests, testResults })}`,
   );

@@ -1,4 +1,4 @@
-/** Steps that the tests in guests share. They poll slowly, because waiting costs a guest nothing and programs cost much. */
+/** Steps that the tests in virtual machines share. They poll slowly, because waiting costs a virtual machine nothing and programs cost much. */
 import { expect } from "vitest";
 import { netnsOfName } from "../../host/netns.ts";
 import { type MeshLab, until } from "../lab/mesh-lab.ts";

@@ -24,13 +24,13 @@ let api: TestApiServer;
 let ending: AbortController;
 let log: string[];
 let now: number;
-let turns: number;
+let rounds: number;
 let hasLease: boolean;
 
 beforeEach(async () => {
   api = await startApiServer();
   ending = new AbortController();
-  [log, now, turns, hasLease] = [[], 0, 0, true];
+  [log, now, rounds, hasLease] = [[], 0, 0, true];
 });
 afterEach(async () => {
   ending.abort();
@@ -44,7 +44,7 @@ async function start(options: Pick<NodeKeeperOptions, "routers" | "sites">): Pro
     { ...options, server, namespace: "weave", now: () => now, report },
     {
       async sleep() {
-        turns++;
+        rounds++;
         await sleep(5);
       },
       random: seededRandom(1),
@@ -61,8 +61,8 @@ async function start(options: Pick<NodeKeeperOptions, "routers" | "sites">): Pro
 
 async function settle(afterMs = 0): Promise<void> {
   now += afterMs;
-  const enough = turns + 40;
-  await vi.waitUntil(() => turns >= enough, { timeout: 10_000 });
+  const enough = rounds + 40;
+  await vi.waitUntil(() => rounds >= enough, { timeout: 10_000 });
 }
 
 const node = (name: string) => api.store.get(`/api/v1/nodes/${name}`) as Node;

@@ -290,8 +290,8 @@ function changeCluster(pick: Pick): void {
   ])();
 }
 
-/** One random trouble, or the end of one. */
-function trouble(pick: Pick): void {
+/** One random problem, or the end of one. */
+function problem(pick: Pick): void {
   pick([
     () => server.drop(),
     () => server.store.compact(),
@@ -310,7 +310,7 @@ test.each([1, 2, 3, 4])("whatever fails, in the end the router has what there is
   startAgent(100, random);
   for (let round = 0; round < 4; round++) {
     for (let step = 0; step < 60; step++) {
-      pick([changeCluster, changeCluster, changeCluster, trouble])(pick);
+      pick([changeCluster, changeCluster, changeCluster, problem])(pick);
       await sleep(pick([0, 1, 5]));
     }
     server.setAway(false);

@@ -1,5 +1,5 @@
 /**
- * The clusters red and blue, with the nodes h2 and h3, join the mesh of the plain host h1. Each side has a `db` and a `web` with the same
+ * The clusters red and blue, with the nodes h2 and h3, join the mesh of the plain host h1. Each policy domain has a `db` and a `web` with the same
  * namespace and labels, and its own policies. Each test builds on the ones before it.
  */
 import { randomUUID } from "node:crypto";
@@ -19,13 +19,14 @@ const at = (end: string) => ends.get(end) as Box;
 const pods = "/api/v1/namespaces/shop/pods";
 const policies = "/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies";
 
-async function sidesWhere(holds: (side: string) => Promise<boolean>): Promise<string> {
-  return (await Promise.all(["h1", "red", "blue"].map(async (side) => ((await holds(side)) ? [side] : []))))
+async function domainsWhere(holds: (domain: string) => Promise<boolean>): Promise<string> {
+  return (await Promise.all(["h1", "red", "blue"].map(async (domain) => ((await holds(domain)) ? [domain] : []))))
     .flat()
     .join();
 }
-/** The sides whose `web` reaches this end. */
-const clientsOf = (end: string) => soon(() => sidesWhere((side) => lab.pings(at(`web@${side}`), at(end).address)));
+/** The policy domains whose `web` reaches this end. */
+const clientsOf = (end: string) =>
+  soon(() => domainsWhere((domain) => lab.pings(at(`web@${domain}`), at(end).address)));
 const web = (owner: object = {}) => ({ podSelector: { matchLabels: { app: "web", ...owner } } });
 const admitting = (...from: readonly object[]) => networkPolicy("shop/db", { ...selecting("db"), ingress: [{ from }] });
 
@@ -43,13 +44,13 @@ beforeAll(async () => {
   [red, blue] = await Promise.all([startNode("red", "h2"), startNode("blue", "h3")]);
 });
 
-test("a policy that was written for one side admits no endpoint of another, whatever that claims, and protects only its own", async () => {
+test("a policy that was written for one policy domain admits no endpoint of another, whatever that claims, and protects only its own", async () => {
   for (const name of ["db", "web"]) {
     ends.set(`${name}@h1`, await lab.attach("h1", `--namespace=shop --label=app=${name} --label=weave.cluster=red`));
-    for (const [side, cluster, nodeName] of [["red", red, "h2"] as const, ["blue", blue, "h3"] as const]) {
+    for (const [domain, cluster, nodeName] of [["red", red, "h2"] as const, ["blue", blue, "h3"] as const]) {
       const metadata = { name, uid: randomUUID(), labels: { app: name, "weave.host": "h1", "weave.cluster": "red" } };
       await cluster.ask("POST", pods, { metadata, spec: { nodeName, containers: [] } });
-      ends.set(`${name}@${side}`, await lab.addPod(nodeName, name, metadata.uid));
+      ends.set(`${name}@${domain}`, await lab.addPod(nodeName, name, metadata.uid));
     }
   }
   await clientsOf("db@h1").toBe("h1,red,blue");
@@ -75,7 +76,7 @@ test("a container admits the pods of one cluster, a pod the containers of one ho
   await reaching("db@red").toEqual([false, true, false]);
 });
 
-test("the commands name the other sides, and say which one decides", async () => {
+test("the commands name the other policy domains, and say which one decides", async () => {
   const explain = (host: string, from: string) => says(host, `weave policy explain ${from} ${at("db@h1").address}:80`);
   expect(await explain("h1", "shop/web@red")).toMatch(/^the cluster red must decide/);
   expect(await explain("h2", "shop/web")).toMatch(/@h1 +by the mesh's policies: .* shop\/db ingress 1 allows it/);
@@ -100,7 +101,7 @@ test("an invitation names the Deny rules that will match all pods of the cluster
   );
 });
 
-test("a pod's new labels hold on the other sides, also without its router, and over a restart", async () => {
+test("a pod's new labels hold on the other policy domains, also without its router, and over a restart", async () => {
   await red.ask("PATCH", `${pods}/web`, { metadata: { labels: { app: "other" } } });
   await Promise.all([clientsOf("db@h1").toBe(""), clientsOf("db@blue").toBe("")]);
   await red.ask("PATCH", `${pods}/web`, { metadata: { labels: { app: "web" } } });

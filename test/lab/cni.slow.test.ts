@@ -208,22 +208,22 @@ describe("what a runtime asks for", () => {
 
   test("a pod hands its address and MAC to a virtual machine, as KubeVirt does, also over a restart of the router", async () => {
     const { pod, address, output, remove } = await add("launcher", network({ isDefaultGateway: true, ipMasq: true }));
-    const guest = await lab.newPod();
+    const vm = await lab.newPod();
     const binding = `ip link set eth0 down; ip address flush eth0; ip link set eth0 address 02:00:00:00:00:99 addrgenmode none
-      ip link add k6t up type bridge mcast_snooping 0; ip link add tap0 up master k6t type veth peer name eth0 netns ${guest.name}
+      ip link add k6t up type bridge mcast_snooping 0; ip link add tap0 up master k6t type veth peer name eth0 netns ${vm.name}
       ip link set eth0 master k6t up; ip link set eth0 type bridge_slave learning off`;
     await sh(pod, binding);
     await sh(
-      guest,
+      vm,
       `ip link set eth0 address ${output?.interfaces?.at(-1)?.mac} up; ip address add ${address}/13 dev eth0`,
     );
-    await sh(guest, `ip route add default via ${output?.ips?.[0]?.gateway} dev eth0 onlink`);
+    await sh(vm, `ip route add default via ${output?.ips?.[0]?.gateway} dev eth0 onlink`);
     await reaches("h2c1", address);
     const before = await lab.json("h1", "ps");
     await sh("h1", "weave stop");
     await labStart(lab.name, "h1", { connected: true });
-    await sh(guest, "ip neighbour flush all");
-    for (const target of [lab.address("h1c1"), lab.address("h2c1"), "10.99.0.2"]) await reaches(guest, target);
+    await sh(vm, "ip neighbour flush all");
+    for (const target of [lab.address("h1c1"), lab.address("h2c1"), "10.99.0.2"]) await reaches(vm, target);
     expect(await lab.json("h1", "ps")).toEqual(before);
     await remove();
   });
@@ -360,7 +360,7 @@ describe("faults", () => {
     await soon(() => (command === "GC" ? call(collecting(config)).then(traces) : traces())).toEqual(before);
   });
 
-  test("a killed plugin takes nothing from the next one, which waits for its turn", async () => {
+  test("a killed plugin takes nothing from the next one, which waits for the lock", async () => {
     for (let killAfterMs = 5; killAfterMs <= 50; killAfterMs += 9) {
       const pod = await lab.newPod();
       const request = { command: "ADD", container: `again${killAfterMs}`, netns: pod.path, config: network() };

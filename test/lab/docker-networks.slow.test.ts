@@ -82,16 +82,16 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
   });
 
   test("network connect and disconnect leave the egress interface, the ports and multicast where they are", async () => {
-    await type("docker run -d --name guest --stop-timeout 0 -p 8081:80 nginx");
+    await type("docker run -d --name foreign --stop-timeout 0 -p 8081:80 nginx");
     for (const step of ["network connect weave", "restart -t 0"]) {
-      await type(`docker ${step} guest`);
+      await type(`docker ${step} foreign`);
       // Docker joins the networks in random order, so only its address tells the bridge's interface.
-      const [own] = await type("docker inspect -f {{.NetworkSettings.Networks.bridge.IPAddress}} guest");
+      const [own] = await type("docker inspect -f {{.NetworkSettings.Networks.bridge.IPAddress}} foreign");
       const source = 'ip route get 239.1.1.1 | grep -o "src [0-9.]*"';
-      expect(await inside("guest", get(web(next)), source, get(far))).toEqual(["hello", `src ${own}`, "hello"]);
+      expect(await inside("foreign", get(web(next)), source, get(far))).toEqual(["hello", `src ${own}`, "hello"]);
     }
-    await type("docker network disconnect weave guest");
-    const left = await inside("guest", "ls /sys/class/net | grep -c eth", "grep -c ^10.[34] /etc/hosts || true");
+    await type("docker network disconnect weave foreign");
+    const left = await inside("foreign", "ls /sys/class/net | grep -c eth", "grep -c ^10.[34] /etc/hosts || true");
     expect(left).toEqual(["1", "0"]);
     expect(await type(get("127.0.0.1:8081"))).toEqual(["hello"]);
   });
@@ -121,7 +121,7 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
   test("published ports work from other networks, and are the only way in", async () => {
     const [gateway] = await type("weave expose");
     expect(await inside("on-none", get(`${gateway}:8080`), get(`${gateway}:8082`))).toEqual(["hello", "hello"]);
-    for (const name of ["web", "apart", "guest"])
+    for (const name of ["web", "apart", "foreign"])
       expect(await inside(name, get(near), get(`10.99.0.${number}:8082`)), name).toEqual(["hello", "hello"]);
     const [egressAddress = ""] = await inside("apart", 'ip -4 address show eth1 | grep -o "172[0-9.]*"');
     for (const name of ["web", "on-none"]) expect(await inside(name, get(egressAddress, 1))).toEqual(["failed"]);

@@ -180,19 +180,19 @@ test("a container gets its last address again, and one with other labels or anot
   expect(await started("kept", "a")).toBe(kept);
 
   // A copy holds the lock of the stopped container, so it seems to be the one that connects.
-  await sh("h1", `docker kill kept; docker run -d --name guest busybox; mkfifo ${lab.folder}/gate`);
+  await sh("h1", `docker kill kept; docker run -d --name foreign busybox; mkfifo ${lab.folder}/gate`);
   const copy = lab.attempt(
     "h1",
     `docker cp kept:/bin - | (head -c1 >${lab.folder}/locked; timeout 100 cat ${lab.folder}/gate)`,
   );
   await soon(() => sh("h1", `test -s ${lab.folder}/locked`)).toBe("");
-  const { status, stderr } = await lab.attempt("h1", "docker network connect weave guest");
-  expect(stderr).toMatch(dockerRelease < 29 ? /cannot connect guest: its address/ : /^$/);
-  if (status !== 0) await sh("h1", "docker network connect weave guest");
-  expect(await addressOf("h1", "guest")).not.toMatch(new RegExp(`${kept}$`));
+  const { status, stderr } = await lab.attempt("h1", "docker network connect weave foreign");
+  expect(stderr).toMatch(dockerRelease < 29 ? /cannot connect foreign: its address/ : /^$/);
+  if (status !== 0) await sh("h1", "docker network connect weave foreign");
+  expect(await addressOf("h1", "foreign")).not.toMatch(new RegExp(`${kept}$`));
   await lab.file("gate", "");
   await copy;
-  await sh("h1", "docker rm -f kept guest");
+  await sh("h1", "docker rm -f kept foreign");
 });
 
 test("a router that is killed and started again leaves running containers as they are", async () => {

@@ -7,11 +7,11 @@ import type { MeshLab } from "./mesh-lab.ts";
 export async function problemsAt(lab: MeshLab, host: string): Promise<readonly Finding[]> {
   const { status, stdout } = await lab.exec(host, "weave", "doctor", "--json");
   const { findings } = JSON.parse(stdout) as { readonly findings: readonly Finding[] };
-  const troubles = findings.filter(({ level }) => level !== "ok");
-  for (const { what, why, next } of troubles.filter(({ code }) => code !== "router"))
+  const problems = findings.filter(({ level }) => level !== "ok");
+  for (const { what, why, next } of problems.filter(({ code }) => code !== "router"))
     expect([what, why, next]).not.toContain("");
-  expect(status).toBe(troubles.length > 0 ? 1 : 0);
-  return troubles;
+  expect(status).toBe(problems.length > 0 ? 1 : 0);
+  return problems;
 }
 
 /** Expects this cause first, and runs its remedy. */
@@ -29,9 +29,9 @@ export async function runRemedy(lab: MeshLab, host: string, { next }: Finding): 
 }
 
 /** The problems as `level code`, sorted and unique. */
-export async function troublesAt(lab: MeshLab, host: string): Promise<readonly string[]> {
-  const troubles = await problemsAt(lab, host);
-  return [...new Set(troubles.map(({ level, code }) => `${level} ${code}`))].toSorted();
+export async function problemCodesAt(lab: MeshLab, host: string): Promise<readonly string[]> {
+  const problems = await problemsAt(lab, host);
+  return [...new Set(problems.map(({ level, code }) => `${level} ${code}`))].toSorted();
 }
 
 /** On all hosts at once: nothing is wrong. */

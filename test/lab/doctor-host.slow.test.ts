@@ -9,7 +9,7 @@ import type { ConnectionView } from "../../api/status.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { filterBridges } from "./bridged-filtering.ts";
-import { cure, expectHealth, problemsAt, runRemedy, troublesAt } from "./doctor-ground.ts";
+import { cure, expectHealth, problemCodesAt, problemsAt, runRemedy } from "./doctor-ground.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { placeUfw } from "./ufw-host.ts";
 
@@ -34,9 +34,9 @@ test("each thing that is in a router's way is found, and gone when it is mended"
   await until(isRestored, { what: "the router to set it again and log that", everyMs: 300 });
   expect((await shell("sysctl -n net.ipv4.ip_forward")).trim()).toBe("1");
   await lab.lab("kill", "h4");
-  expect(await troublesAt(lab, "h4")).toEqual(["fail router"]);
+  expect(await problemCodesAt(lab, "h4")).toEqual(["fail router"]);
   await shell("weave stop; echo peers = 10.99.0.3 > /etc/weave/weave.conf");
-  expect(await troublesAt(lab, "h4")).toEqual(["fail router"]);
+  expect(await problemCodesAt(lab, "h4")).toEqual(["fail router"]);
 
   const original = join(hostNamed(await readLab(lab.name), "h3").folder, "state/identity.json");
   await shell(`
@@ -53,7 +53,7 @@ test("each thing that is in a router's way is found, and gone when it is mended"
   const listen = `require("node:net").createServer().listen(6783, () => console.log("taken"))`;
   const taker = lab.start("h4", process.execPath, "-e", listen);
   await taker.printed("taken");
-  expect(await troublesAt(lab, "h4")).toEqual([
+  expect(await problemCodesAt(lab, "h4")).toEqual([
     "fail control-port",
     "fail disk",
     "fail identity",
@@ -72,7 +72,7 @@ test("each thing that is in a router's way is found, and gone when it is mended"
     umount /dev/net
     ip link del site
     ip link set eth0 mtu 1500`);
-  expect(await troublesAt(lab, "h4")).toEqual([]);
+  expect(await problemCodesAt(lab, "h4")).toEqual([]);
   await shell("umount /var/lib/weave");
 });
 
@@ -140,7 +140,7 @@ test("each obstacle to packets is named in the order of causes, and its remedy w
 
   const [port, other] = (await lab.ok("h4", "ip", "link")).match(/vethwepl\w+/g) ?? [];
   await shellOf("h4")(`ip link set ${port} nomaster; ip link set ${other} mtu 1400`);
-  expect(await troublesAt(lab, "h4")).toEqual(["fail container-mtu", "fail container-port"]);
+  expect(await problemCodesAt(lab, "h4")).toEqual(["fail container-mtu", "fail container-port"]);
   expect(await shellOf("h4")("nft list tables; ip link; bridge fdb")).not.toMatch(/probe|00:00:67:83/);
 });
 

@@ -7,26 +7,26 @@ import { describe, expect, test } from "vitest";
 import { run } from "../../host/run.ts";
 import { tokenFile } from "../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
-import { expectHealth, troublesAt } from "./doctor-ground.ts";
+import { expectHealth, problemCodesAt } from "./doctor-ground.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 4 });
 const shell = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
 
 /** Waits until a host finds these problems, and perhaps their consequences. */
-const finds = (host: string, ...troubles: readonly string[]) =>
+const finds = (host: string, ...problems: readonly string[]) =>
   until(
     async () => {
-      const found = await troublesAt(lab, host);
-      return troubles.every((trouble) => found.includes(trouble)) && found;
+      const found = await problemCodesAt(lab, host);
+      return problems.every((problem) => found.includes(problem)) && found;
     },
-    { what: `${host} to find ${troubles.join(" and ")}` },
+    { what: `${host} to find ${problems.join(" and ")}` },
   );
 const isWell = (host: string) =>
-  until(async () => (await troublesAt(lab, host)).length === 0, { what: `${host} to be well` });
+  until(async () => (await problemCodesAt(lab, host)).length === 0, { what: `${host} to be well` });
 
 test("a mesh is healthy once its recovery phrase is off the disk", async () => {
-  expect(await troublesAt(lab, "h1")).toEqual(["warn router"]);
+  expect(await problemCodesAt(lab, "h1")).toEqual(["warn router"]);
   await shell("h1", "rm /var/lib/weave/recovery-phrase");
   await expectHealth(lab);
 });

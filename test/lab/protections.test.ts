@@ -4,7 +4,7 @@
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { containerLab, networkPolicy, soon } from "./container-lab.ts";
-import { troublesAt } from "./doctor-ground.ts";
+import { problemCodesAt } from "./doctor-ground.ts";
 import { lockTables } from "./locked-tables.ts";
 import { container, netavarkCaller } from "./netavark-calls.ts";
 
@@ -78,7 +78,7 @@ test("tables that cannot be restored stop all runtimes, until they are back", as
   await whileLocked("h1", tables, async () => {
     for (const table of tables) await soon(() => failures("h1")).toContain(`table ${table}: `);
     expect(await says("h1", "weave status")).toMatch(/^h1 is NOT READY.*table inet weave: /s);
-    expect(await troublesAt(lab, "h1")).toContain("fail protection");
+    expect(await problemCodesAt(lab, "h1")).toContain("fail protection");
     const refusal = expect.stringContaining("cannot attach a container, because this host lacks");
     expect(await lab.exec("h1", "weave", "attach", pod.path)).toMatchObject({ status: 9, stderr: refusal });
     const config = { cniVersion: "1.0.0", name: "weave", type: "weave-net" };
@@ -99,7 +99,7 @@ test("no router starts without its guard, and a host that cannot filter bridged 
   await sh("h2", "mount -t tmpfs none /proc/sys/net/bridge; weave launch --expect-policy");
   const [pod, remedy] = [await lab.newPod(), expect.stringContaining("modprobe br_netfilter")];
   expect(await failures("h2")).toEqual(remedy);
-  expect(await troublesAt(lab, "h2")).toContain("fail policy");
+  expect(await problemCodesAt(lab, "h2")).toContain("fail policy");
   expect(await lab.exec("h2", "weave", "attach", pod.path)).toMatchObject({ status: 9, stderr: remedy });
   // The ports stay shut too, and the next attempt to open them is seconds away. An attach does not wait for it.
   await sh("h2", "nft delete table bridge weave_gate");

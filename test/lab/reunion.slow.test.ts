@@ -77,7 +77,7 @@ for _ in range(20000): s.sendto(struct.pack("!4BI36x", 1, 3, 1, 0, ${to}), ("${l
     await lab.sh("h3", "weave reset --force");
     await poll(known).not.toContain(address);
     const { token } = JSON.parse(await lab.sh("h1", "weave invite --ephemeral 1m --json"));
-    await lab.sh("h3", `weave join ${token} --name guest`);
+    await lab.sh("h3", `weave join ${token} --name visitor`);
     await lab.stores("h2", address);
     await lab.off("h1");
     await lab.off("h3");

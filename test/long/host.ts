@@ -1,5 +1,5 @@
 /**
- * One host of a long run: a machine whose files survive a reboot, with a container named `guest`. Weave's state and logs share a
+ * One host of a long run: a machine whose files survive a reboot, with a container named `app`. Weave's state and logs share a
  * small disk in memory, which an event can fill.
  */
 import { cpSync, mkdirSync, rmSync } from "node:fs";
@@ -107,11 +107,11 @@ export class Host {
     await until(isReady, { what: `${this.name} to be ready`, timeoutMs: patienceMs, everyMs: 1_000 });
   }
 
-  async attachGuest(): Promise<void> {
+  async attachContainer(): Promise<void> {
     await this.ready();
-    await this.machine.ok("sh", "-c", "[ -e /run/netns/guest ] || ip netns add guest");
-    await this.weave("attach", "--name", `guest-${this.name}`, "guest");
-    const listed = await this.machine.ok("ip", "-n", "guest", "-4", "-o", "address", "show", "ethwe");
+    await this.machine.ok("sh", "-c", "[ -e /run/netns/app ] || ip netns add app");
+    await this.weave("attach", "--name", `app-${this.name}`, "app");
+    const listed = await this.machine.ok("ip", "-n", "app", "-4", "-o", "address", "show", "ethwe");
     this.address = /inet ([\d.]+)/.exec(listed)?.[1] ?? "";
   }
 

@@ -42,11 +42,11 @@ export class Mesh {
       say(`launching ${host.name}`);
       if (host === this.at(adminPlace)) await host.weave("launch", `--name=${host.name}`);
       else await this.#join(host);
-      await host.attachGuest();
+      await host.attachContainer();
     }
     // The first pings wait for the paths, and belong to no event.
     for (const [from, to] of this.#pairs())
-      await from.machine.ok("ip", "netns", "exec", "guest", "ping", "-c1", "-w100", to.address);
+      await from.machine.ok("ip", "netns", "exec", "app", "ping", "-c1", "-w100", to.address);
     for (const [from, to] of this.#pairs()) this.pings.start(from, to);
     await this.recovered();
   }
@@ -108,9 +108,9 @@ export class Mesh {
       const established = connections.filter(({ state }) => state === "established");
       if (established.length !== hostCount - 1) return `${host.name} has ${established.length} connections`;
       if (ipam.state !== "ready") return `${host.name}: ${ipam.detail}`;
-      const found = await this.at(steadyPlace).weave("dns-lookup", `guest-${host.name}`);
+      const found = await this.at(steadyPlace).weave("dns-lookup", `app-${host.name}`);
       const ipv4 = found.match(/^[\d.]+$/gm)?.join(" ");
-      if (ipv4 !== host.address) return `guest-${host.name} is ${host.address}, but resolves to ${ipv4}`;
+      if (ipv4 !== host.address) return `app-${host.name} is ${host.address}, but resolves to ${ipv4}`;
     }
     return undefined;
   }
@@ -128,7 +128,7 @@ export class Mesh {
     this.pings.stop((from) => from === host);
     await switchOff();
     await host.boot();
-    await host.attachGuest();
+    await host.attachContainer();
     this.#movePings(host);
   }
 
@@ -142,7 +142,7 @@ export class Mesh {
     if (status !== 0 && status !== 4) throw new Error(`weave host rm --now ${old.name}: ${stderr}`);
     const host = await this.#install(place);
     await this.#join(host);
-    await host.attachGuest();
+    await host.attachContainer();
     this.#movePings(host);
   }
 
@@ -155,7 +155,7 @@ export class Mesh {
     this.pings.stop((from) => from === host);
     await host.weave("reset", "--force");
     await this.#join(host);
-    await host.attachGuest();
+    await host.attachContainer();
     this.#movePings(host);
   }
 

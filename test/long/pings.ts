@@ -25,7 +25,7 @@ export class Pings {
 
   start(from: Host, to: Host): void {
     // -O prints a line for each ping that has no answer when the next one leaves.
-    const program = from.machine.start("ip", "netns", "exec", "guest", "ping", "-n", "-O", "-i", "0.2", to.address);
+    const program = from.machine.start("ip", "netns", "exec", "app", "ping", "-n", "-O", "-i", "0.2", to.address);
     const stream: Stream = { from, to, program, unanswered: new Map(), answeredAtMs: 0 };
     this.#streams.add(stream);
     program.stderr?.resume();

@@ -38,14 +38,14 @@ cloud-localds seed user-data
 qemu-system-x86_64 -enable-kvm -cpu host -smp 2 -m 3G -display none -serial file:console -daemonize -pidfile pid \
   -drive file=disk,if=virtio -drive file=seed,if=virtio,format=raw -nic user,model=virtio-net-pci,hostfwd=tcp:127.0.0.1:2222-:22
 
-in_guest() {
+in_vm() {
   ssh -i key -p 2222 -o BatchMode=yes -o ConnectTimeout=5 -o StrictHostKeyChecking=no -o UserKnownHostsFile=known tester@127.0.0.1 sudo "$@"
 }
 for _ in $(seq 60); do
-  if in_guest test -e /var/lib/cloud/instance/boot-finished; then break; fi
+  if in_vm test -e /var/lib/cloud/instance/boot-finished; then break; fi
   sleep 5
 done
-in_guest tee /srv/journey.sh <"$clone/test/package/journey.sh" >/dev/null
-echo '[ -e /etc/debian_version ] || getenforce | grep -x Enforcing' | in_guest sh
-in_guest sh <served/releases/latest/download/install.sh
-in_guest sh /srv/journey.sh || { in_guest journalctl --no-pager --lines 200; exit 1; }
+in_vm tee /srv/journey.sh <"$clone/test/package/journey.sh" >/dev/null
+echo '[ -e /etc/debian_version ] || getenforce | grep -x Enforcing' | in_vm sh
+in_vm sh <served/releases/latest/download/install.sh
+in_vm sh /srv/journey.sh || { in_vm journalctl --no-pager --lines 200; exit 1; }

@@ -82,12 +82,12 @@ describe("the Debian package", () => {
     const installer = ["sh", script];
     let token = "";
     let said = "";
-    /** A member is the container `guest` of a machine. */
+    /** A member is the container `app` of a machine. */
     const mesh = {
       address: (member: string) => addresses.get(member) ?? "",
       start(member: string, ...command: string[]) {
         const machine = machines.find(({ name }) => name === member) as Machine;
-        return programOf(machine.start("ip", "netns", "exec", "guest", ...command), member);
+        return programOf(machine.start("ip", "netns", "exec", "app", ...command), member);
       },
     };
 
@@ -108,8 +108,8 @@ describe("the Debian package", () => {
       await second.ok("weave", "join", "--name=office", token);
       for (const machine of machines) {
         await machine.ok("weave", "status", "--ready", "--wait", "60");
-        await machine.ok("ip", "netns", "add", "guest");
-        addresses.set(machine.name, (await machine.ok("weave", "attach", "guest")).trim());
+        await machine.ok("ip", "netns", "add", "app");
+        addresses.set(machine.name, (await machine.ok("weave", "attach", "app")).trim());
       }
     }, 15 * minute);
     afterAll(async () => {
@@ -157,8 +157,8 @@ describe("the Debian package", () => {
       await second.ok("weave", "status", "--ready", "--wait", "60");
       expect(JSON.parse(await second.ok("weave", "status", "--json"))).toMatchObject({ router: { name: "office" } });
       // Containers end with /run/weave.
-      await second.ok("weave", "attach", "guest");
-      await second.ok("ip", "netns", "exec", "guest", "ping", "-c1", "-w30", mesh.address(names[0]));
+      await second.ok("weave", "attach", "app");
+      await second.ok("ip", "netns", "exec", "app", "ping", "-c1", "-w30", mesh.address(names[0]));
     });
 
     test("counts a router that waits for its restart as one to stop", { timeout: 5 * minute }, async () => {
@@ -178,7 +178,7 @@ describe("the Debian package", () => {
       const again = await second.exec(...installer);
       expect(again).toMatchObject({ status: 0, stderr: expect.stringContaining("/usr/sbin/weave is another program") });
       await second.ok("systemctl", "start", "weave");
-      await second.ok("ip", "netns", "exec", "guest", "ping", "-c1", "-w60", mesh.address(names[0]));
+      await second.ok("ip", "netns", "exec", "app", "ping", "-c1", "-w60", mesh.address(names[0]));
     });
 
     test("is purged without a trace", { timeout: 5 * minute }, async () => {

@@ -71,7 +71,7 @@ describe.for(["apt", "dnf"] as const)("with %s", { timeout: 10 * minute }, (mana
 
   test("install.sh installs a package that runs", async () => {
     expect(await shell(install)).toMatch(new RegExp(`with ${manager}\n.*unattended.*\nInstalled weave ${version}`));
-    await shell("weave launch; weave status --ready --wait 60; ip netns add guest; weave attach guest >/tmp/address");
+    await shell("weave launch; weave status --ready --wait 60; ip netns add app; weave attach app >/tmp/address");
   });
 
   test.runIf(manager === "apt")("install.sh waits for another program that uses apt", async () => {

@@ -13,7 +13,7 @@ import { type StateFacts, stateFindings } from "./state.ts";
 import { type UnderlayFacts, underlayFindings } from "./underlay.ts";
 import { type WayFacts, waysFindings } from "./ways.ts";
 
-const troubles = (findings: readonly Finding[]) =>
+const problems = (findings: readonly Finding[]) =>
   findings.filter(({ level }) => level !== "ok").map(({ code, level }) => `${level} ${code}`);
 
 const kernel: KernelFacts = { requirements: [], missingOptions: [], forwards: true };
@@ -60,7 +60,7 @@ const ways = (...changed: readonly Partial<WayFacts>[]) =>
   });
 
 describe("a sound host", () => {
-  test("has no trouble", () => {
+  test("has no problem", () => {
     const all = [
       kernelFindings(kernel),
       stateFindings(directory),
@@ -68,12 +68,12 @@ describe("a sound host", () => {
       underlayFindings(underlay),
       resourceFindings(resources),
     ].flat();
-    expect(troubles(all)).toEqual([]);
+    expect(problems(all)).toEqual([]);
     expect(all.length).toBeGreaterThan(10);
   });
 });
 
-describe("each trouble is named, with why and what to do", () => {
+describe("each problem is named, with why and what to do", () => {
   test.each<[string, readonly Finding[], readonly string[]]>([
     [
       "no bridge, no nftables",
@@ -104,14 +104,14 @@ describe("each trouble is named, with why and what to do", () => {
     ["a disk that is nearly full", stateFindings({ ...directory, freeBytes: 1e8 }), ["warn disk"]],
     ["a key that others can read", stateFindings({ ...directory, identityMode: 0o100644 }), ["fail identity-file"]],
   ])("%s", (_, findings, expected) => {
-    expect(troubles(findings)).toEqual(expected);
+    expect(problems(findings)).toEqual(expected);
     for (const { level, why, next } of findings) expect(level === "ok" || (why !== "" && next !== "")).toBe(true);
   });
 
-  test("a router's own sockets are no trouble", () => {
+  test("a router's own sockets are no problem", () => {
     const listeners = listenersIn('udp UNCONN 0 0 0.0.0.0:6783 0.0.0.0:* users:(("node",pid=7,fd=20))');
     expect(listeners).toEqual([{ protocol: "udp", address: "0.0.0.0", port: 6783, program: "node", pid: 7 }]);
-    expect(troubles(underlayFindings({ ...underlay, listeners, ours: [5, 7] }))).toEqual([]);
+    expect(problems(underlayFindings({ ...underlay, listeners, ours: [5, 7] }))).toEqual([]);
   });
 });
 
@@ -123,7 +123,7 @@ test("a cause comes before its consequences, also if it is only a warning", () =
     warn("udp", ...texts),
     fail("firewall-udp-output", ...texts),
   ];
-  expect(troubles(causesFirst(findings))).toEqual([
+  expect(problems(causesFirst(findings))).toEqual([
     "fail firewall-udp-output",
     "warn udp",
     "fail peers",
@@ -135,14 +135,14 @@ test("a CNI configuration that runtimes take before weave's is named, where weav
   const folder = mkdtempSync(join(tmpdir(), "weave-doctor-"));
   const found = (...files: readonly string[]) => {
     for (const file of files) writeFileSync(join(folder, file), "{}");
-    return troubles(cniFindings(folder));
+    return problems(cniFindings(folder));
   };
   try {
     expect(found("05-cilium.conflist")).toEqual([]);
     expect(found("10-weave.conflist")).toEqual(["warn cni"]);
     rmSync(join(folder, "05-cilium.conflist"));
     expect(found("20-other.conf", "00-notes.txt")).toEqual([]);
-    expect(troubles(cniFindings(join(folder, "none")))).toEqual([]);
+    expect(problems(cniFindings(join(folder, "none")))).toEqual([]);
   } finally {
     rmSync(folder, { recursive: true });
   }

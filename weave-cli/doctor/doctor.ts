@@ -17,7 +17,7 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { routerProgram } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
-import { atMost } from "../../host/turns.ts";
+import { atMost } from "../../host/serialize.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
@@ -49,7 +49,7 @@ export interface DoctorView {
 export async function doctor(options: { readonly json?: boolean; readonly verbose?: boolean }): Promise<void> {
   if (!options.json && process.stderr.isTTY) note("weave: checking this host, and sending test packets");
   const client = new WeaveClient({ timeoutMs: 15_000 });
-  const { report, trouble } = await reportIfAny(client);
+  const { report, problem } = await reportIfAny(client);
   const configuration = configurationIn(configFile);
   const directory =
     report?.status.router.stateDirectory ?? configuration.settings.get("state-dir")?.value ?? defaultStateDirectory;
@@ -67,9 +67,9 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
     ])
   ).flat();
   // The host may know better why no router answers.
-  const isExplained = trouble === undefined && host.some(({ code }) => code === "router");
+  const isExplained = problem === undefined && host.some(({ code }) => code === "router");
   const others =
-    mesh !== undefined ? meshFindings(mesh) : isExplained ? [] : [trouble ?? missingRouterFinding(directory)];
+    mesh !== undefined ? meshFindings(mesh) : isExplained ? [] : [problem ?? missingRouterFinding(directory)];
   // If DNS is blocked, the look-up for this hint takes 20 seconds and blames the resolver.
   const hints =
     report === undefined || host.some(({ level }) => level === "fail") ? [] : await hostNamesFindings(client);
@@ -116,7 +116,7 @@ function doctorText({ findings, failures, warnings }: DoctorView, isVerbose: boo
   return [...lines, "", result].join("\n").trimStart();
 }
 
-async function reportIfAny(client: WeaveClient): Promise<{ report?: ReportView; trouble?: Finding }> {
+async function reportIfAny(client: WeaveClient): Promise<{ report?: ReportView; problem?: Finding }> {
   try {
     return { report: await client.call("GET /v1/report") };
   } catch (error) {
@@ -124,7 +124,7 @@ async function reportIfAny(client: WeaveClient): Promise<{ report?: ReportView; 
     if (error.code === "API_UNREACHABLE") return {};
     const why = "the mesh cannot be checked without it";
     return {
-      trouble: fail(
+      problem: fail(
         "router",
         `the router does not answer: ${error.message}`,
         why,
@@ -208,9 +208,9 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
     path === "none" && reachable.has(id) && !connected.includes(id) ? id : [],
   );
   const names = [...connected, ...pathless].slice(0, probedMax);
-  const inTurn = atMost(probesAtOnce);
+  const limited = atMost(probesAtOnce);
   const probeOf = async (name: string) => {
-    const probe = await inTurn(() => probed(client, name)).catch(() => undefined);
+    const probe = await limited(() => probed(client, name)).catch(() => undefined);
     // The host may have left in the meantime.
     return probe !== undefined && !(probe.reachable && pathless.includes(name)) ? [probe] : [];
   };

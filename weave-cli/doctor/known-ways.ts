@@ -8,7 +8,7 @@ import { hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView, PeerView, StatusView } from "../../api/status.ts";
 import { parseHostPort } from "../../base/address.ts";
 import { isDatagramLink, isTunnelLink, linkAddress } from "../../base/link-address.ts";
-import { needsTunnel } from "../connection-troubles.ts";
+import { needsTunnel } from "../connection-problems.ts";
 import type { Way } from "./probe-ways.ts";
 
 /** Each address costs programs and time. */

@@ -53,7 +53,7 @@ function facts(rest: object = {}, status: object = {}): MeshFacts {
     ...rest,
   } as unknown as MeshFacts;
 }
-const troubles = (given: MeshFacts) =>
+const problems = (given: MeshFacts) =>
   meshFindings(given)
     .filter(({ level }) => level !== "ok")
     .map(({ code, level, next }) => `${level} ${code}: ${next}`);
@@ -61,7 +61,7 @@ const troubles = (given: MeshFacts) =>
 test("the remedy for a host that is gone is the command that ends the warning", () => {
   const remedies = (status: object) => {
     const connections = ["10.0.0.4", "[fd00::4]:6783"].map((remote) => connection({ state: "retrying", remote }));
-    return troubles(facts({}, { connections, ...status })).map((text) => text.split("for good: ")[1]);
+    return problems(facts({}, { connections, ...status })).map((text) => text.split("for good: ")[1]);
   };
   expect(remedies({})).toEqual(["weave host rm h4 (on an admin)"]);
   const replacement = { id: "02:new", name: "h4", reachable: true, connections: [] };
@@ -103,17 +103,17 @@ test.each<[string, MeshFacts, RegExp[]]>([
     [/^warn datapath/],
   ],
 ])("%s", (_, given, expected) => {
-  const found = troubles(given);
+  const found = problems(given);
   expect(found).toHaveLength(expected.length);
-  for (const [at, trouble] of found.entries()) expect(trouble).toMatch(expected[at] as RegExp);
+  for (const [at, problem] of found.entries()) expect(problem).toMatch(expected[at] as RegExp);
 });
 
 test("two hosts behind NATs need no connection with each other, others do", () => {
   const retrying = connection({ state: "retrying" });
   const peers = [{ id: "02:h4", reachable: true, connections: [{ outbound: true, remote: "10.99.0.1:6783" }] }];
   const hidden = { state: "established", outbound: true, translated: true };
-  expect(troubles(facts({}, { peers, connections: [retrying, hidden] }))).toEqual([]);
-  expect(troubles(facts({}, { peers, connections: [retrying, { ...hidden, translated: false }] }))).toHaveLength(1);
+  expect(problems(facts({}, { peers, connections: [retrying, hidden] }))).toEqual([]);
+  expect(problems(facts({}, { peers, connections: [retrying, { ...hidden, translated: false }] }))).toHaveLength(1);
 });
 
 test("a host is behind a NAT when only hosts of its own site dial it", () => {
@@ -122,8 +122,8 @@ test("a host is behind a NAT when only hosts of its own site dial it", () => {
   const dialledBy = (id: string) => [
     { id: "02:h4", reachable: true, connections: [{ id, outbound: false, remote: "10.0.0.5" }] },
   ];
-  expect(troubles(facts({}, { peers: dialledBy("02:h5"), connections }))).toEqual([]);
-  expect(troubles(facts({}, { peers: dialledBy("02:server"), connections }))).toHaveLength(1);
+  expect(problems(facts({}, { peers: dialledBy("02:h5"), connections }))).toEqual([]);
+  expect(problems(facts({}, { peers: dialledBy("02:server"), connections }))).toHaveLength(1);
 });
 
 test("whose clock is off is told by the others", () => {

@@ -17,7 +17,7 @@ import {
   isReachable,
   needsTunnel,
   removalOf,
-} from "../connection-troubles.ts";
+} from "../connection-problems.ts";
 import { plural, roundTrip } from "../render.ts";
 import { dependenceTexts } from "../single-hosts.ts";
 import { clockFindings } from "./clock.ts";
@@ -102,15 +102,15 @@ function versions({ status: { router }, version }: MeshFacts): Finding {
 }
 
 function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonly Finding[] {
-  const { mode, xdpInterfaces, trouble, flooded, dropped } = filter;
+  const { mode, xdpInterfaces, problem, flooded, dropped } = filter;
   if (mode === "off") return [ok("flood-filter", "the flood filter is off (--flood-filter off)")];
   const how = xdpInterfaces.length > 0 ? `XDP on ${xdpInterfaces.join(", ")} and in nftables` : "nftables";
   const findings = [
-    trouble === null
+    problem === null
       ? ok("flood-filter", `the flood filter runs in ${how}, and has dropped ${plural(dropped, "packet")}`)
       : warn(
           "flood-filter",
-          `the flood filter does not run as configured (${mode}): ${trouble}`,
+          `the flood filter does not run as configured (${mode}): ${problem}`,
           "a flood to weave's ports costs more processor time",
           `remove the cause, or weave set flood-filter=${mode === "xdp" ? "nftables" : "off"}`,
         ),

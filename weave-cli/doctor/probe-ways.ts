@@ -9,8 +9,8 @@ import { networkInterfaces } from "node:os";
 import { parseIpv4 } from "../../base/address.ts";
 import { familyOf } from "../../base/ip.ts";
 import { run } from "../../host/run.ts";
+import { atMost } from "../../host/serialize.ts";
 import { readSysctl } from "../../host/sysctl.ts";
-import { atMost } from "../../host/turns.ts";
 import { lossMax, type WayFacts } from "./ways.ts";
 
 export interface Way {
@@ -50,8 +50,8 @@ export async function probeWays(
     ]);
     return { name, mtu: mtu ?? way.mtu, isConnected, dialled, cannotDialUs, droppedOn, lost };
   };
-  const inTurn = atMost(atOnce);
-  const found = await Promise.all(ways.map((way) => inTurn(() => probe(way))));
+  const limited = atMost(atOnce);
+  const found = await Promise.all(ways.map((way) => limited(() => probe(way))));
   return found.toSorted((one, other) => one.name.localeCompare(other.name));
 }
 

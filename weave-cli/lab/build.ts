@@ -9,6 +9,7 @@ import { atOnce } from "./at-once.ts";
 import { clearLab, labDown } from "./down.ts";
 import { invalidArgument, labError } from "./error.ts";
 import { launcherOf, passwordFile, programsFolder } from "./host-process.ts";
+import { takeLock } from "./lock.ts";
 import {
   checkLabName,
   containersMax,
@@ -22,7 +23,6 @@ import {
   nameFlag,
   writeLab,
 } from "./state.ts";
-import { takeTurn } from "./turn.ts";
 import { isDialable, makeSwitch } from "./underlay.ts";
 import { makeMountPoints, powerOn } from "./virtual-host.ts";
 
@@ -47,7 +47,7 @@ export async function buildLab(request: LabRequest): Promise<Lab> {
 
 /** Reserves the name, and keeps other labs from removing the shared mount points. @throws LAB_EXISTS */
 async function register(lab: Lab): Promise<void> {
-  await using _turn = await takeTurn();
+  await using _lock = await takeLock();
   if ((await labNames()).includes(lab.name)) {
     const remove = `weave lab down${nameFlag(lab.name)}`;
     throw labError("LAB_EXISTS", `lab ${lab.name} is up, or was left over; remove it with: ${remove}`, {

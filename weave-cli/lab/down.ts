@@ -6,15 +6,15 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { namedNamespaces } from "../../host/netns.ts";
+import { takeLock } from "./lock.ts";
 import type { ProcessRecord } from "./process.ts";
 import { checkLabName, isNetnsOf, labFolder, labNames, labsFolder, readJson } from "./state.ts";
-import { takeTurn } from "./turn.ts";
 import { clearNamespaces, removeMountPoints } from "./virtual-host.ts";
 
 /** False when there was nothing to remove. @throws LAB_INVALID_ARGUMENT, HOST_COMMAND_FAILED */
 export async function labDown(name: string): Promise<boolean> {
   if (!(await clearLab(name))) return false;
-  await using _turn = await takeTurn();
+  await using _lock = await takeLock();
   if ((await labNames()).length === 0) {
     await removeMountPoints();
     await rm(labsFolder, { recursive: true, force: true });

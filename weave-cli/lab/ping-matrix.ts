@@ -5,7 +5,7 @@
 
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
-import { atMost } from "../../host/turns.ts";
+import { atMost } from "../../host/serialize.ts";
 import type { LabView } from "./list.ts";
 
 export interface PingResult {
@@ -35,10 +35,10 @@ export async function pingMatrix(lab: LabView, options: PingOptions = {}): Promi
       return from.name === to.name || address === undefined ? [] : [{ from, to, address }];
     }),
   );
-  const inTurn = atMost(pingsAtOnce);
+  const limited = atMost(pingsAtOnce);
   return Promise.all(
     pairs.map(async ({ from, to, address }) => {
-      const rttMs = await inTurn(() => ping(netnsOfName(from.netns), address, options.waitMs ?? defaultWaitMs));
+      const rttMs = await limited(() => ping(netnsOfName(from.netns), address, options.waitMs ?? defaultWaitMs));
       return { from: from.name, to: to.name, rttMs };
     }),
   );

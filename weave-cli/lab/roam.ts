@@ -7,9 +7,9 @@ import { netnsOfName } from "../../host/netns.ts";
 import { writeHostNames } from "./build.ts";
 import { invalidArgument } from "./error.ts";
 import { ipBatch } from "./ip-batch.ts";
+import { takeLock } from "./lock.ts";
 import { renewMappings } from "./nat-router.ts";
 import { type Family, hostNamed, type Lab, type LabHost, movesMax, readLab, writeLab } from "./state.ts";
-import { takeTurn } from "./turn.ts";
 import { addressLines, leaveAddresses, underlayInterface } from "./underlay.ts";
 import { isUp } from "./virtual-host.ts";
 
@@ -26,7 +26,7 @@ export interface Move {
  */
 export async function labRoam(name: string, hostName: string, family?: Family): Promise<Move> {
   // Another command may move a host of this lab at the same time.
-  await using _turn = await takeTurn();
+  await using _lock = await takeLock();
   const current = await readLab(name);
   const from = hostNamed(current, hostName);
   const lab = moved(current, from, family);

@@ -227,14 +227,14 @@ export class DirectionRules {
     return areTogether(intervals, ...span) ? intervalAt(intervals, span[0]) : "several";
   }
 
-  /** For addresses that several pods have, the last pod decides. Those of other sides come last, because the ring proves their addresses. */
+  /** For addresses that several pods have, the last pod decides. Those of other policy domains come last, because the ring proves their addresses. */
   #judgeShared(
     pods: Iterable<Pod>,
     shared: PodGroups["shared"],
     use: (one: PeerClass) => void,
   ): Readonly<Record<IpFamily, Part>> {
     const parts = { IPv4: new Map<string, string>(), IPv6: new Map<string, string>() };
-    const { own = [], other = [] } = Object.groupBy(pods, ({ otherSide }) => (otherSide ? "other" : "own"));
+    const { own = [], other = [] } = Object.groupBy(pods, ({ otherDomain }) => (otherDomain ? "other" : "own"));
     for (const pod of [...own, ...other])
       for (const ip of pod.peerAddresses.filter(({ text }) => shared.has(text))) {
         const [peer, place] = [this.#identities.of(pod), intervalAt(this.#intervals[ip.family], ip)];

@@ -162,7 +162,7 @@ export function toNodeOf(senders: (family: IpFamily) => Table): RuleGroup {
   };
 }
 
-const isNotBy = (side: "iifname" | "oifname") => [anyBridge, egressBridge].map((name) => match(side, "!=", name));
+const isNotBy = (field: "iifname" | "oifname") => [anyBridge, egressBridge].map((name) => match(field, "!=", name));
 
 /** Judges connections to any other host itself, and so to its `docker-proxy`. */
 export const toHostRules: RuleGroup = {

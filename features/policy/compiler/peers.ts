@@ -90,17 +90,18 @@ export class PodPeers {
   readonly #of: ReadonlyMap<string | undefined, readonly PodPeer[]>;
   /** By namespace. */
   readonly #about = new Map<string, readonly PodPeer[]>();
-  readonly #aboutOtherSides: readonly PodPeer[];
+  readonly #aboutOtherDomains: readonly PodPeer[];
 
   constructor(all: readonly PodPeer[]) {
     this.all = all;
-    this.#aboutOtherSides = all.filter(({ otherSides }) => otherSides !== "none");
+    this.#aboutOtherDomains = all.filter(({ otherDomains }) => otherDomains !== "none");
     this.#of = Map.groupBy(all, ({ namespaces }) => (typeof namespaces === "string" ? namespaces : undefined));
   }
 
   /** `namespaces`: the same in all calls. */
   matching(pod: Pod, namespaces: Namespaces): readonly PodPeer[] {
-    if (pod.otherSide !== undefined) return this.#aboutOtherSides.filter((peer) => selectsPod(peer, pod, namespaces));
+    if (pod.otherDomain !== undefined)
+      return this.#aboutOtherDomains.filter((peer) => selectsPod(peer, pod, namespaces));
     return this.#aboutOf(pod, namespaces).filter(({ pods }) => selects(pods, pod.labels));
   }
 

@@ -112,7 +112,7 @@ function selectingOn(
   policies: readonly Policy[],
   namespaces: Cluster["namespaces"],
 ): readonly Policy[] {
-  if (pod.otherSide !== undefined) return [];
+  if (pod.otherDomain !== undefined) return [];
   const all = policies
     .filter((policy) => policy[direction] !== undefined && selectsPod(policy.subjects, pod, namespaces))
     .sort(byPrecedence);

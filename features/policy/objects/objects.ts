@@ -122,7 +122,7 @@ export class Objects implements Cluster {
     return true;
   }
 
-  /** Sets or removes an endpoint of another side. It has no tag, so it cannot take an interface of this host. */
+  /** Sets or removes an endpoint of another policy domain. It has no tag, so it cannot take an interface of this host. */
   setOther(uid: string, object: (PodObject & { readonly namespaceLabels: Labels }) | undefined): void {
     const key = `other ${uid}`;
     const before = this.pods.get(key);
@@ -139,7 +139,7 @@ export class Objects implements Cluster {
       addresses,
       peerAddresses: addresses,
       isHere: false,
-      otherSide: { namespaceLabels },
+      otherDomain: { namespaceLabels },
     };
     this.podGroups.add(pod);
     this.pods.set(key, pod);

@@ -80,6 +80,6 @@ export class PodGroups {
   }
 }
 
-function nameOf({ namespace, labels, ports, otherSide }: Pod): string {
-  return JSON.stringify([namespace, labels, ports, otherSide]);
+function nameOf({ namespace, labels, ports, otherDomain }: Pod): string {
+  return JSON.stringify([namespace, labels, ports, otherDomain]);
 }

@@ -21,8 +21,8 @@ export interface Pod {
   readonly peerAddresses: readonly NumberedIp[];
   /** The pod is on this host, which enforces policy on its traffic. */
   readonly isHere: boolean;
-  /** Present if it belongs to another side than the policies (other-sides.ts). Its namespace is not one of theirs, whatever its name. */
-  readonly otherSide?: { readonly namespaceLabels: Labels } | undefined;
+  /** Present if it belongs to another policy domain than the policies (other-domains.ts). Its namespace is not one of theirs, whatever its name. */
+  readonly otherDomain?: { readonly namespaceLabels: Labels } | undefined;
   /** As in `PodObject`. */
   readonly ownNetworks?: readonly OwnNetwork[] | undefined;
   readonly resolvers?: readonly string[] | undefined;

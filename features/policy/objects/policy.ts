@@ -53,8 +53,8 @@ export interface PodPeer {
   /** A namespace's name, or those that a selector selects. */
   readonly namespaces: string | Selector;
   readonly pods: Selector;
-  /** Which endpoints of other sides it matches. */
-  readonly otherSides: "none" | "selected" | "all";
+  /** Which endpoints of other policy domains it matches. */
+  readonly otherDomains: "none" | "selected" | "all";
 }
 
 export interface BlockPeer {
@@ -72,9 +72,9 @@ export interface Port {
 
 /** A selector of namespaces matches no pod whose namespace is unknown. */
 export function selectsPod(peer: PodPeer, pod: Pod, namespaces: ReadonlyMap<string, Labels>): boolean {
-  if (pod.otherSide !== undefined && peer.otherSides !== "selected") return peer.otherSides === "all";
+  if (pod.otherDomain !== undefined && peer.otherDomains !== "selected") return peer.otherDomains === "all";
   if (typeof peer.namespaces === "string") return peer.namespaces === pod.namespace && selects(peer.pods, pod.labels);
-  const labels = pod.otherSide?.namespaceLabels ?? namespaces.get(pod.namespace);
+  const labels = pod.otherDomain?.namespaceLabels ?? namespaces.get(pod.namespace);
   return labels !== undefined && selects(peer.namespaces, labels) && selects(peer.pods, pod.labels);
 }
 
@@ -85,14 +85,14 @@ export function podPeerOf(namespaces: PodPeer["namespaces"], pods: Selector): Po
     text: `pods ${of} (${pods.text})`,
     namespaces,
     pods,
-    otherSides: requiresOwner(pods) ? "selected" : "none",
+    otherDomains: requiresOwner(pods) ? "selected" : "none",
   };
 }
 
-/** The peer in a Deny rule. Another side chooses its own namespaces and labels, so it must not escape the rule by them. */
+/** The peer in a Deny rule. Another policy domain chooses its own namespaces and labels, so it must not escape the rule by them. */
 export function deniedPeerOf(peer: Peer): Peer {
-  if (peer.kind === "block" || peer.otherSides === "selected") return peer;
-  return { ...peer, text: `${peer.text} and other sides`, otherSides: "all" };
+  if (peer.kind === "block" || peer.otherDomains === "selected") return peer;
+  return { ...peer, text: `${peer.text} and other policy domains`, otherDomains: "all" };
 }
 
 export function blockPeerOf(block: IpRange, except: readonly IpRange[] = []): BlockPeer {

@@ -10,7 +10,7 @@ const warningsMax = 3;
 
 export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Mesh }) {
   const down = cards.flatMap(({ host }) => (host?.downSince && !host.ephemeral ? host : []));
-  const warnings = cards.flatMap(troublesOf).map(([id, text]) => (
+  const warnings = cards.flatMap(problemsOf).map(([id, text]) => (
     <a key={text} href={linkTo(id)} class="warning">
       {withShortIds(text)}
     </a>
@@ -51,7 +51,7 @@ export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Me
 }
 
 /** Each with the id of what it concerns. */
-function troublesOf({ id, name, host, paths, routes, services }: Card): readonly (readonly [string, string])[] {
+function problemsOf({ id, name, host, paths, routes, services }: Card): readonly (readonly [string, string])[] {
   if (host?.downSince !== null) return [];
   const texts = [
     ...paths

@@ -1,13 +1,13 @@
-/** Turns of lab commands: one at a time, and passed on. */
+/** The lock of lab commands: one at a time, and passed on. */
 import { expect, test } from "vitest";
-import { takeTurn } from "./turn.ts";
+import { takeLock } from "./lock.ts";
 
 test("a second one waits until the first has passed it on", async () => {
   const order: string[] = [];
-  const first = await takeTurn();
-  const second = takeTurn().then(async (turn) => {
+  const first = await takeLock();
+  const second = takeLock().then(async (lock) => {
     order.push("second");
-    await turn[Symbol.asyncDispose]();
+    await lock[Symbol.asyncDispose]();
   });
   await new Promise((resolve) => setTimeout(resolve, 60));
   order.push("first ends");

@@ -1,6 +1,6 @@
 /**
- * Follows docs/guides/virtual-machines.md with real cloud-init, LXC and QEMU. The guest of cloud-init is a machine with systemd, and QEMU
- * emulates its guest in software. Each test continues where the one before ended.
+ * Follows docs/guides/virtual-machines.md with real cloud-init, LXC and QEMU. The stand-in for cloud-init's virtual machine is a machine with systemd, and QEMU
+ * emulates its virtual machine in software. Each test continues where the one before ended.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ import { Reader, stepsOf } from "../first-day/reader.ts";
 import { machineFiles } from "../machine.ts";
 
 const minute = 60_000;
-const folder = mkdtempSync(join(tmpdir(), "guests"));
+const folder = mkdtempSync(join(tmpdir(), "vms"));
 const [prefix, packages] = [basename(folder), join(folder, "packages")];
 const internet = new Internet(prefix);
 const computers = new Map<string, Computer>();
@@ -51,7 +51,7 @@ async function expectAllTalkByName(): Promise<void> {
   for (const name of ["legacy", "files"]) await soon(() => inClient(`curl -sS -m 5 ${name}`)).toBe(`${name}\n`);
   await soon(() => inQemu("wget -qO- http://files/large | tail -1")).toBe("100000\n");
   await soon(() => inClient("curl -sS -m 30 legacy/large | tail -1")).toBe("100000\n");
-  await follow("Use the guests");
+  await follow("Use them by name");
 }
 
 beforeAll(async () => {
@@ -59,9 +59,9 @@ beforeAll(async () => {
   const kernel = await run("sh", ["test/kernels/kernel.sh", "6.1"], { timeoutMs: 15 * minute });
   await publishRelease(packages, repository);
   await internet.build(packages);
-  const guests = `sh "${import.meta.dirname}/guests.sh" "$PWD" "${kernel.stdout.trim()}"`;
+  const writeVms = `sh "${import.meta.dirname}/vms.sh" "$PWD" "${kernel.stdout.trim()}"`;
   const vps = await add("vps", { site: "internet", number: 10 });
-  await add("home", { site: "home", number: 10 }, guests);
+  await add("home", { site: "home", number: 10 }, writeVms);
   const steps = stepsOf("first-day", "1.");
   await reader.follow(
     steps.filter(
@@ -79,7 +79,7 @@ afterAll(async () => {
 }, 5 * minute);
 
 describe("the page on virtual machines", { timeout: 15 * minute }, () => {
-  test("a guest behind a NAT joins at its first boot, and is back after a power cut", async () => {
+  test("a virtual machine behind a NAT joins at its first boot, and is back after a power cut", async () => {
     await follow("Join at the first boot");
     const seed = `echo "locale: false" >etc/cloud/cloud.cfg.d/minimal.cfg
 mkdir -p var/lib/cloud/seed/nocloud; cd var/lib/cloud/seed/nocloud
@@ -97,14 +97,14 @@ cat >user-data <<'END'\n${await computer("vps").ok("cat user-data")}END`;
     await expectReachable();
   });
 
-  test("guests of LXC and QEMU talk by name, also with another host", async () => {
-    await follow("An LXC guest");
-    await follow("A QEMU guest");
+  test("an LXC container and a QEMU virtual machine talk by name, also with another host", async () => {
+    await follow("An LXC container");
+    await follow("A QEMU virtual machine");
     await expectAllTalkByName();
     expect(await computer("home").ok("weave status")).not.toMatch(/ ! .*(legacy|pid-)/);
   });
 
-  test("a guest cannot send from another address, unless its host allows it", async () => {
+  test("a virtual machine cannot send from another address, unless its host allows it", async () => {
     await inClient("iptables -t raw -A PREROUTING -s 192.0.2.9");
     const arrived = async () => /\[(\d+):\d+\] -A/.exec(await inClient("iptables-save -c"))?.[1] ?? "";
     const forge = (device: string) =>
@@ -116,7 +116,7 @@ cat >user-data <<'END'\n${await computer("vps").ok("cat user-data")}END`;
     await soon(() => inQemu(forge("eth0")).then(arrived)).toMatch(/^[1-9]/);
   });
 
-  test("the guests are back after their restarts, and after a power cut of their host", async () => {
+  test("both are back after their restarts, and after a power cut of their host", async () => {
     const mac = () => inQemu("ip link show eth0 | grep ether");
     const before = await mac();
     await computer("home").ok(
@@ -129,16 +129,16 @@ cat >user-data <<'END'\n${await computer("vps").ok("cat user-data")}END`;
     expect(await mac()).toBe(before);
   });
 
-  test("policies select the guests", async () => {
+  test("policies select both", async () => {
     const app = (name: string) => ({ podSelector: { matchLabels: { app: name } } });
     const spec = { ...app("legacy"), ingress: [{ from: [app("files")] }] };
     const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "legacy" }, spec };
     await computer("vps").ok(`echo '${JSON.stringify(policy)}' >policy.yaml && weave policy apply policy.yaml`);
     await soon(() => inClient("curl -sS -m 5 legacy")).toMatch(/curl: \((7|28)\)/);
-    await follow("Use the guests");
+    await follow("Use them by name");
   });
 
-  test("guests that stop leave no name and no namespace", async () => {
+  test("when they stop, they leave no name and no namespace", async () => {
     expect(await computer("home").ok("lxc-stop files && systemctl stop legacy && ip netns")).toBe("");
     await soon(() => outputOf("vps", "weave dns ls")).not.toMatch(/legacy|files/);
   });

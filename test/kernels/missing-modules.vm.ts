@@ -1,4 +1,4 @@
-/** A kernel without some of its modules: their files are moved away before anything loads them. The guest itself is the host. */
+/** A kernel without some of its modules: their files are moved away before anything loads them. The virtual machine itself is the host. */
 import { globSync, renameSync } from "node:fs";
 import { expect, test } from "vitest";
 import { WeaveClient } from "../../api/client.ts";
@@ -29,7 +29,7 @@ const optional = {
   cls_bpf: "NET_CLS_BPF",
 };
 
-if (process.env["GUEST"] === undefined) throw new Error("this file removes kernel modules: use ./test/run --kernels");
+if (process.env["VM"] === undefined) throw new Error("this file removes kernel modules: use ./test/run --kernels");
 const files = globSync("/lib/modules/**/*.ko");
 
 /** The modules come back when the result is disposed of. */

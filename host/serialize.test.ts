@@ -1,7 +1,7 @@
 /** Works that wait for each other: in order, past failures, and never more at a time than agreed. */
 import { setImmediate as turnOfTheLoop } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { atMost, oneAtATime, queuesByName, sparingly } from "./turns.ts";
+import { atMost, oneAtATime, queuesByName, sparingly } from "./serialize.ts";
 
 /** Works that note when they begin and end. */
 function noted() {
@@ -18,9 +18,9 @@ function noted() {
 
 test("one at a time: in order, past a failure that only its caller hears of, and never within the call", async () => {
   const { notes, work } = noted();
-  const inTurn = oneAtATime();
-  const bad = inTurn(work("bad"));
-  const good = inTurn(work("good"));
+  const serialize = oneAtATime();
+  const bad = serialize(work("bad"));
+  const good = serialize(work("good"));
   expect(notes).toEqual([]);
   await expect(bad).rejects.toThrow("bad");
   expect(await good).toBe("good");
@@ -66,8 +66,8 @@ test("sparingly: the first at once, and long work at most a part of the time, af
 });
 
 test("a job gets no argument from the job before it", async () => {
-  const [inTurn, byName] = [oneAtATime(), queuesByName()];
+  const [serialize, byName] = [oneAtATime(), queuesByName()];
   const job = async (...given: unknown[]) => given;
-  const answers = await Promise.all([inTurn(job), inTurn(job), byName("a", job), byName("a", job)]);
+  const answers = await Promise.all([serialize(job), serialize(job), byName("a", job), byName("a", job)]);
   expect(answers).toEqual([[], [], [], []]);
 });

@@ -6,7 +6,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { build } from "rolldown";
 
-export interface Guest {
+export interface Vm {
   readonly name: string;
   /** A name that kernel.sh knows. */
   readonly kernel: string;
@@ -21,10 +21,10 @@ const emulators = {
   amd64: { program: "qemu-system-x86_64", machine: "-cpu Westmere", serial: "ttyS0" },
   arm64: { program: "qemu-system-aarch64", machine: "-M virt -cpu cortex-a76", serial: "ttyAMA0" },
 };
-/** The guest's clock counts instructions and skips idle time, so time limits hold however slow the emulation is. */
+/** The virtual machine's clock counts instructions and skips idle time, so time limits hold however slow the emulation is. */
 const common = "-accel tcg -icount shift=0,sleep=off -smp 1 -m 3G -nodefaults -display none -serial stdio -no-reboot";
 const kernelFlags = "loglevel=3 panic=-1 mitigations=off cryptomgr.notests norandmaps";
-const guestMsMax = 45 * 60_000;
+const vmMsMax = 45 * 60_000;
 const here = import.meta.dirname;
 
 /** Returns the standard output of `sh WORDS`. Throws if it fails. */
@@ -32,27 +32,27 @@ export function shell(...words: readonly string[]): string {
   return execFileSync("sh", words, { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] }).trim();
 }
 
-/** Prints the guest's console. Returns the tests' report as JSON, or undefined if they did not finish. */
-export async function runGuest(guest: Guest, debianPackage: string): Promise<string | undefined> {
-  const kernel = shell(join(here, "kernel.sh"), guest.kernel);
-  const root = shell(join(here, "root.sh"), guest.architecture);
-  using work = mkdtempDisposableSync(join(tmpdir(), "weave-guest-"));
+/** Prints the virtual machine's console. Returns the tests' report as JSON, or undefined if they did not finish. */
+export async function runVm(vm: Vm, debianPackage: string): Promise<string | undefined> {
+  const kernel = shell(join(here, "kernel.sh"), vm.kernel);
+  const root = shell(join(here, "root.sh"), vm.architecture);
+  using work = mkdtempDisposableSync(join(tmpdir(), "weave-vm-"));
   const [files, initrd] = [join(work.path, "files"), join(work.path, "initrd")];
   execFileSync("dpkg-deb", ["-x", debianPackage, files]);
   copyFileSync(join(here, "init.sh"), join(files, "init"));
   // One folder below the installation's root, where our modules look for the native parts.
   const program = join(dirname(realpathSync(join(files, "usr/bin/weave"))), "test/main.js");
-  await bundle(guest.file, work.path, program);
+  await bundle(vm.file, work.path, program);
   const pack = 'pack() { (cd "$1" && find "$2" | busybox cpio -o -H newc 2>/dev/null); }';
   shell("-ec", `${pack}; { cat "$1"; pack "$2" lib/modules; pack "$3" .; } >"$4"`, "sh", root, kernel, files, initrd);
 
-  const { program: emulator, machine, serial } = emulators[guest.architecture];
-  const environment = [`GUEST=${guest.name}`, `TEST=/${relative(files, program)}`, ...(guest.environment ?? [])];
+  const { program: emulator, machine, serial } = emulators[vm.architecture];
+  const environment = [`VM=${vm.name}`, `TEST=/${relative(files, program)}`, ...(vm.environment ?? [])];
   const commandLine = `console=${serial} ${kernelFlags} ${environment.join(" ")}`;
   const boot = ["-kernel", join(kernel, "vmlinuz"), "-initrd", initrd, "-append", commandLine];
   const { stdout } = spawn(emulator, [...`${machine} ${common}`.split(" "), ...boot], {
     stdio: ["ignore", "pipe", "inherit"],
-    timeout: guestMsMax,
+    timeout: vmMsMax,
   });
   let report: string | undefined;
   for await (const line of createInterface({ input: stdout, crlfDelay: Number.POSITIVE_INFINITY })) {

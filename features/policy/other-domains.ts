@@ -1,6 +1,6 @@
 /**
- * The endpoints of other sides, from the directory (decision 0129). A side is one cluster, or all hosts that are in none. These
- * endpoints are peers and never subjects. Hosts of other sides are left out, so their addresses are strangers'.
+ * The endpoints of other policy domains, from the directory (decision 0129). A policy domain is one cluster, or all hosts that are in none. These
+ * endpoints are peers and never subjects. Hosts of other domains are left out, so their addresses are strangers'.
  */
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { isContainer, podOf, uidOf } from "./mesh-objects.ts";
@@ -11,12 +11,12 @@ import { namespaceOf } from "./objects/read-objects.ts";
 const isEndpoint = (entry: DirectoryEntry) =>
   isContainer(entry) || (entry.kind === "container" && entry.asPod !== undefined);
 
-export class OtherSides {
+export class OtherDomains {
   readonly #objects: Objects;
   readonly #directory: Pick<DirectoryView, "all" | "of">;
   readonly #mesh: Pick<Cluster, "namespaces">;
   readonly #uids = new Set<string>();
-  /** The directory had an entry of another side since `readAll`. */
+  /** The directory had an entry of another policy domain since `readAll`. */
   hasMet = false;
 
   /** `mesh`: it has the labels of containers' namespaces. */
@@ -35,7 +35,7 @@ export class OtherSides {
       this.read({ host, added, removed: [] });
   }
 
-  /** False if the change is about this side. */
+  /** False if the change is about this policy domain. */
   read({ host, added, removed }: DirectoryChange): boolean {
     const isOther = ({ cluster }: DirectoryEntry) => cluster !== this.#objects.cluster;
     const ids = new Set([...added, ...removed].filter(isOther).map(({ id }) => id));

@@ -1,5 +1,5 @@
 #!/bin/sh
-# guests.sh ROOT KERNEL: writes the two guests of docs/guides/virtual-machines.md into a host's files, as they are before weave. Both are
+# vms.sh ROOT KERNEL: writes the LXC container and the virtual machine of docs/guides/virtual-machines.md into a host's files, as they are before weave. Both are
 # busybox with a web server. KERNEL is a folder of test/kernels/kernel.sh.
 set -eu
 root=$1 kernel=$2
@@ -14,7 +14,7 @@ fill() {
   chroot . /bin/busybox --list | grep -vx busybox | while read -r program; do ln -s busybox "bin/$program"; done
   echo "$2" >www/index.html
   seq 100000 >www/large
-  # Runs the body of a request, for a guest that the test cannot enter.
+  # Runs the body of a request, for a virtual machine that the test cannot enter.
   cat >www/cgi-bin/run <<'END'
 #!/bin/sh
 echo

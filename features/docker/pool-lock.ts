@@ -4,10 +4,10 @@
  */
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
-import { oneAtATime } from "../../host/turns.ts";
+import { oneAtATime } from "../../host/serialize.ts";
 
 /** Docker may end during a creation, or give the pool to another network driver. It waits 30 seconds for its plugin. */
-const turnMsMax: Millis = 5_000;
+const lockMsMax: Millis = 5_000;
 
 interface Pool {
   readonly id: string;
@@ -15,19 +15,19 @@ interface Pool {
   readonly subnet: Cidr | undefined;
 }
 
-export class PoolTurns {
+export class PoolLock {
   /** The IPv4 pool that was given last. */
   latest: Pool | undefined;
-  readonly #inTurn = oneAtATime();
+  readonly #serialize = oneAtATime();
   #end = () => {};
 
-  /** Returns when it is this pool's turn. `signal`: Docker has hung up, so the turn is skipped. */
+  /** Returns when this pool has the lock. `signal`: Docker has hung up, so the lock is not taken. */
   begin(pool: Pool, signal: AbortSignal): Promise<void> {
     return new Promise((begun) => {
-      void this.#inTurn(async () => {
+      void this.#serialize(async () => {
         if (signal.aborted) return begun();
         const { promise, resolve } = Promise.withResolvers<void>();
-        const timer = setTimeout(resolve, turnMsMax).unref();
+        const timer = setTimeout(resolve, lockMsMax).unref();
         this.latest = pool;
         this.#end = resolve;
         begun();
@@ -37,7 +37,7 @@ export class PoolTurns {
     });
   }
 
-  /** Docker has all pools of the network, or has given up. `name`: the pool's id or subnet. A late call does not end the next turn. */
+  /** Docker has all pools of the network, or has given up. `name`: the pool's id or subnet. A late call does not release the next pool's lock. */
   end(name: string | undefined): void {
     const { id, subnet } = this.latest ?? {};
     if (name === id || (subnet !== undefined && name === formatCidr(subnet))) this.#end();

@@ -14,12 +14,12 @@ export function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
   };
 }
 
-/** For work that handles everything that is due: callers that wait for their turn share one run. */
-export function sharedTurns(work: () => Promise<void>): () => Promise<void> {
-  const inTurn = oneAtATime();
+/** For work that handles everything that is due: runs are serialized, and all callers that wait share the next run. */
+export function coalesced(work: () => Promise<void>): () => Promise<void> {
+  const serialize = oneAtATime();
   let next: Promise<void> | undefined;
   return () => {
-    next ??= inTurn(() => {
+    next ??= serialize(() => {
       next = undefined;
       return work();
     });

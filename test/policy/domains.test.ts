@@ -23,14 +23,14 @@ import { recordTag } from "../../host/attachment.ts";
 import { lets } from "./interpret.ts";
 
 const c = "c".repeat(64) as PeerKey;
-/** Each side has one host, and on it the endpoints `db` and `web`. */
-const sides = {
+/** Each policy domain has one host, and on it the endpoints `db` and `web`. */
+const domains = {
   home: { key: a, db: "10.32.0.1", web: "10.32.0.2", owner: { "weave.host": "home" } },
   red: { key: b, db: "10.40.0.1", web: "10.40.0.2", owner: { "weave.cluster": "red" } },
   blue: { key: c, db: "10.44.0.1", web: "10.44.0.2", owner: { "weave.cluster": "blue" } },
 };
-type Side = keyof typeof sides;
-const names = Object.keys(sides) as Side[];
+type Domain = keyof typeof domains;
+const names = Object.keys(domains) as Domain[];
 const service = { protocol: "TCP", port: 80 } as const;
 const range = parseCidr("10.32.0.0/12");
 const nothing = async () => {};
@@ -42,8 +42,8 @@ interface Claims {
 }
 const honest: Claims = { namespace: "shop", labels: { app: "web" }, namespaceLabels: { team: "sales" } };
 
-async function hostOf(mesh: MemoryMesh, side: Side) {
-  const host = mesh.launch(sides[side].key);
+async function hostOf(mesh: MemoryMesh, domain: Domain) {
+  const host = mesh.launch(domains[domain].key);
   let rules: RuleSet = new Map();
   const enforce = async (next: RuleSet) => {
     rules = next;
@@ -62,7 +62,7 @@ async function hostOf(mesh: MemoryMesh, side: Side) {
     kernel: { watch: () => {}, set: nothing },
   } as unknown as PolicyDeps;
   const policy = new HostPolicy(
-    { isExpected: side !== "home", rest: () => {} },
+    { isExpected: domain !== "home", rest: () => {} },
     deps,
     kernel as unknown as PolicyKernel,
   );
@@ -77,14 +77,16 @@ async function hostOf(mesh: MemoryMesh, side: Side) {
     const namespaces = [...byName].map(([name, labels]) => ({ name, labels }));
     const pods = (["db", "web"] as const).map((name) => {
       const { namespace, labels } = claims[name];
-      return { namespace, name, labels, uid: name, addresses: [sides[side][name]], ports: [] };
+      return { namespace, name, labels, uid: name, addresses: [domains[domain][name]], ports: [] };
     });
     for (const { name, namespace, labels, addresses } of pods) {
       const more =
-        side === "home" ? { labelled: { namespace, labels } } : { pod: recordTag(name), name: `${namespace}/${name}` };
+        domain === "home"
+          ? { labelled: { namespace, labels } }
+          : { pod: recordTag(name), name: `${namespace}/${name}` };
       await host.put(rowOf(name, addresses[0]!, more));
     }
-    if (side !== "home") await policy.replace(readObjects({ namespaces, pods, policies, clusterPolicies: guards }));
+    if (domain !== "home") await policy.replace(readObjects({ namespaces, pods, policies, clusterPolicies: guards }));
     else
       await policy.apply([
         ...namespaces.map((metadata) => ({ apiVersion: "v1", kind: "Namespace", metadata })),
@@ -106,7 +108,7 @@ async function hostOf(mesh: MemoryMesh, side: Side) {
       expect(policy.verdict(from, to, service).allowed !== false, `the verdict on ${from} to ${to}`).toBe(isPassed);
       return isPassed;
     };
-    return [passes(peer, sides[side].db) ? "in" : [], passes(sides[side].db, peer) ? "out" : []].flat().join();
+    return [passes(peer, domains[domain].db) ? "in" : [], passes(domains[domain].db, peer) ? "out" : []].flat().join();
   }
   return { ...host, policy, run, open };
 }
@@ -157,9 +159,9 @@ const plainPeer = fc.record(
   { podSelector: selectorOf(withoutOwner), namespaceSelector: selectorOf(expression) },
   { requiredKeys: ["podSelector"] },
 );
-const side = fc.constantFrom(...names);
+const domain = fc.constantFrom(...names);
 
-test("a selector that requires no owner admits no endpoint of another side, and as a Deny misses none", async () => {
+test("a selector that requires no owner admits no endpoint of another policy domain, and as a Deny misses none", async () => {
   const forms = {
     allow: (peer: Peer) => [[allowing(peer)], []] as const,
     accept: (peer: Peer) => [[], [guard(["Accept", peer], ["Deny", everybody])]] as const,
@@ -168,7 +170,7 @@ test("a selector that requires no owner admits no endpoint of another side, and 
   };
   await fc.assert(
     fc.asyncProperty(
-      side,
+      domain,
       plainPeer,
       claims,
       fc.constantFrom(...Object.values(forms)),
@@ -178,7 +180,7 @@ test("a selector that requires no owner admits no endpoint of another side, and 
         const [policies, guards] = form(peer);
         await hosts[own].run(honest, policies, guards);
         for (const other of others) await hosts[other].run(web);
-        for (const other of others) expect(await hosts[own].open(sides[other].web), other).toBe("");
+        for (const other of others) expect(await hosts[own].open(domains[other].web), other).toBe("");
       },
     ),
   );
@@ -186,27 +188,33 @@ test("a selector that requires no owner admits no endpoint of another side, and 
 
 test("a selector that requires an owner matches only that owner's endpoints, whatever the others claim", async () => {
   await fc.assert(
-    fc.asyncProperty(side, side, labels, fc.constantFrom("allow", "accept", "deny"), async (own, named, more, form) => {
-      const hosts = await mixedMesh();
-      const { owner } = sides[named];
-      const peer = {
-        namespaceSelector: { matchLabels: { team: "sales" } },
-        podSelector: { matchLabels: { app: "web", ...owner } },
-      };
-      const web = { ...honest, labels: { ...more, app: "web", ...owner } };
-      const guards = {
-        allow: [],
-        accept: [guard(["Accept", peer], ["Deny", everybody])],
-        deny: [guard(["Deny", peer])],
-      };
-      for (const name of names)
-        if (name !== own) await hosts[name].run(web);
-        else await hosts[name].run(web, form === "allow" ? [allowing(peer)] : [], guards[form]);
-      for (const name of names)
-        expect(await hosts[own].open(sides[name].web), name).toBe(
-          (name === named) === (form === "deny") ? "" : "in,out",
-        );
-    }),
+    fc.asyncProperty(
+      domain,
+      domain,
+      labels,
+      fc.constantFrom("allow", "accept", "deny"),
+      async (own, named, more, form) => {
+        const hosts = await mixedMesh();
+        const { owner } = domains[named];
+        const peer = {
+          namespaceSelector: { matchLabels: { team: "sales" } },
+          podSelector: { matchLabels: { app: "web", ...owner } },
+        };
+        const web = { ...honest, labels: { ...more, app: "web", ...owner } };
+        const guards = {
+          allow: [],
+          accept: [guard(["Accept", peer], ["Deny", everybody])],
+          deny: [guard(["Deny", peer])],
+        };
+        for (const name of names)
+          if (name !== own) await hosts[name].run(web);
+          else await hosts[name].run(web, form === "allow" ? [allowing(peer)] : [], guards[form]);
+        for (const name of names)
+          expect(await hosts[own].open(domains[name].web), name).toBe(
+            (name === named) === (form === "deny") ? "" : "in,out",
+          );
+      },
+    ),
     { numRuns: 60 },
   );
 });
@@ -235,7 +243,7 @@ test("a host gains nothing by writing the other kind of entry, or an owner, into
   expect(home.directory.at("10.40.0.9")).toMatchObject({ cluster: "red", names: [], labelled: undefined });
 });
 
-test("a changed label of a pod or of its namespace reaches the other sides, and too many make it a stranger", async () => {
+test("a changed label of a pod or of its namespace reaches the other policy domains, and too many make it a stranger", async () => {
   const { home, red } = await mixedMesh();
   const namespaceSelector = { matchLabels: { team: "sales" } };
   await home.run(honest, [allowing({ ...ofRed, namespaceSelector })]);
@@ -249,23 +257,23 @@ test("a changed label of a pod or of its namespace reaches the other sides, and 
     [{ ...honest, labels: { ...honest.labels, ...many } }, ""],
   ] as const) {
     await red.run(web);
-    expect(await home.open(sides.red.web)).toBe(expected);
+    expect(await home.open(domains.red.web)).toBe(expected);
   }
   expect(red.policy.warnings()).toEqual([expect.stringContaining("take shop/web for an unknown address")]);
   await red.run(honest, [allowing({ ...ofHome, namespaceSelector })]);
-  expect(await red.open(sides.home.web)).toBe("in,out");
+  expect(await red.open(domains.home.web)).toBe("in,out");
   await home.policy.apply([{ apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } }]);
-  expect(await red.open(sides.home.web)).toBe("");
+  expect(await red.open(domains.home.web)).toBe("");
 });
 
-test("a cluster publishes labels only when the mesh has another side", async () => {
+test("a cluster publishes labels only when the mesh has another policy domain", async () => {
   const { home, red } = await mixedMesh();
   await red.run(honest);
-  const { name, asPod } = home.directory.at(sides.red.web)!;
+  const { name, asPod } = home.directory.at(domains.red.web)!;
   expect([name, asPod]).toEqual(["shop/web", undefined]);
   await home.run(honest);
-  await home.open(sides.red.web);
-  expect(home.directory.at(sides.red.web)?.asPod).toMatchObject(honest);
+  await home.open(domains.red.web);
+  expect(home.directory.at(domains.red.web)?.asPod).toMatchObject(honest);
 });
 
 test("a node warns of a container that is not a pod, also in a mesh without policies", async () => {
@@ -282,14 +290,14 @@ test("a node that cannot write its pods' labels still enforces a new policy", as
   const { home, red } = await mixedMesh();
   await home.run(honest);
   await red.run(honest);
-  expect(await red.open(sides.home.web)).toBe("in,out");
+  expect(await red.open(domains.home.web)).toBe("in,out");
   red.files.write = () => {
     throw new Error("no space left on device");
   };
   const set = { namespaces: [{ name: "shop", labels: {} }], pods: [], policies: [allowing(everybody)] };
   const removed = { namespaces: [], pods: [], policies: [] };
   await expect(red.policy.change({ set, removed }, [])).rejects.toThrow("no space");
-  expect(await red.open(sides.home.web)).toBe("");
+  expect(await red.open(domains.home.web)).toBe("");
 });
 
 test("a node's record has room for 250 pods with the most labels", async () => {
@@ -329,7 +337,7 @@ test("a container that got the address of a pod whose object lingers is not that
   expect(await red.open("10.40.0.9")).toBe("");
 });
 
-test("hosts of another side are strangers to a Deny, and a host that becomes a node changes sides", async () => {
+test("hosts of another policy domain are strangers to a Deny, and a host that becomes a node changes policy domains", async () => {
   const { mesh, home, red } = await mixedMesh();
   const denying = [guard(["Deny", { podSelector: { matchLabels: { "weave.cluster": "blue" } } }])];
   for (const [host, address] of [
@@ -345,10 +353,10 @@ test("hosts of another side are strangers to a Deny, and a host that becomes a n
     "",
     "",
   ]);
-  expect(await home.open(sides.red.web)).toBe("in,out");
+  expect(await home.open(domains.red.web)).toBe("in,out");
   mesh.clusters.set(b, "blue");
   mesh.notify((feature) => feature.membersChanged?.());
-  expect([await home.open(sides.red.web), await red.open(sides.red.web)]).toEqual(["", ""]);
+  expect([await home.open(domains.red.web), await red.open(domains.red.web)]).toEqual(["", ""]);
 });
 
 test("a verdict on a Service leaves the decision to its cluster, which judges the anonymous client as a stranger", async () => {
@@ -358,15 +366,15 @@ test("a verdict on a Service leaves the decision to its cluster, which judges th
   const offers = [{ cluster: "red", network: parseCidr("10.96.0.0/12")! }];
   red.policy.services = () => ({ offers, client: parseCidr("10.40.0.8/32") });
   home.policy.services = () => ({ offers, client: undefined });
-  const undecided = { allowed: null, to: { otherSide: { cluster: "red", isService: true } } };
+  const undecided = { allowed: null, to: { otherDomain: { cluster: "red", isService: true } } };
   for (const { policy } of [home, red])
-    expect(policy.verdict(sides.home.web, "10.96.0.5", service)).toMatchObject(undecided);
-  expect(red.policy.verdict(sides.red.web, "10.96.0.5", service).to.otherSide).toBeUndefined();
+    expect(policy.verdict(domains.home.web, "10.96.0.5", service)).toMatchObject(undecided);
+  expect(red.policy.verdict(domains.red.web, "10.96.0.5", service).to.otherDomain).toBeUndefined();
   expect(red.policy.verdict(anonymousClient, "shop/db", service).allowed).toBe(false);
   expect(() => home.policy.verdict(anonymousClient, "shop/db", service)).toThrow("no anonymous client");
 });
 
-test("each side's policies protect only its own, and a verdict says which side decides", async () => {
+test("each policy domain's policies protect only its own, and a verdict says which policy domain decides", async () => {
   const { home, red, blue } = await mixedMesh();
   const judges: Judge[] = [];
   home.policy.enforced = (judge) => judges.push(judge);
@@ -374,23 +382,23 @@ test("each side's policies protect only its own, and a verdict says which side d
   await blue.run(honest);
   await red.run(honest);
   await home.run(honest, [closed]);
-  expect(await red.open(sides.blue.web)).toBe("in,out");
+  expect(await red.open(domains.blue.web)).toBe("in,out");
   expect(red.policy.verdict("shop/web", "shop/db@home", service)).toMatchObject({
     allowed: false,
-    to: { pod: "shop/db@home", isolatedBy: ["shop/closed"], otherSide: { cluster: null } },
+    to: { pod: "shop/db@home", isolatedBy: ["shop/closed"], otherDomain: { cluster: null } },
   });
   expect(red.policy.verdict("shop/web@home", "shop/db", service).allowed).toBe(true);
   expect(home.policy.verdict("shop/web", "shop/db@red", service)).toMatchObject({
     allowed: null,
-    to: { isolatedBy: [], otherSide: { cluster: "red" } },
+    to: { isolatedBy: [], otherDomain: { cluster: "red" } },
   });
-  expect(judges.at(-1)?.(sides.home.web, sides.red.db, service).verdict).toBe("unjudged");
+  expect(judges.at(-1)?.(domains.home.web, domains.red.db, service).verdict).toBe("unjudged");
   const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
   expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
   await expect(red.policy.apply([manifest, { ...manifest, spec: ofRed }])).rejects.toThrow("is given twice");
   const ofPods = { ...manifest, spec: ofRed };
   expect((await home.policy.apply([ofPods])).applied).toMatchObject([{ selected: 0 }]);
-  expect(await red.open(sides.blue.web)).toBe("in,out");
+  expect(await red.open(domains.blue.web)).toBe("in,out");
   expect(await red.policy.status()).toMatchObject({
     policies: [],
     meshPolicies: [{ name: "closed" }],
