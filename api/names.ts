@@ -30,7 +30,7 @@ export const NamesView = v.object({
   listening: about(v.array(v.string()), "The addresses at which this host's DNS server answers, on port 53."),
   failures: about(v.record(v.string(), v.string()), "By address, why the server does not answer there."),
   upstream: about(v.array(v.string()), "The DNS servers for all other names."),
-  questions: about(
+  queries: about(
     v.object({ answered: integer, unknown: integer, forwarded: integer, failed: integer }),
     "Since the server started: answered from the mesh's names, for names that do not exist, forwarded, and not answered.",
   ),

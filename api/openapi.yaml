@@ -2794,7 +2794,7 @@ components:
           additionalProperties: {type: string}
           description: By address, why the server does not answer there.
         upstream: {type: array, items: {type: string}, description: The DNS servers for all other names.}
-        questions:
+        queries:
           type: object
           properties:
             answered: {type: integer}
@@ -2849,7 +2849,7 @@ components:
                 required: [id, name]
             required: [name, host]
           description: Names that a host may publish as a wildcard, outside the mesh's domain, or with addresses outside the mesh.
-      required: [domain, ttl, listening, failures, upstream, questions, names, approvals]
+      required: [domain, ttl, listening, failures, upstream, queries, names, approvals]
     NetavarkRequest:
       type: object
       properties:
@@ -3369,7 +3369,9 @@ components:
                 enum: [Accept, Deny, Pass]
                 type: string
                 description: Absent in a NetworkPolicy, whose rules all accept.
-              deniesOtherDomains: {type: boolean, description: A Deny rule that matches all pods and containers of other policy domains.}
+              deniesOtherDomains:
+                type: boolean
+                description: A Deny rule that matches all pods and containers of other policy domains.
               connections:
                 anyOf: [{type: integer}, {type: "null"}]
                 description: "New connections that the rule accepted or denied on this host; null: unknown, or a Pass rule."

@@ -17,7 +17,7 @@ export const dropReasons = {
   loop: "it would circle, or carry a tunnel inside itself",
   own_broadcast: "a container does not get its own broadcasts and multicast back; this is normal",
   storm: "its sender exceeded the rate limit for broadcasts and multicast",
-  dns_limited: "a container exceeded the rate limit for DNS questions",
+  dns_limited: "a container exceeded the rate limit for DNS queries",
   flood: "strangers flood weave's ports",
   stranger: "no fast path is agreed with the sending host",
   unconsented: "no fast path is agreed with the receiving host",

@@ -122,13 +122,13 @@ export class RecordLimits<R extends Aged> {
     return this.#weight > this.#total.bytes ? this.#largest()?.records.at(-1) : undefined;
   }
 
-  /** Whether other groups have `lacking` weight in records that are deeper than the end of `asker`. */
-  #canFree(lacking: number, asker: Weighed): boolean {
+  /** Whether other groups have `lacking` weight in records that are deeper than the end of `requester`. */
+  #canFree(lacking: number, requester: Weighed): boolean {
     let left = lacking;
     for (const { name, records, weight: whole } of this.#groups.values()) {
       if (left <= 0) break;
-      if (name === asker.name || whole < asker.weight || this.#total.isProtected(name)) continue;
-      for (let at = records.length - 1, weight = whole; left > 0 && isLarger({ name, weight }, asker); at--) {
+      if (name === requester.name || whole < requester.weight || this.#total.isProtected(name)) continue;
+      for (let at = records.length - 1, weight = whole; left > 0 && isLarger({ name, weight }, requester); at--) {
         const freed = this.#weightOf((records[at] as R).bytes.length);
         weight -= freed;
         left -= freed;

@@ -75,12 +75,12 @@ class Host {
   /** As anti-entropy does it, in both directions; `isLost`: one answer never arrives. */
   exchangeWith(other: Host, isLost = false): void {
     let question: Uint8Array | undefined = this.set.channelState.digest();
-    let [asker, asked]: [Host, Host] = [this, other];
+    let [requester, asked]: [Host, Host] = [this, other];
     for (let round = 1; question !== undefined && round <= 4; round++) {
       const answers = [...asked.set.channelState.diff(question)];
       const next = asked.set.channelState.refine!(question);
-      for (const payload of isLost ? answers.slice(1) : answers) asker.take(payload);
-      [asker, asked, question] = [asked, asker, next];
+      for (const payload of isLost ? answers.slice(1) : answers) requester.take(payload);
+      [requester, asked, question] = [asked, requester, next];
     }
   }
 

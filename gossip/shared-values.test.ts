@@ -338,12 +338,12 @@ test("hosts that disagree about an author exchange little more than its records"
   const exchanged = () => {
     let bytes = 0;
     let question: Uint8Array | undefined = a.values.channelState.digest();
-    for (let [asker, asked] = [a, b]; question !== undefined; [asker, asked] = [asked, asker]) {
+    for (let [requester, asked] = [a, b]; question !== undefined; [requester, asked] = [asked, requester]) {
       bytes += question.length;
       const answers = [...asked.values.channelState.diff(question)];
       for (const payload of answers) {
         bytes += payload.length;
-        asker.take({ kind: "merge", payload });
+        requester.take({ kind: "merge", payload });
       }
       question = asked.values.channelState.refine!(question);
     }

@@ -1,4 +1,4 @@
-/** systemd-resolved, which can send the questions for one domain to the DNS server of one interface (resolvectl(1)). */
+/** systemd-resolved, which can send the queries for one domain to the DNS server of one interface (resolvectl(1)). */
 
 import { readFileSync } from "node:fs";
 import { run } from "./run.ts";
@@ -23,14 +23,14 @@ export function resolvedSearches(domain: string): boolean | undefined {
 
 const resolvectl = (...words: string[]) => run("resolvectl", words, { timeoutMs: 5_000 });
 
-/** Makes `domain` a search domain, whose questions go to `server`, like those for `zones`. @throws HOST_COMMAND_FAILED */
+/** Makes `domain` a search domain, whose queries go to `server`, like those for `zones`. @throws HOST_COMMAND_FAILED */
 export async function routeDomain(
   device: string,
   domain: string,
   server: string,
   zones: readonly string[] = [],
 ): Promise<void> {
-  // These come first: a server on a default route gets all questions, and Docker copies it into containers.
+  // These come first: a server on a default route gets all queries, and Docker copies it into containers.
   for (const setting of ["default-route", "llmnr", "mdns", "dnssec", "dnsovertls"])
     await resolvectl(setting, device, "no");
   await resolvectl("dns", device, server);

@@ -194,10 +194,10 @@ export class Messages {
   }
 
   #recordQuestion(now: Millis, from: PeerKey, { number, digest }: Of<"record-question">): void {
-    const asker = this.#present.has(from) ? from : undefined;
-    const [before = -answerSpacingMs, last = -answerSpacingMs] = this.#answeredAt.get(asker) ?? [];
+    const requester = this.#present.has(from) ? from : undefined;
+    const [before = -answerSpacingMs, last = -answerSpacingMs] = this.#answeredAt.get(requester) ?? [];
     if (now < before + answerSpacingMs) return;
-    this.#answeredAt.set(asker, [last, now]);
+    this.#answeredAt.set(requester, [last, now]);
     const { channel, replica } = this.#parts;
     const answer = { ...emptyAnswer, number, genesis: replica.ring?.genesis.bytes ?? none };
     const deltas = [...channel.diff(digest)].flatMap((payload) => {

@@ -39,11 +39,11 @@ function merge(topology: Topology, payloads: readonly Uint8Array[]): void {
   topology.collect(0, (peer) => allPeers.has(peer));
 }
 
-/** Continues like anti-entropy.ts after `asker` found that the states differ. Returns the bytes of digests and differences. */
-function exchange(asker: Topology, asked: Topology): number {
+/** Continues like anti-entropy.ts after `requester` found that the states differ. Returns the bytes of digests and differences. */
+function exchange(requester: Topology, asked: Topology): number {
   let bytes = 0;
-  let [from, to] = [asker, asked];
-  let digest: Uint8Array | undefined = asker.digest();
+  let [from, to] = [requester, asked];
+  let digest: Uint8Array | undefined = requester.digest();
   for (let round = 1; digest && round <= roundsMax; round++) {
     bytes += digest.length;
     const differences = to.diff(digest);

@@ -131,7 +131,7 @@ export function featuresOf(
     }),
     exposure,
     record,
-    // Answers the questions that have waited, so the directory must have this host's own entries.
+    // Answers the queries that have waited, so the directory must have this host's own entries.
     names,
     reversePathFeature(context, networks),
     hostNameFeature(context, config),

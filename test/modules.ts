@@ -115,7 +115,7 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "host", "api", "features", "features/networks", "features/containers", "cni"],
   },
   "features/dns": {
-    job: "names of containers: answers DNS questions from the directory",
+    job: "names of containers: answers DNS queries from the directory",
     imports: ["features/containers", "features/networks"],
     shells: {
       "dns-address.ts": [],

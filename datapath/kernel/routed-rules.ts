@@ -4,7 +4,7 @@
  * packets), or from the segments and blocks of owners that agreed on a plain route. Everything else is dropped and
  * counted, regardless of the routes, so a missing or wrong route never sends a container's packet unencrypted. Packets
  * from outside for another host are not forwarded, so no packet loops while hosts disagree on an owner. As in a mesh of
- * one segment, the host itself answers only its containers' DNS questions, and probes of other hosts' own addresses.
+ * one segment, the host itself answers only its containers' DNS queries, and probes of other hosts' own addresses.
  */
 
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";

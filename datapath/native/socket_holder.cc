@@ -12,7 +12,7 @@ using Clock = std::chrono::steady_clock;
 
 enum class Kind : char { fetch = 'f', part = 'p', last = 'l' };
 
-// glibc gives up after 10 seconds. Later the sockets would only swallow questions, and keep containers' namespaces alive.
+// glibc gives up after 10 seconds. Later the sockets would only swallow queries, and keep containers' namespaces alive.
 constexpr std::chrono::seconds holdTime{10};
 constexpr std::chrono::seconds fetchTimeMax{1};
 // Three for each container. It leaves the router descriptors for its own work, whatever the process sends.

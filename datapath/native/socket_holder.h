@@ -1,4 +1,4 @@
-// Keeps the DNS server's sockets open while the router restarts, so that questions wait in them (decision 0124). The process never
+// Keeps the DNS server's sockets open while the router restarts, so that queries wait in them (decision 0124). The process never
 // reads or writes them.
 //
 // The router connects to a unix socket of type SOCK_SEQPACKET that only root may open. A message is one byte, with descriptors:

@@ -12,7 +12,7 @@ import { type NameRecord, type Names, recordsMax } from "./name-index.ts";
 export interface Zone {
   /** In lower case, without a dot at the end. */
   readonly domain: string;
-  /** Seconds for which others may keep an answer, also that there is none. */
+  /** Seconds for which others may cache a response, also a negative one. */
   readonly ttl: number;
 }
 
@@ -35,7 +35,7 @@ export function answerTo(
 ): OwnAnswer | undefined {
   const name = asked.toLowerCase();
   const address = reversedAddress(name);
-  // systemd-resolved would send the question back, as one of the host, which sees other names than this client.
+  // systemd-resolved would send the query back, as one of the host, which sees other names than this client.
   if (address !== undefined && index.isOwn(address)) {
     const names = index.at(address);
     const answers = names.map((data): Answer => ({ type: "PTR", name: asked, ttl: zone.ttl, data }));
@@ -69,7 +69,7 @@ export function withoutDomain(name: string, { domain }: Zone): string {
   return name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name;
 }
 
-/** The SOA record, which sets how long a negative answer may be cached (RFC 2308). */
+/** The SOA record, which sets how long a negative response may be cached (RFC 2308). */
 export function authorityOf({ domain, ttl }: Zone): Answer {
   const data = {
     mname: `ns.${domain}`,

@@ -1,5 +1,5 @@
 /**
- * Limits how many connections, or forwarded questions, each client has at once. A client may take as many as are still free, so one
+ * Limits how many connections, or forwarded queries, each client has at once. A client may take as many as are still free, so one
  * that takes all it can gets half of them and the next one still finds some. After Choudhury and Hahne, "Dynamic Queue Length
  * Thresholds for Shared-Memory Packet Switches" (1998), with the factor 1.
  */

@@ -1,8 +1,8 @@
 /**
- * A UDP socket on which no client can hold up the answers to others.
+ * A UDP socket on which no client can hold up the responses to others.
  *
- * An answer to an address that does not answer ARP waits in the kernel for three seconds, and counts against the socket's send buffer.
- * A few hundred of them fill it. A new socket has an empty buffer, so a full socket is replaced, and no answer ever waits here.
+ * A response to an address that does not answer ARP waits in the kernel for three seconds, and counts against the socket's send buffer.
+ * A few hundred of them fill it. A new socket has an empty buffer, so a full socket is replaced, and no response ever waits here.
  */
 
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
@@ -42,7 +42,7 @@ export class DatagramSocket {
   send(datagram: Uint8Array, port: number, address: string): void {
     this.#bound?.socket.send(datagram, port, address);
     if (this.#bound === undefined || this.#bound.socket.getSendQueueCount() === 0) return;
-    // The datapath process closes its copy a moment later. Until then both have the port, and the newer one gets the questions.
+    // The datapath process closes its copy a moment later. Until then both have the port, and the newer one gets the queries.
     loadAddon().sharePort(this.#bound.descriptor, true);
     this.close();
     try {

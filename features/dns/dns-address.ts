@@ -61,10 +61,10 @@ export function changePort(side: "to" | "from", address: string, before: number,
 }
 
 const clients: NamedSet = { name: "clients", key: "ipv4_addr", timeoutMs: 10_000, ...filledByPackets };
-/** A socket holds about 250 questions, so one client does not fill it even while a busy host stalls the server for a second. */
+/** A socket holds about 250 queries, so one client does not fill it even while a busy host stalls the server for a second. */
 const share = { packets: 100, burst: 32 };
 const beyondShare = limitPerSecond({ ...share, isOver: true });
-const question: Rule = [
+const query: Rule = [
   match("ip daddr", "==", linkLocalAddress),
   match("meta l4proto", "==", "udp"),
   match("th dport", "==", dnsPort),
@@ -73,10 +73,10 @@ const question: Rule = [
 const excess: readonly Rule[] = [
   [match("iifname", "==", anyBridge), update(clients.name, "ip saddr", beyondShare)],
   [match("iifname", "!=", anyBridge), match("iifname", "!=", "lo"), beyondShare],
-].map((isBeyond) => [...question, ...isBeyond, assign("th dport", excessPort)]);
+].map((isBeyond) => [...query, ...isBeyond, assign("th dport", excessPort)]);
 
 /** For hosts on which `ip_unprivileged_port_start` lets all users bind these ports (decision 0121). */
-const answerOfUser: Rule = [
+const responseOfUser: Rule = [
   match("ip saddr", "==", linkLocalAddress),
   match("meta l4proto", "==", ["tcp", "udp"]),
   match("th sport", "==", [dnsPort, socketPort, excessPort]),
@@ -89,19 +89,19 @@ export function dnsPortTable(isServing: boolean): TableSpec {
   const hide = [changePort("to", linkLocalAddress, dnsPort, socketPort)];
   const show = [changePort("to", linkLocalAddress, socketPort, dnsPort)];
   const delivered = [...excess, ...hide];
-  const answers = [
-    answerOfUser,
+  const responses = [
+    responseOfUser,
     ...[socketPort, excessPort].map((port) => changePort("from", linkLocalAddress, port, dnsPort)),
   ];
   const chains = chainsFrom(
-    { before_nat: hide, after_nat: show, own_before_nat: hide, own_after_nat: show, delivered, answers },
+    { before_nat: hide, after_nat: show, own_before_nat: hide, own_after_nat: show, delivered, responses },
     {
       before_nat: { type: "filter", hook: "prerouting", priority: -110 },
       after_nat: { type: "filter", hook: "prerouting", priority: -90 },
       own_before_nat: { type: "filter", hook: "output", priority: -110 },
       own_after_nat: { type: "filter", hook: "output", priority: -90 },
       delivered: { type: "filter", hook: "input", priority: 1_000 },
-      answers: { type: "filter", hook: "output", priority: -1_000 },
+      responses: { type: "filter", hook: "output", priority: -1_000 },
     },
   );
   return { family: "ip", name: "weave_dns", ...(isServing ? { sets: [clients], chains } : { chains: [] }) };

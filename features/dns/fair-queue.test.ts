@@ -7,10 +7,10 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test("a flood of slow questions leaves each turn short, and another client its answer", () => {
+test("a flood of slow queries leaves each turn short, and another client its response", () => {
   const answered: string[] = [];
   const turns: (() => void)[] = [];
-  // Each answer takes a millisecond.
+  // Each response takes a millisecond.
   vi.spyOn(performance, "now").mockImplementation(() => answered.length);
   vi.stubGlobal("setImmediate", (turn: () => void) => turns.push(turn));
   const queue = new FairQueue();

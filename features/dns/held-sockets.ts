@@ -1,6 +1,6 @@
 /**
  * The DNS server's sockets, of which the datapath process holds copies (decision 0124). They stay open while the router restarts, so
- * questions wait in them, and the next router takes them over. That process reads hostile packets, so the kernel is asked what each
+ * queries wait in them, and the next router takes them over. That process reads hostile packets, so the kernel is asked what each
  * descriptor is.
  */
 import { close } from "node:fs";

@@ -58,7 +58,7 @@ export function hostResolverFeature(
     name: "host's resolver",
     tasks: [{ everyMs: checkEveryMs, run: reconcile }],
     begin: () => void reconcile().catch(() => ignoreError("resolved-setup-is-retried")),
-    // During a restart the questions wait.
+    // During a restart the queries wait.
     close: (isFinal) => void (isFinal && withdraw()),
   };
 }

@@ -1,7 +1,7 @@
 /**
  * The names on a container's networks of Docker's own. They come before the mesh's names, because any member could otherwise take `db`
  * from a private network (decision 0116). Docker reports a container's networks only after its first process has started, so the
- * first answers from the mesh wait.
+ * first responses from the mesh wait.
  */
 import { ClientQuota } from "./client-quota.ts";
 
@@ -13,7 +13,7 @@ export type LocalLookUp = (name: string) => readonly string[] | "link" | undefin
 
 /** Clients wait 5 seconds. */
 const waitMsMax = 4_000;
-/** The limit for the questions of all containers. */
+/** The limit for the queries of all containers. */
 const waitingMax = 1_024;
 
 /** Containers are known by `Attachment.sandbox`. */
@@ -34,7 +34,7 @@ export class LocalNames {
     this.#awaited.get(sandbox)?.resolve();
   }
 
-  /** Waits until `of` has the container. False: that took too long, or too many questions wait. */
+  /** Waits until `of` has the container. False: that took too long, or too many queries wait. */
   async areReported(sandbox: string): Promise<boolean> {
     const leave = this.#waiting.take(sandbox);
     if (leave === undefined) return false;

@@ -97,7 +97,7 @@ export class MeshNames {
     deps.directory.watch((change) => this.#take(change));
   }
 
-  /** Questions that have waited are answered now, so the directory must be complete. */
+  /** Queries that have waited are answered now, so the directory must be complete. */
   begin(): void {
     this.#isServing = true;
     this.#held.begin();
@@ -115,7 +115,7 @@ export class MeshNames {
     if (kind === "state") this.#held.deposit();
   }
 
-  /** Why containers get no answers; undefined: they do, or this host is to have no DNS server. */
+  /** Why containers get no responses; undefined: they do, or this host is to have no DNS server. */
   problem(): string | undefined {
     const { addresses, failures } = this.server.listening;
     const [address] = this.#options.listenAt;
@@ -154,7 +154,7 @@ export class MeshNames {
     return networkAt(this.#currentClients(), address);
   }
 
-  /** The answer that the container with the address `from` gets, on any host. Other clients are on `networks`. */
+  /** The response that the container with the address `from` gets, on any host. Other clients are on `networks`. */
   lookUp(name: string, networks: readonly string[], from = ""): readonly string[] {
     const { directory } = this.#deps;
     const client = directory.at(from);
@@ -282,7 +282,7 @@ export class MeshNames {
       listening: listening.addresses,
       failures: listening.failures,
       upstream,
-      questions: { ...counts },
+      queries: { ...counts },
       names: names.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     };
   }

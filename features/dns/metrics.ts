@@ -14,9 +14,9 @@ export const namesMetrics: readonly Metric<{ readonly names: NamesView }>[] = [
     ],
   ),
   counter(
-    "names_questions_total",
+    "names_queries_total",
     "DNS queries by result: name found in the mesh (answered) or not (unknown), answered by an upstream server (forwarded) or not (failed).",
     ["result"],
-    ({ names: { questions } }) => Object.entries(questions).map(([result, count]) => [count, { result }]),
+    ({ names: { queries } }) => Object.entries(queries).map(([result, count]) => [count, { result }]),
   ),
 ];

@@ -6,7 +6,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type Level, NameIndex, type NameRecord, recordsMax } from "./name-index.ts";
 
 const names = ["a.w", "b.a.w", "*.a.w", "c.b.a.w", "*.w", "d.w"];
-const questions = [...names, "x.a.w", "x.b.a.w", "x.y.w", "x.d.w", "x.x.d.w", "w", "other"];
+const queries = [...names, "x.a.w", "x.b.a.w", "x.y.w", "x.d.w", "x.x.d.w", "w", "other"];
 const levels: readonly Level[] = ["approved", "host", "container", "other"];
 const common = { host: "h" as PeerKey, owner: "o", network: 0, addresses: ["10.0.0.1"], level: "container" } as const;
 const aNameRecord = fc
@@ -47,12 +47,12 @@ function search(records: readonly NameRecord[], name: string, network: number): 
   return found.length === 0 ? undefined : shown(found);
 }
 
-test("whatever name records come and go, each question finds what a search of its network finds", () => {
+test("whatever name records come and go, each query finds what a search of its network finds", () => {
   fc.assert(
     fc.property(fc.array(aNameRecord, { maxLength: 16 }), fc.array(aNameRecord), (staying, leaving) => {
       const index = indexOf([...leaving, ...staying]);
       for (const record of leaving) index.delete(record);
-      for (const name of questions)
+      for (const name of queries)
         for (const network of [0, 1]) {
           const found = index.seenFrom([network]).named(name);
           const addresses = found?.flatMap((one) => one.addresses).toSorted();
@@ -69,7 +69,7 @@ test("an address has the names of reachable hosts, and no wildcards", () => {
   expect(index.seenFrom([0]).at("10.0.0.1")).toEqual(["b.w"]);
 });
 
-test("one name 60,000 times costs a search no more than an answer has room for", () => {
+test("one name 60,000 times costs a search no more than a response has room for", () => {
   const seen = indexOf(Array.from({ length: 60_000 }, () => ({ ...common, name: "a.w", isAway: false }))).seenFrom([0]);
   expect([seen.named("a.w")?.length, seen.at("10.0.0.1")]).toEqual([recordsMax, ["a.w"]]);
 });

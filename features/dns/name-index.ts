@@ -38,7 +38,7 @@ export interface Names {
   at(address: string): readonly string[];
 }
 
-/** The limit for one name or address: an answer of 64 KiB has no room for more records. */
+/** The limit for one name or address: a response of 64 KiB has no room for more records. */
 export const recordsMax = 2_048;
 
 /** Within a level: healthy, unhealthy, on an unreachable host, and stopped. */

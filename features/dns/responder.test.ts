@@ -1,4 +1,4 @@
-/** Answers to the queries of many kinds of resolver, datagram by datagram. */
+/** Responses to the queries of many kinds of resolver, datagram by datagram. */
 import {
   type Answer,
   type DecodedPacket,
@@ -14,7 +14,7 @@ import { describe, expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { NameIndex, type NameRecord } from "./name-index.ts";
-import { passedOn } from "./question.ts";
+import { passedOn } from "./query.ts";
 import { failure, Responder } from "./responder.ts";
 
 function indexOf(records: readonly NameRecord[]): NameIndex {
@@ -49,7 +49,7 @@ const responder = new Responder(index, { domain: "weave.internal", ttl: 7 }, see
 const queryFor = (name: string, type: RecordType, more: Packet = {}) =>
   encode({ type: "query", id: 4_711, flags: 256, questions: [{ name, type }], ...more });
 
-function answerTo(query: Buffer, isStream = false): DecodedPacket {
+function responseTo(query: Buffer, isStream = false): DecodedPacket {
   const response = responder.respond(query, isStream, [0]);
   if (response.kind !== "answer") throw new Error(response.kind);
   return decode(Buffer.from(response.bytes));
@@ -58,7 +58,7 @@ function answerTo(query: Buffer, isStream = false): DecodedPacket {
 const rcode = ({ flags = 0 }: Packet) => flags & 15;
 const dataOf = ({ answers = [] }: Packet) => answers.map((answer) => (answer as Answer & { data: unknown }).data);
 
-test("reports the host of each answer, also of one that was kept", () => {
+test("reports the host of each response, also of one that was kept", () => {
   const used: string[] = [];
   const watched = new Responder(index, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
   watched.onUse = (hosts) => used.push(...hosts);
@@ -66,7 +66,7 @@ test("reports the host of each answer, also of one that was kept", () => {
   expect(used).toEqual(["p", "p"]);
 });
 
-test("a client gets the names of its networks only, also when the answer was kept for another client", () => {
+test("a client gets the names of its networks only, also when the response was kept for another client", () => {
   const on = (network: number, name: string) => ({ ...registered(name, [`10.${32 + network}.0.1`]), network });
   const names = indexOf([on(0, "db"), on(1, "db"), on(2, "db"), on(2, "*.apps"), on(1, "x.cache"), on(2, "cache")]);
   const server = new Responder(names, { domain: "weave.internal", ttl: 7 }, seededRandom(1));
@@ -83,7 +83,7 @@ test("a client gets the names of its networks only, also when the answer was kep
   expect(reverse).toEqual(["db.weave.internal", "", "", "", "", ""]);
 });
 
-describe("a question for", () => {
+describe("a query for", () => {
   test.each([
     ["db.weave.internal", "A", ["10.32.0.1"]],
     ["DB.Weave.Internal", "AAAA", ["fd00::1"]],
@@ -95,21 +95,21 @@ describe("a question for", () => {
     ["1.0.32.10.in-addr.arpa", "PTR", ["db.weave.internal"]],
     [`1.${"0.".repeat(27)}0.0.d.f.ip6.arpa`, "PTR", ["db.weave.internal"]],
   ] as const)("%s %s finds %j", (name, type, data) => {
-    const answer = answerTo(queryFor(name, type));
-    expect([answer.id, rcode(answer), answer.flag_aa, answer.flag_ra, answer.flag_rd]).toEqual([
+    const response = responseTo(queryFor(name, type));
+    expect([response.id, rcode(response), response.flag_aa, response.flag_ra, response.flag_rd]).toEqual([
       4_711,
       0,
       true,
       true,
       true,
     ]);
-    expect(dataOf(answer)).toEqual(data);
-    expect(answer.authorities?.map(({ type: kind }) => kind)).toEqual(data.length === 0 ? ["SOA"] : []);
+    expect(dataOf(response)).toEqual(data);
+    expect(response.authorities?.map(({ type: kind }) => kind)).toEqual(data.length === 0 ? ["SOA"] : []);
   });
 
-  test("an unknown name gets an answer with the time for which it is valid", () => {
-    const answer = answerTo(queryFor("unknown.weave.internal", "A"));
-    expect([rcode(answer), answer.authorities?.[0]]).toMatchObject([3, { type: "SOA", data: { minimum: 7 } }]);
+  test("an unknown name gets a response with the time for which it is valid", () => {
+    const response = responseTo(queryFor("unknown.weave.internal", "A"));
+    expect([rcode(response), response.authorities?.[0]]).toMatchObject([3, { type: "SOA", data: { minimum: 7 } }]);
   });
 
   test("a name without a dot that the mesh does not have goes to other servers, and does not exist if they do not know", () => {
@@ -131,10 +131,10 @@ describe("a question for", () => {
   });
 
   test("a service finds port and addresses", () => {
-    const answer = answerTo(queryFor("_http._tcp.db.weave.internal", "SRV"));
-    expect(dataOf(answer)).toMatchObject([{ port: 80, target: "db.weave.internal" }]);
-    expect(answer.additionals?.map(({ type }) => type).toSorted()).toEqual(["A", "AAAA"]);
-    expect(rcode(answerTo(queryFor("_ftp._tcp.db.weave.internal", "SRV")))).toBe(3);
+    const response = responseTo(queryFor("_http._tcp.db.weave.internal", "SRV"));
+    expect(dataOf(response)).toMatchObject([{ port: 80, target: "db.weave.internal" }]);
+    expect(response.additionals?.map(({ type }) => type).toSorted()).toEqual(["A", "AAAA"]);
+    expect(rcode(responseTo(queryFor("_ftp._tcp.db.weave.internal", "SRV")))).toBe(3);
   });
 });
 
@@ -150,12 +150,12 @@ test("what does not fit is cut and said to be, and comes whole by TCP", () => {
   };
   const query = queryFor("many.weave.internal", "A", { additionals: [{ ...options, udpPayloadSize: 700 }] });
   const [plain, larger, stream] = [
-    answerTo(queryFor("many.weave.internal", "A")),
-    answerTo(query),
-    answerTo(query, true),
+    responseTo(queryFor("many.weave.internal", "A")),
+    responseTo(query),
+    responseTo(query, true),
   ];
-  expect([plain, larger, stream].map((answer) => answer.flag_tc)).toEqual([true, true, false]);
-  const counts = [plain, larger, stream].map((answer) => dataOf(answer).length);
+  expect([plain, larger, stream].map((response) => response.flag_tc)).toEqual([true, true, false]);
+  const counts = [plain, larger, stream].map((response) => dataOf(response).length);
   expect(counts[0]).toBeGreaterThan(10);
   expect(counts[1]).toBeGreaterThan(counts[0] as number);
   expect(counts[2]).toBe(50);
@@ -165,13 +165,13 @@ test("what does not fit is cut and said to be, and comes whole by TCP", () => {
 
 test("several addresses come in any order, so that those who take the first share them", () => {
   const firsts = new Set(
-    Array.from({ length: 200 }, () => dataOf(answerTo(queryFor("many.weave.internal", "A"), true))[0]),
+    Array.from({ length: 200 }, () => dataOf(responseTo(queryFor("many.weave.internal", "A"), true))[0]),
   );
   expect(firsts.size).toBeGreaterThan(20);
 });
 
-test("an answer that was kept is given up with the name", () => {
-  const ask = () => dataOf(answerTo(queryFor("new.weave.internal", "A")));
+test("a response that was kept is given up with the name", () => {
+  const ask = () => dataOf(responseTo(queryFor("new.weave.internal", "A")));
   expect([ask(), ask()]).toEqual([[], []]);
   const added = registered("new", ["10.32.0.3"]);
   index.add(added);
@@ -180,15 +180,15 @@ test("an answer that was kept is given up with the name", () => {
   expect(ask()).toEqual([]);
 });
 
-test("nonsense is refused or ignored, and answers are never answered", () => {
+test("nonsense is refused or ignored, and responses are never answered", () => {
   const query = queryFor("db.weave.internal", "A");
-  const isAnswer = Buffer.from(query);
-  isAnswer.writeUInt8(0x80, 2);
+  const isResponse = Buffer.from(query);
+  isResponse.writeUInt8(0x80, 2);
   const isStatus = Buffer.from(query);
   isStatus.writeUInt8(0x10, 2);
-  expect(responder.respond(isAnswer, false, [0]).kind).toBe("ignore");
-  expect(rcode(answerTo(isStatus))).toBe(4);
-  expect(rcode(answerTo(query.subarray(0, 20)))).toBe(1);
+  expect(responder.respond(isResponse, false, [0]).kind).toBe("ignore");
+  expect(rcode(responseTo(isStatus))).toBe(4);
+  expect(rcode(responseTo(query.subarray(0, 20)))).toBe(1);
   const failed = decode(Buffer.from(failure(query)));
   expect([rcode(failed), failed.questions]).toEqual([2, decode(query).questions]);
   fc.assert(
@@ -213,9 +213,9 @@ test("a message with more than a question and EDNS is refused, so that no chain 
     queryFor(`${"a.".repeat(128)}weave.internal`, "A"),
     Buffer.concat([queryFor("db.weave.internal", "A"), Buffer.alloc(2_000)]),
   ];
-  expect(refused.map((query) => rcode(answerTo(query, true)))).toEqual(refused.map(() => 1));
+  expect(refused.map((query) => rcode(responseTo(query, true)))).toEqual(refused.map(() => 1));
   // The longest valid name: 253 characters.
-  expect(rcode(answerTo(queryFor(`a${"a.".repeat(119)}weave.internal`, "A")))).toBe(3);
+  expect(rcode(responseTo(queryFor(`a${"a.".repeat(119)}weave.internal`, "A")))).toBe(3);
 });
 
 test("what is passed on has the question and the size, and no cookie", () => {
@@ -237,7 +237,7 @@ test("what is passed on has the question and the size, and no cookie", () => {
   expect(passedOn(query.subarray(0, 20))).toBeUndefined();
 });
 
-test("a reverse question for an unnamed address of the mesh is not forwarded, because systemd-resolved would send it back", () => {
+test("a reverse query for an unnamed address of the mesh is not forwarded, because systemd-resolved would send it back", () => {
   const response = responder.respond(queryFor("3.3.33.10.in-addr.arpa", "PTR"), false, [0]);
   expect(response).toMatchObject({ kind: "answer", isName: false });
 });

@@ -1,6 +1,6 @@
 /**
- * Turns a datagram into its answer. Answers from the mesh's names are cached as bytes until a name changes, because the
- * same few queries repeat. Answers with shuffled records are built each time.
+ * Turns a datagram into its response. Responses from the mesh's names are cached as bytes until a name changes, because the
+ * same few queries repeat. Responses with shuffled records are built each time.
  */
 import {
   type Answer,
@@ -20,19 +20,19 @@ import { type Random, shuffled } from "../../base/random.ts";
 import { answerTo, answerWith, authorityOf, type OwnAnswer, withoutDomain, type Zone } from "./answer.ts";
 import type { LocalLookUp } from "./local-names.ts";
 import type { NameIndex } from "./name-index.ts";
-import { isPlainQuery, nameAsked, numberedAs, questionEnd } from "./question.ts";
+import { isPlainQuery, numberedAs, queriedName, questionEnd } from "./query.ts";
 
 export type Response =
   | { readonly kind: "answer"; readonly bytes: Uint8Array; readonly isName: boolean }
-  /** Other servers may know. `otherwise`: the answer if none of them does. */
+  /** Other servers may know. `otherwise`: the response if none of them does. */
   | { readonly kind: "forward"; readonly otherwise?: Uint8Array }
-  /** The message needs no answer. */
+  /** The message needs no response. */
   | { readonly kind: "ignore" };
 
 const headerLength = 12;
 /** RFC 1035. A resolver that accepts more announces that (EDNS0, RFC 6891). */
 const plainBytesMax = 512;
-/** The size that every path carries unfragmented. For larger answers the client retries by TCP. */
+/** The size that every path carries unfragmented. For larger responses the client retries by TCP. */
 const ednsBytesMax = 1_232;
 const keptMax = 16_384;
 const keptBytesMax = 256;
@@ -44,7 +44,7 @@ interface Kept {
 }
 
 export class Responder {
-  /** Called with the hosts whose names an answer has. */
+  /** Called with the hosts whose names a response has. */
   onUse: ((hosts: ReadonlySet<PeerKey>) => void) | undefined;
   readonly #index: NameIndex;
   readonly #zone: Zone;
@@ -60,7 +60,7 @@ export class Responder {
 
   /** `networks`: those whose names the client may see. */
   respond(query: Buffer, isStream: boolean, networks: readonly number[]): Response {
-    // An answer to an answer would begin a conversation without end.
+    // A response to a response would begin a conversation without end.
     if (query.length < headerLength || ((query[2] as number) & 0x80) !== 0) return { kind: "ignore" };
     if ((((query[2] as number) >> 3) & 15) !== 0) return refusal(query, codes.notImplemented);
     if (!isPlainQuery(query)) return refusal(query, codes.formatError);
@@ -86,7 +86,7 @@ export class Responder {
 
   /** Undefined: the query is not for a local name. */
   respondLocally(query: Buffer, isStream: boolean, lookUp: LocalLookUp): Response | undefined {
-    const addresses = isPlainQuery(query) ? lookUp(withoutDomain(nameAsked(query), this.#zone)) : undefined;
+    const addresses = isPlainQuery(query) ? lookUp(withoutDomain(queriedName(query), this.#zone)) : undefined;
     if (addresses === undefined) return undefined;
     if (addresses === "link") return { kind: "forward" };
     const packet = read(query);
@@ -145,12 +145,12 @@ const optionsRecord: OptAnswer = {
   options: [],
 };
 
-/** The answer to a question that no server answered. */
+/** The response to a query that no server answered. */
 export function failure(query: Buffer): Uint8Array {
   return refusal(query, codes.serverFailure).bytes;
 }
 
-/** With the question, if it can be read: resolvers such as c-ares take no answer without it. */
+/** With the question, if it can be read: resolvers such as c-ares accept no response without it. */
 function refusal(query: Buffer, code: number) {
   const end = questionEnd(query);
   const isReadable = end <= query.length;

@@ -1,6 +1,6 @@
 /**
  * The DNS server inside a container's network namespace, in front of Docker's resolver (decision 0075). It answers the names that the
- * mesh has, and passes all other questions on to that resolver. The rules divert questions only while the router sends heartbeats
+ * mesh has, and passes all other queries on to that resolver. The rules divert queries only while the router sends heartbeats
  * (decision 0124).
  */
 import type { Socket as UdpSocket } from "node:dgram";
@@ -19,7 +19,7 @@ import { changePort, dnsPort } from "./dns-address.ts";
 import type { HeldSockets } from "./held-sockets.ts";
 
 export const dockersResolver = "127.0.0.11";
-/** The source of the questions that we pass on, by which the rules know them. */
+/** The source of the queries that we pass on, by which the rules know them. */
 const forwarder = "127.0.67.83";
 
 /** The mark of our sockets. A process of the container can take their ports when they close, a moment before the rules are gone. */
@@ -27,7 +27,7 @@ const ownMark = 0x6783;
 const tableName = "weave_dns";
 
 export const heartbeatEveryMs: Millis = 500;
-/** Questions wait so long for a silent router. musl gives up after 5 seconds. */
+/** Queries wait so long for a silent router. musl gives up after 5 seconds. */
 const silenceMsMax: Millis = 4_000;
 /** Has `dockersResolver` while heartbeats come. The kernel counts the time, so it needs no process that still works. */
 const alive: NamedSet = {
@@ -44,7 +44,7 @@ export function sendHeartbeat(socket: number): void {
 }
 
 export interface SandboxHandlers {
-  datagram(query: Buffer, send: (answer: Uint8Array) => void): void;
+  datagram(query: Buffer, send: (response: Uint8Array) => void): void;
   connection(connection: Socket): void;
 }
 
@@ -66,8 +66,11 @@ export class Sandbox {
     const udp = datagramSocketOn(this.#descriptors.udp, 4);
     udp.on("error", () => ignoreError("dns-client-retries"));
     udp.on("message", (query, { port, address }) =>
-      // The container decides whether its answers can be sent, so none may wait here.
-      handlers.datagram(query, (answer) => udp.getSendQueueCount() === 0 && udp.send(answer, port, address, () => {})),
+      // The container decides whether its responses can be sent, so none may wait here.
+      handlers.datagram(
+        query,
+        (response) => udp.getSendQueueCount() === 0 && udp.send(response, port, address, () => {}),
+      ),
     );
     this.#udp = udp;
     this.#tcp = createServer({ allowHalfOpen: true }, (connection) => {
@@ -77,7 +80,7 @@ export class Sandbox {
     this.#tcp.on("error", () => ignoreError("dns-client-retries")).listen({ fd: this.#descriptors.tcp });
   }
 
-  /** Sends the namespace's questions to our sockets. It replaces the rules of a previous router. @throws HOST_NFTABLES_REFUSED */
+  /** Sends the namespace's queries to our sockets. It replaces the rules of a previous router. @throws HOST_NFTABLES_REFUSED */
   async divert(): Promise<void> {
     const ports = { udp: this.#udp.address().port, tcp: (this.#tcp.address() as AddressInfo).port };
     await commitBy(this.#descriptors.nftables, diversion(ports));
@@ -89,7 +92,7 @@ export class Sandbox {
     sendHeartbeat(this.#descriptors.udp);
   }
 
-  /** Gives the questions back to Docker's resolver, and closes. */
+  /** Gives the queries back to Docker's resolver, and closes. */
   async leave(): Promise<void> {
     const transaction = new Transaction("ip", tableName);
     transaction.deleteTable(true);
@@ -127,7 +130,7 @@ function socketsIn(held: HeldSockets, netns: string, identity: NetnsIdentity) {
   }
 }
 
-/** A descriptor of a socket for questions to Docker's resolver. Only one for TCP is connected. @throws the system's error */
+/** A descriptor of a socket for queries to Docker's resolver. Only one for TCP is connected. @throws the system's error */
 export function connectIn(netns: string, isStream: boolean): number {
   return open(netns, isStream, forwarder, isStream ? dockersResolver : "");
 }
@@ -145,19 +148,19 @@ function diversion(ports: Readonly<Record<"udp" | "tcp", number>>): Transaction 
   // A heartbeat cannot be sent before the loopback interface is up.
   transaction.addElements(alive, [{ key: dockersResolver }]);
   // Before Docker's NAT, and after it.
-  transaction.addChain("questions", { type: "filter", hook: "output", priority: -300 });
-  transaction.addChain("answers", { type: "filter", hook: "postrouting", priority: 300 });
-  for (const chain of ["questions", "answers"]) transaction.flushChain(chain);
+  transaction.addChain("queries", { type: "filter", hook: "output", priority: -300 });
+  transaction.addChain("responses", { type: "filter", hook: "postrouting", priority: 300 });
+  for (const chain of ["queries", "responses"]) transaction.flushChain(chain);
   for (const [protocol, port] of Object.entries(ports)) {
     const isIn = match("meta l4proto", "==", protocol);
     const isFromServer = [isIn, match("ip saddr", "==", dockersResolver), match("th sport", "==", port)];
     const isHeartbeat = [...isFromServer, match("ip daddr", "==", dockersResolver), match("th dport", "==", dnsPort)];
     const isForServer = [isIn, match("ip saddr", "!=", forwarder), match("ip daddr", "==", set(alive.name))];
     // Here, because the container's own rules may change the mark later.
-    transaction.addRule("questions", [...isFromServer, match("meta mark", "!=", ownMark), drop("forged_source")]);
-    if (protocol === "udp") transaction.addRule("questions", [...isHeartbeat, update(alive.name, "ip daddr"), discard]);
-    transaction.addRule("questions", [...isForServer, ...changePort("to", dockersResolver, dnsPort, port)]);
-    transaction.addRule("answers", [isIn, ...changePort("from", dockersResolver, port, dnsPort)]);
+    transaction.addRule("queries", [...isFromServer, match("meta mark", "!=", ownMark), drop("forged_source")]);
+    if (protocol === "udp") transaction.addRule("queries", [...isHeartbeat, update(alive.name, "ip daddr"), discard]);
+    transaction.addRule("queries", [...isForServer, ...changePort("to", dockersResolver, dnsPort, port)]);
+    transaction.addRule("responses", [isIn, ...changePort("from", dockersResolver, port, dnsPort)]);
   }
   return transaction;
 }

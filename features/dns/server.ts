@@ -21,14 +21,14 @@ import { FairQueue } from "./fair-queue.ts";
 import type { HeldSockets } from "./held-sockets.ts";
 import { LocalNames } from "./local-names.ts";
 import { type IndexDeps, NameIndex } from "./name-index.ts";
-import { isPlainQuery, nameAsked } from "./question.ts";
+import { isPlainQuery, queriedName } from "./query.ts";
 import { failure, Responder } from "./responder.ts";
 import { heartbeatEveryMs, Sandbox } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { isRefusal, Upstream } from "./upstream.ts";
 
 /** Counts of queries by result. */
-interface QuestionCounts {
+interface QueryCounts {
   /** Answered from the mesh's names. */
   answered: number;
   /** Names that do not exist. */
@@ -51,11 +51,11 @@ interface Asked {
   /** Its address, or the id of its sandbox. */
   readonly client: string;
   readonly isInSandbox?: true;
-  readonly send: (answer: Uint8Array) => void;
+  readonly send: (response: Uint8Array) => void;
 }
 
 interface Deps extends Pick<IndexDeps, "networkName"> {
-  /** Answers had names of these hosts, which are in random order. */
+  /** Responses had names of these hosts, which are in random order. */
   readonly onUse: (hosts: readonly PeerKey[]) => void;
   readonly clients: () => Clients;
   readonly held: HeldSockets;
@@ -65,11 +65,11 @@ const reportUseEveryMs = 1_000;
 const idleMs = 10_000;
 /** The limit for all clients together. */
 const connectionsMax = 256;
-/** A client that asks and does not read its answers is cut off. */
+/** A client that asks and does not read its responses is cut off. */
 const unreadBytesMax = 256 * 1024;
 
 export class DnsServer {
-  readonly counts: QuestionCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
+  readonly counts: QueryCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
   readonly localNames = new LocalNames();
   readonly index: NameIndex;
   listening: Listening = { addresses: [], failures: {} };
@@ -103,7 +103,7 @@ export class DnsServer {
     this.#responder.onUse = useReporter(onUse, random);
   }
 
-  /** The servers to which questions are forwarded. */
+  /** The servers to which queries are forwarded. */
   get upstream(): readonly string[] {
     return this.listening.addresses.length === 0 ? [] : this.#upstream.servers;
   }
@@ -139,7 +139,7 @@ export class DnsServer {
     this.listening = { addresses: [...this.#open.keys()], failures };
   }
 
-  /** Questions wait for the next router, unless the datapath process ends too. */
+  /** Queries wait for the next router, unless the datapath process ends too. */
   end(): void {
     this.#held.end();
     clearTimeout(this.#heartbeat);
@@ -149,7 +149,7 @@ export class DnsServer {
   }
 
   /**
-   * Answers a container's questions in its namespace. `id`: its `Attachment.sandbox`. Calls of this and `stopIn` must not overlap.
+   * Answers a container's queries in its namespace. `id`: its `Attachment.sandbox`. Calls of this and `stopIn` must not overlap.
    * @throws if the kernel refuses
    */
   async serveIn(id: string, netns: string, identity: NetnsIdentity): Promise<void> {
@@ -202,7 +202,7 @@ export class DnsServer {
   #bindUdp(address: string, ownPort: number): DatagramSocket {
     const socket: DatagramSocket = new DatagramSocket(this.#held, address, ownPort, {
       message: (query, { port, address: client }) =>
-        this.#admit({ query, isStream: false, client, send: (answer) => socket.send(answer, port, client) }),
+        this.#admit({ query, isStream: false, client, send: (response) => socket.send(response, port, client) }),
       // An address that goes away takes its sockets with it; the next call of `listen` finds that.
       failed: () => this.#close(address),
     });
@@ -226,12 +226,12 @@ export class DnsServer {
     this.#read(connection, client).catch(() => connection.destroy());
   }
 
-  /** One read may hold thousands of questions. Connections take turns, and datagrams are answered between any two questions. */
+  /** One read may hold thousands of queries. Connections take turns, and datagrams are answered between any two queries. */
   async #read(connection: Socket, client: string): Promise<void> {
     const reader = new FrameReader();
-    const send = (answer: Uint8Array) => {
+    const send = (response: Uint8Array) => {
       if (connection.writableLength > unreadBytesMax) connection.destroy();
-      if (connection.writable) connection.write(framed(answer));
+      if (connection.writable) connection.write(framed(response));
     };
     for await (const data of connection.iterator({ destroyOnReturn: false }))
       for (const query of reader.take(data as Buffer)) {
@@ -260,14 +260,14 @@ export class DnsServer {
   async #answer(asked: Asked): Promise<void> {
     const { query, isStream, client, send } = asked;
     const [sandbox, clients] = [this.#sandboxes.get(client), this.#clients()];
-    // The container has left while its question waited.
+    // The container has left while its query waited.
     if (sandbox === undefined ? asked.isInSandbox : !clients.containers.has(client)) return;
     const networks = networksOf(clients, client);
     let response = this.#responder.respond(query, isStream, networks);
     const sandboxId = sandbox ? client : clients.addresses.get(client)?.sandbox;
     if (sandboxId !== undefined && response.kind === "answer") {
       const lookUp = this.localNames.of(sandboxId);
-      // Without an answer the client asks again.
+      // Without a response the client asks again.
       if (lookUp === undefined) return (await this.localNames.areReported(sandboxId)) ? this.#admit(asked) : undefined;
       if (response.isName) response = this.#responder.respondLocally(query, isStream, lookUp) ?? response;
     }
@@ -277,20 +277,20 @@ export class DnsServer {
       send(response.bytes);
       return;
     }
-    const answer = await this.#forward(asked, clients.addresses.get(client), networks);
-    if (answer !== undefined && !isRefusal(answer)) {
+    const forwarded = await this.#forward(asked, clients.addresses.get(client), networks);
+    if (forwarded !== undefined && !isRefusal(forwarded)) {
       this.counts.forwarded++;
-      send(answer);
+      send(forwarded);
     } else {
       this.counts[response.otherwise === undefined ? "failed" : "unknown"]++;
-      send(response.otherwise ?? answer ?? failure(query));
+      send(response.otherwise ?? forwarded ?? failure(query));
     }
   }
 
   async #forward({ query, isStream, client }: Asked, row: Attachment | undefined, networks: readonly number[]) {
     // A forwarded query would let data leave a container that has no egress interface, or a pod whose policies close the cluster's DNS.
     if (row?.isInternal || row?.pod !== undefined) return undefined;
-    const name = `.${nameAsked(query)}`;
+    const name = `.${queriedName(query)}`;
     const zones = networks.includes(defaultNetwork) ? [...this.resolvers()] : [];
     const server = zones.find(([zone]) => name.endsWith(`.${zone}`))?.[1];
     return this.#upstream.ask(query, isStream, this.#quotaKey(client), {

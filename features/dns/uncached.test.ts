@@ -1,10 +1,10 @@
-/** Answers of a cluster's DNS server. */
+/** Responses of a cluster's DNS server. */
 import { type Answer, decode, encode } from "dns-packet";
 import { expect, test } from "vitest";
 import { uncached } from "./uncached.ts";
 
 const name = "api.shop.svc.cluster.local";
-const answerWith = (ttl: number) =>
+const responseWith = (ttl: number) =>
   encode({
     type: "response",
     questions: [{ type: "A", name }],
@@ -19,7 +19,7 @@ const answerWith = (ttl: number) =>
   });
 
 test("only the TTLs change", () => {
-  expect(uncached(answerWith(3_600))).toEqual(answerWith(0));
+  expect(uncached(responseWith(3_600))).toEqual(responseWith(0));
 });
 
 test("a compressed name does not hide a record", () => {
@@ -30,9 +30,9 @@ test("a compressed name does not hide a record", () => {
   expect(answers).toMatchObject([{ name: `db.${name}`, ttl: 0, data: "192.0.2.1" }]);
 });
 
-test("an answer that is cut anywhere causes no error, and one with a second question is dropped", () => {
-  const answer = answerWith(3_600);
-  for (let length = 12; length < answer.length; length++) uncached(answer.subarray(0, length));
-  answer.writeUInt16BE(2, 4);
-  expect(uncached(answer)).toBeUndefined();
+test("a response that is cut anywhere causes no error, and one with a second question is dropped", () => {
+  const response = responseWith(3_600);
+  for (let length = 12; length < response.length; length++) uncached(response.subarray(0, length));
+  response.writeUInt16BE(2, 4);
+  expect(uncached(response)).toBeUndefined();
 });

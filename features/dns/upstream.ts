@@ -1,6 +1,6 @@
 /**
- * Passes questions on to the servers of the host's resolv.conf, as they came and by the same transport. The same
- * question goes out once however many clients wait for it: so if a server forwards it back to us, that copy waits with
+ * Passes queries on to the servers of the host's resolv.conf, as they came and by the same transport. The same
+ * query goes out once however many clients wait for it: so if a server forwards it back to us, that copy waits with
  * the rest and does not loop.
  */
 
@@ -10,22 +10,22 @@ import { connect, Socket } from "node:net";
 import { familyOf } from "../../base/ip.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { ClientQuota } from "./client-quota.ts";
-import { numberedAs, passedOn, questionEnd } from "./question.ts";
+import { numberedAs, passedOn, questionEnd } from "./query.ts";
 import { connectIn, dockersResolver } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { uncached } from "./uncached.ts";
 
 const port = 53;
 const patienceMs = 2_000;
-/** A client's own repetition waits for the first question, so it cannot replace a lost datagram. */
+/** A client's own repetition waits for the first query, so it cannot replace a lost datagram. */
 const resendMs = 700;
 /** Docker's resolver waits 4 seconds for each of up to three servers. */
 const dockersPatienceMs = 12_000;
 const rereadMs = 5_000;
-/** Questions that wait for an answer, of all clients. */
-const questionsMax = 1_024;
+/** Queries that wait for a response, of all clients. */
+const queriesMax = 1_024;
 const headerLength = 12;
-/** SERVFAIL, NOTIMP and REFUSED: the next server may answer. The C library asks it after the same codes. */
+/** SERVFAIL, NOTIMP and REFUSED: the next server may respond. The C library asks it after the same codes. */
 const refusals = [2, 4, 5];
 
 /** In place of the host's servers: Docker's resolver in a namespace, or a cluster's server. */
@@ -34,7 +34,7 @@ type Via = { readonly netns?: string | undefined; readonly server?: string | und
 export class Upstream {
   readonly #isOwn: (address: string) => boolean;
   readonly #underWay = new Map<string, Promise<Buffer | undefined>>();
-  readonly #quota = new ClientQuota(questionsMax);
+  readonly #quota = new ClientQuota(queriesMax);
   #servers: readonly string[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
   /** The server that answered last is asked first. */
@@ -47,15 +47,15 @@ export class Upstream {
 
   /**
    * `client`: the key of its quota. Undefined: no server answered in time, or
-   * the client waits for too many answers already.
+   * the client waits for too many responses already.
    */
   async ask(query: Buffer, isStream: boolean, client: string, via: Via = {}): Promise<Buffer | undefined> {
     const leave = this.#quota.take(client);
     if (leave === undefined) return undefined;
     try {
-      const question = passedOn(query);
-      const answer = question && (await this.#askOnce(question, isStream, via));
-      return answer && numberedAs(query, answer);
+      const forwarded = passedOn(query);
+      const response = forwarded && (await this.#askOnce(forwarded, isStream, via));
+      return response && numberedAs(query, response);
     } finally {
       leave();
     }
@@ -70,43 +70,43 @@ export class Upstream {
     return this.#servers;
   }
 
-  /** A question that is under way already is not sent again. */
-  #askOnce(question: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
-    const key = `${via.server ?? via.netns} ${isStream} ${question.toString("latin1", 2)}`;
+  /** A query that is under way already is not sent again. */
+  #askOnce(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
+    const key = `${via.server ?? via.netns} ${isStream} ${query.toString("latin1", 2)}`;
     const asked =
-      this.#underWay.get(key) ?? this.#askAll(question, isStream, via).finally(() => this.#underWay.delete(key));
+      this.#underWay.get(key) ?? this.#askAll(query, isStream, via).finally(() => this.#underWay.delete(key));
     this.#underWay.set(key, asked);
     return asked;
   }
 
-  /** The first answer that is not a refusal, or else the last refusal. */
+  /** The first response that is not a refusal, or else the last refusal. */
   async #askAll(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
     const ask = isStream ? askByTcp : askByUdp;
     if (via.server !== undefined) {
-      const answer = await ask(via.server, query).catch(() => undefined);
-      return answer && uncached(answer);
+      const response = await ask(via.server, query).catch(() => undefined);
+      return response && uncached(response);
     }
     if (via.netns !== undefined) return ask(dockersResolver, query, via.netns).catch(() => undefined);
     let refusal: Buffer | undefined;
     for (const server of this.servers.toSorted((a, b) => Number(b === this.#first) - Number(a === this.#first))) {
-      // A failure to open a socket counts as no answer.
-      const answer = await ask(server, query).catch(() => undefined);
-      if (answer === undefined) continue;
-      if (!isRefusal(answer)) {
+      // A failure to open a socket counts as no response.
+      const response = await ask(server, query).catch(() => undefined);
+      if (response === undefined) continue;
+      if (!isRefusal(response)) {
         this.#first = server;
-        return answer;
+        return response;
       }
-      refusal = answer;
+      refusal = response;
     }
     return refusal;
   }
 }
 
-export function isRefusal(answer: Buffer): boolean {
-  return refusals.includes((answer[3] as number) & 15);
+export function isRefusal(response: Buffer): boolean {
+  return refusals.includes((response[3] as number) & 15);
 }
 
-/** Uses a new port and a random id, so that an attacker cannot forge the answer. */
+/** Uses a new port and a random id, so that an attacker cannot forge the response. */
 function askByUdp(server: string, query: Buffer, netns?: string): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     const fd = netns === undefined ? undefined : connectIn(netns, false);
@@ -115,18 +115,18 @@ function askByUdp(server: string, query: Buffer, netns?: string): Promise<Buffer
     asked.writeUInt16BE(randomInt(65_536));
     let isOver = false;
     let resending: NodeJS.Timeout | undefined;
-    const end = (answer: Buffer | undefined) => {
+    const end = (response: Buffer | undefined) => {
       if (isOver) return;
       isOver = true;
       clearTimeout(timer);
       clearInterval(resending);
       socket.close();
-      resolve(answer);
+      resolve(response);
     };
     const timer = setTimeout(() => end(undefined), fd === undefined ? patienceMs : dockersPatienceMs);
     socket.on("error", () => end(undefined));
-    socket.on("message", (answer) => {
-      if (answers(answer, asked)) end(answer);
+    socket.on("message", (response) => {
+      if (isResponseTo(response, asked)) end(response);
     });
     socket.once("connect", () => {
       socket.send(asked);
@@ -141,30 +141,30 @@ function askByTcp(server: string, query: Buffer, netns?: string): Promise<Buffer
   return new Promise((resolve) => {
     const socket = netns === undefined ? connect(port, server) : new Socket({ fd: connectIn(netns, true) });
     const reader = new FrameReader();
-    const end = (answer: Buffer | undefined) => {
+    const end = (response: Buffer | undefined) => {
       socket.destroy();
-      resolve(answer);
+      resolve(response);
     };
     socket.setTimeout(netns === undefined ? patienceMs : dockersPatienceMs, () => end(undefined));
     socket.on("error", () => end(undefined));
     socket.once("close", () => end(undefined));
     socket.on("data", (data: Buffer) => {
-      const [answer] = reader.take(data);
-      if (answer !== undefined) end(answers(answer, query) ? answer : undefined);
+      const [response] = reader.take(data);
+      if (response !== undefined) end(isResponseTo(response, query) ? response : undefined);
     });
     socket.write(framed(query));
   });
 }
 
 /** Whether the response has the query's id and question. The question's letters may differ in case. */
-function answers(answer: Buffer, asked: Buffer): boolean {
-  if (answer.length < headerLength || ((answer[2] as number) & 0x80) === 0) return false;
-  if (answer.readUInt16BE() !== asked.readUInt16BE()) return false;
+function isResponseTo(response: Buffer, asked: Buffer): boolean {
+  if (response.length < headerLength || ((response[2] as number) & 0x80) === 0) return false;
+  if (response.readUInt16BE() !== asked.readUInt16BE()) return false;
   const end = questionEnd(asked);
   // Some refuse with a header alone.
-  if (answer.readUInt16BE(4) === 0) return answer.length === headerLength;
+  if (response.readUInt16BE(4) === 0) return response.length === headerLength;
   return (
-    answer.toString("latin1", headerLength, end).toLowerCase() ===
+    response.toString("latin1", headerLength, end).toLowerCase() ===
     asked.toString("latin1", headerLength, end).toLowerCase()
   );
 }

@@ -1,7 +1,7 @@
 /**
- * Redirects the DNS questions of Docker's containers to this host's DNS server, if they may be about the mesh: names
- * without a dot, and names of its domain. All other questions never depend on the router (decision 0038). It is for
- * containers that resolvers.ts cannot serve from their first question: those of `weave attach`, and all before Docker 28.
+ * Redirects the DNS queries of Docker's containers to this host's DNS server, if they may be about the mesh: names
+ * without a dot, and names of its domain. All other queries never depend on the router (decision 0038). It is for
+ * containers that resolvers.ts cannot serve from their first query: those of `weave attach`, and all before Docker 28.
  *
  * Docker's resolver answers its own names, and forwards the rest by UDP to the host's name servers. It does that from
  * the container's network namespace, through one of Docker's bridges; or from the host's, as the process dockerd.
@@ -38,11 +38,11 @@ export interface DockerDns {
 
 const table: Table = { family: "ip", name: "weave_docker_dns" };
 /**
- * NAT judges only a connection's first packet, and a question may get the source port of a recent one for another name. A zone of
+ * NAT judges only a connection's first packet, and a query may get the source port of a recent one for another name. A zone of
  * connection tracking keeps the redirected ones apart.
  */
 const zone = 6783;
-/** Bytes before a question's name: UDP's header and that of DNS (RFC 1035, 4.1). */
+/** Bytes before the name in a query: UDP's header and that of DNS (RFC 1035, 4.1). */
 const nameAt = 8 + 12;
 const labelLengths = Array.from({ length: 63 }, (_, at) => at + 1);
 /** Kernels count levels from different roots in a cgroup namespace. An id is unique, so it can be sought at each. */
@@ -59,7 +59,7 @@ export async function readDockerDns(domain: string, pid: number): Promise<Docker
   return { domain, bridges, servers: [...new Set(servers)], cgroup: ownCgroupOf(pid) };
 }
 
-/** A group that contains the router would also match the router's own questions, and those of other programs. */
+/** A group that contains the router would also match the router's own queries, and those of other programs. */
 function ownCgroupOf(pid: number): number | undefined {
   const pathOf = (process: number | "self") =>
     /^0::(.*?)\/?$/m.exec(readFileSync(`/proc/${process}/cgroup`, "utf8"))?.[1];
@@ -74,7 +74,7 @@ export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDn
   const isDns = match("udp dport", "==", 53);
   // A container with `--dns` keeps its server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
-  // A container with the route `default` asks through the mesh's bridge, which also carries questions between containers.
+  // A container with the route `default` asks through the mesh's bridge, which also carries queries between containers.
   const inputBridges = servers.length === 0 ? bridges : [...bridges, overlayBridge];
   const ofDockerd = (id: number, next: string) =>
     cgroupLevels.map((level) => [isDns, fromCgroup(id, level), goto(next)]);

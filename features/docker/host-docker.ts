@@ -1,6 +1,6 @@
 /**
  * The router's module for this host's Docker, whenever one runs: it keeps the network `weave`, publishes the names of
- * containers, and leads their DNS questions to the mesh. It follows Docker's events, and reads everything again after an
+ * containers, and leads their DNS queries to the mesh. It follows Docker's events, and reads everything again after an
  * interruption.
  */
 
@@ -63,7 +63,7 @@ const followed = {
 export class HostDocker {
   readonly name = "docker";
   readonly tasks: readonly Task[] = [
-    // At once, because DNS questions wait in the containers.
+    // At once, because DNS queries wait in the containers.
     { everyMs: reconcileEveryMs, startsAtOnce: true, run: () => this.#reconcile() },
     { everyMs: reconcileEveryMs, run: (changed) => this.#checkRules(changed) },
     { everyMs: sweepMs, run: (changed) => this.#sweep(changed) },
@@ -85,7 +85,7 @@ export class HostDocker {
   #stopped: ReadonlySet<string> = new Set();
   /** Ends the subscription to Docker's events; undefined: there is none. */
   #unsubscribe: (() => void) | undefined;
-  /** When a container was last known to need the redirection of Docker's questions on the host. Undefined: there is none. */
+  /** When a container was last known to need the redirection of Docker's queries on the host. Undefined: there is none. */
   #usedAt: Millis | undefined;
   /** The redirection in force, as JSON. */
   #redirected = "";
@@ -131,7 +131,7 @@ export class HostDocker {
     return this.overlay.endpoints.all().some(({ sandbox }) => sandbox !== undefined) && dockerPid() !== undefined;
   }
 
-  /** Before a container gets its interface, so that its first question is answered. */
+  /** Before a container gets its interface, so that its first query is answered. */
   async prepare(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
     await Promise.all([this.#redirectFor([container]), this.#noteOwnNetworks(container.containerId)]);
   }
@@ -236,7 +236,7 @@ export class HostDocker {
     const limited = atMost(readsAtOnce);
     const listed = await listDockerContainers({}, listMsMax);
     if (listed === undefined) throw new Error("Docker did not list its containers");
-    // The running ones first, because their ports and questions wait.
+    // The running ones first, because their ports and queries wait.
     const ids = new Set([
       ...[...listed.filter(({ State }) => State === "running"), ...listed].map(({ Id }) => String(Id)),
       ...(this.#resolvers?.known() ?? []),
@@ -374,7 +374,7 @@ export class HostDocker {
     }
   }
 
-  /** A redirected question does not show which container asked, so it gets only the names of the default network. */
+  /** A redirected query does not show which container asked, so it gets only the names of the default network. */
   #needsRedirection(attached: readonly Pick<Attachment, "containerId" | "network" | "sandbox">[]): Promise<boolean> {
     const needy = attached
       .filter((one) => one.network === defaultNetwork)

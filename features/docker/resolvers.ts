@@ -2,7 +2,7 @@
  * Puts this host's DNS server in front of Docker's resolver, in each container that is on a network of weave (decision 0075).
  *
  * Since Docker 28 the container's namespace exists when Docker calls the plugin. Older releases create it later, so the server gets
- * there only when the container has started, and may miss its first questions.
+ * there only when the container has started, and may miss its first queries.
  */
 import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
@@ -45,7 +45,7 @@ export class DockerResolvers {
     });
   }
 
-  /** Whether some questions of this interface's container reach the mesh only by the redirection on the host. */
+  /** Whether some queries of this interface's container reach the mesh only by the redirection on the host. */
   needsRedirection({ sandbox = "" }: Pick<Attachment, "sandbox">): boolean {
     const known = this.#sandboxes.get(sandbox);
     return known !== undefined && (known.isLate || known.failure !== undefined);
@@ -74,7 +74,7 @@ export class DockerResolvers {
     return [...this.#onOwnNetworks.keys()];
   }
 
-  /** For a container on the mesh that has started or changed. The mesh's answers wait for this. False: call it again. */
+  /** For a container on the mesh that has started or changed. The mesh's responses wait for this. False: call it again. */
   async update(container: DockerContainer): Promise<boolean> {
     const [sandbox, tag] = [await this.#serve(container.netns), recordTag(container.netns)];
     if (!this.#sandboxes.has(tag)) return true;

@@ -35,7 +35,7 @@ function withoutLoopback(servers: readonly unknown[]): readonly string[] {
 }
 
 /**
- * The `--dns` of a container that is starting. Docker's API reports it only after the start, too late for the first question. Empty also
+ * The `--dns` of a container that is starting. Docker's API reports it only after the start, too late for the first query. Empty also
  * if Docker keeps its files elsewhere.
  */
 export function serversOfStarting(id: string): readonly unknown[] {

@@ -17,7 +17,7 @@ const same: NamedSet = { name: "same", key: ["ifname", "ifname"] };
  * Containers on the bridges of Docker and podman can forge any source address, and the server would send its answer to that address.
  * The reverse-path filter of those bridges is loose on most distributions.
  */
-const forgedQuestions: Rule = [
+const forgedQueries: Rule = [
   match("ip daddr", "==", linkLocalAddress),
   match("fib saddr . iif oif", "==", 0),
   drop("forged_source"),
@@ -43,8 +43,8 @@ export function isolationState(networks: readonly number[], hasDocker: boolean):
   const pairs = networks.map((network) => [bridgeOf(network), bridgeOf(network)]);
   const chains: readonly ChainSpec[] = [
     { name: "forwarded", hook: { type: "filter", hook: "forward", priority: -300 }, rules },
-    // After the redirection of Docker's questions (docker-dns.ts).
-    { name: "arriving", hook: { type: "filter", hook: "prerouting", priority: 0 }, rules: [forgedQuestions] },
+    // After the redirection of Docker's queries (docker-dns.ts).
+    { name: "arriving", hook: { type: "filter", hook: "prerouting", priority: 0 }, rules: [forgedQueries] },
   ];
   return { protection: "the rules that separate networks", tables: [{ ...table, sets: [setOf(same, pairs)], chains }] };
 }

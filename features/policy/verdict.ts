@@ -92,9 +92,9 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
     const rules = all.filter(
       (rule) => (isStranger || !rule.isForStrangers) && matchesPeer(cluster, rule, peer, address),
     );
-    const isQuestion = direction === "egress" && resolvers.includes((ends.dialled ?? ends.to).text);
+    const isDnsQuery = direction === "egress" && resolvers.includes((ends.dialled ?? ends.to).text);
     const isolatedBy = [...new Set(selecting.filter(isolates).map(({ id }) => id))];
-    return { isolatedBy, rules: isQuestion ? [dnsRule, ...rules] : rules };
+    return { isolatedBy, rules: isDnsQuery ? [dnsRule, ...rules] : rules };
   };
   const relation = { exempt: undefined, from, to, egress: on("egress"), ingress: on("ingress") };
   const isOwn = ({ text }: NumberedIp) => own.some((address) => readIp(address)?.text === text);

@@ -233,7 +233,7 @@ export class MeshRoutes {
     };
   }
 
-  /** The host's own network, as last read, that keeps it from using a route. An offer must not draw its DNS questions either. */
+  /** The host's own network, as last read, that keeps it from using a route. An offer must not draw its DNS queries either. */
   conflictOf(network: Cidr, isOffer: boolean): Cidr | undefined {
     const servers = isOffer ? [resolvConf, resolvedConf].flatMap(serversIn) : [];
     const own = servers.flatMap((server) => parseCidr(`${server}/32`) ?? []);

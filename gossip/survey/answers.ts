@@ -15,7 +15,7 @@ import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import { type Answer, boxKeyBytes, encodeDescription, encodeMessage, type Question } from "./wire.ts";
 
 const freshMs: Millis = 250;
-/** How long to wait for a description. After that the asker has repeated its question. */
+/** How long to wait for a description. After that the requester has repeated its question. */
 const patienceMs: Millis = 5_000;
 
 interface Own {
@@ -39,8 +39,8 @@ export class Answers {
     for (const key of this.#waiting.keys()) if (!present.has(key)) this.#waiting.delete(key);
   }
 
-  asked(now: Millis, asker: PeerKey, question: Question): readonly SurveyOutput[] {
-    this.#waiting.set(asker, { question, at: now });
+  asked(now: Millis, requester: PeerKey, question: Question): readonly SurveyOutput[] {
+    this.#waiting.set(requester, { question, at: now });
     return this.advance(now);
   }
 
@@ -54,7 +54,7 @@ export class Answers {
     const own = this.#own;
     if (own !== undefined && now < own.at + freshMs) return this.#answer(own);
     if (now < this.wakeAt()) return [];
-    for (const [asker, { at }] of this.#waiting) if (at < now - patienceMs) this.#waiting.delete(asker);
+    for (const [requester, { at }] of this.#waiting) if (at < now - patienceMs) this.#waiting.delete(requester);
     this.#describeAt = now + patienceMs;
     return [{ kind: "describe" }];
   }
@@ -64,7 +64,7 @@ export class Answers {
   }
 
   #answer({ description, sentTo }: Own): readonly SurveyOutput[] {
-    const due = [...this.#waiting].filter(([asker]) => !sentTo.has(asker));
+    const due = [...this.#waiting].filter(([requester]) => !sentTo.has(requester));
     return due.map(([to, { question }]) => {
       this.#waiting.delete(to);
       sentTo.add(to);
@@ -72,14 +72,14 @@ export class Answers {
     });
   }
 
-  #answerTo(asker: PeerKey, { nonce, key }: Question, own: Description): Answer {
+  #answerTo(requester: PeerKey, { nonce, key }: Question, own: Description): Answer {
     const { crypto, random, isAdmin, isConfined } = this.#deps;
     const shown = {
       ...own,
-      ...(!isAdmin(asker) && { flows: [] }),
-      ...(isConfined(asker) && { traffic: [], cutOff: [], warnings: [] }),
+      ...(!isAdmin(requester) && { flows: [] }),
+      ...(isConfined(requester) && { traffic: [], cutOff: [], warnings: [] }),
     };
-    // A new key for each answer, because the asker chose the nonce and may repeat it.
+    // A new key for each answer, because the requester chose the nonce and may repeat it.
     const secret = random.bytes(boxKeyBytes);
     const description = crypto.box(encodeDescription(shown), nonce, key, secret);
     return { kind: "answer", nonce, description, key: crypto.x25519PublicKey(secret) };

@@ -1,5 +1,5 @@
 /**
- * A host's description of itself for the survey. Lists are truncated, so that a large host does not burden the asker or the relays.
+ * A host's description of itself for the survey. Lists are truncated, so that a large host does not burden the requester or the relays.
  * Its containers are in the directory (`features/containers/directory.ts`).
  */
 import type { MapFlowView, MapHostView, MapPathView } from "../../api/mesh-map.ts";

@@ -19,7 +19,7 @@ union Address {
   sockaddr_in6 v6;
 };
 
-// The kernel doubles it. About 2,500 questions fit, which may have to wait for a router that restarts.
+// The kernel doubles it. About 2,500 queries fit, which may have to wait for a router that restarts.
 constexpr int queueBytes = 1 << 20;
 
 bool setOption(int socket, int level, int name, int value) { return setsockopt(socket, level, name, &value, sizeof value) == 0; }
@@ -59,7 +59,7 @@ napi_value openSocket(napi_env env, napi_callback_info info) {
   setOption(descriptor, IPPROTO_IP, IP_FREEBIND, !netns.empty());
   setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, flagArgument<5>(env, info));
   if (!isStream) setOption(descriptor, SOL_SOCKET, SO_RCVBUFFORCE, queueBytes);
-  // Accepted connections inherit it. They are reset when the router ends, and only then does glibc repeat its question.
+  // Accepted connections inherit it. They are reset when the router ends, and only then does glibc repeat its query.
   const linger atOnce = {1, 0};
   if (isStream && peer.any.sa_family == AF_UNSPEC) setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &atOnce, sizeof atOnce);
   const auto begin = [&] {

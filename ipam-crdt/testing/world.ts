@@ -248,15 +248,15 @@ export class World {
   exchange(node: WorldNode): void {
     const others = this.reachable(node);
     const other = others[randomBelow(this.random, Math.max(1, others.length))];
-    let [asker, answerer] = [node, other];
+    let [requester, responder] = [node, other];
     let question = node.ipam?.channelState.digest();
     if (question === undefined || question.join() === other?.ipam?.channelState.digest().join()) return;
-    for (let round = 0; round < 3 && question && answerer?.ipam && asker; round++) {
-      const { channelState } = answerer.ipam;
+    for (let round = 0; round < 3 && question && responder?.ipam && requester; round++) {
+      const { channelState } = responder.ipam;
       for (const payload of channelState.diff(question))
-        this.#send(answerer, asker, { kind: "ring", source: answerer.identity.key, payload });
+        this.#send(responder, requester, { kind: "ring", source: responder.identity.key, payload });
       question = channelState.refine?.(question);
-      [asker, answerer] = [answerer, asker];
+      [requester, responder] = [responder, requester];
     }
   }
 

@@ -135,7 +135,7 @@ test("pods reach pods of other nodes", { timeout: 300_000 }, async () => {
   const pods = await webPods();
   for (const { metadata, status: from } of pods)
     for (const { spec, status } of pods)
-      expect(await ask(status.podIP, metadata.name)).toEqual({ node: spec.nodeName, asker: from.podIP });
+      expect(await ask(status.podIP, metadata.name)).toEqual({ node: spec.nodeName, client: from.podIP });
 });
 
 test.each(["web", "web-ipv6"])(
@@ -156,7 +156,7 @@ test("from outside a NodePort leads to pods of all nodes", { timeout: 300_000 },
 
 test("with externalTrafficPolicy Local the node's own pod sees who asks", async () => {
   for (const name of nodes)
-    expect(await ask(`${addressOf(name)}:${nodePorts.ownNode}`)).toEqual({ node: name, asker: addressOf(outside) });
+    expect(await ask(`${addressOf(name)}:${nodePorts.ownNode}`)).toEqual({ node: name, client: addressOf(outside) });
 });
 
 test("a hostPort leads to the node's own pod", async () => {

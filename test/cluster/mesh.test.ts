@@ -85,9 +85,9 @@ async function ask(from: string, target: string): Promise<readonly string[]> {
   const { stdout } = await inside(from, "timeout", "4", "wget", "-qO-", `http://${target}/cgi-bin/who`);
   return stdout.match(/\S+/g) ?? [];
 }
-const answerer = async (from: string, target: string) => (await ask(from, target))[0];
+const responder = async (from: string, target: string) => (await ask(from, target))[0];
 const reaches = (from: string, target: string, name: string) =>
-  eventually(async () => expect(await answerer(from, target), `${from} to ${target}`).toBe(name));
+  eventually(async () => expect(await responder(from, target), `${from} to ${target}`).toBe(name));
 const pings = async (from: string, target: string) => (await inside(from, "ping", "-c1", "-W3", target)).status === 0;
 
 function podObject(name: string, nodeName: string, route?: string): object {
@@ -281,9 +281,9 @@ test("the home and the office go on after the server is switched off and their r
   /** Several times, because a Service chooses its endpoint at random. */
   const talk = async () => {
     for (let round = 0; round < 8; round++) {
-      expect(await answerer("api", "db.weave.internal")).toBe("db");
-      expect(await answerer("web", serviceName("api"))).toBe("api");
-      expect(await answerer("web", serviceName("ledger-headless"))).toBe("ledger");
+      expect(await responder("api", "db.weave.internal")).toBe("db");
+      expect(await responder("web", serviceName("api"))).toBe("api");
+      expect(await responder("web", serviceName("ledger-headless"))).toBe("ledger");
     }
   };
 

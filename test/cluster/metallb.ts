@@ -105,7 +105,7 @@ export function metalLbTests(cluster: Cluster): void {
 
   test.each(local)("with externalTrafficPolicy Local the pod sees the client's $family address", async (service) => {
     await until(async () => (await answerOf(service)) !== undefined, { what: "an answer", ...patience });
-    expect((await ask(hostOf(service.address))).asker).toBe(clientOf(service));
+    expect((await ask(hostOf(service.address))).client).toBe(clientOf(service));
   });
 
   test("the speaker also answers on weave's bridge until it is told the interfaces; pods connect either way", async () => {
@@ -128,6 +128,6 @@ export function metalLbTests(cluster: Cluster): void {
     await kubectl("label", "node", former, `${speakerLabel}-`);
     const hasMoved = async () => ![former, undefined].includes((await answerOf(service))?.node);
     await until(hasMoved, { what: "an answer of another node", ...patience });
-    expect((await ask(hostOf(service.address))).asker).toBe(clientOf(service));
+    expect((await ask(hostOf(service.address))).client).toBe(clientOf(service));
   });
 }

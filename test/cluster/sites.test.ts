@@ -115,7 +115,7 @@ test("pods reach pods, Services and the API server from all sites", { timeout: 9
   const { spec: service } = await get<{ readonly spec: { readonly clusterIP: string } }>("service", "web");
   for (const { metadata, status: from } of pods) {
     for (const { spec, status } of pods)
-      expect(await ask(status.podIP, metadata.name)).toEqual({ node: spec.nodeName, asker: from.podIP });
+      expect(await ask(status.podIP, metadata.name)).toEqual({ node: spec.nodeName, client: from.podIP });
     await askAll(`${service.clusterIP}:${servicePort}`, metadata.name);
     await kubectl("exec", metadata.name, "--", "nc", "-w", "10", "10.96.0.1", "443", "-e", "true");
   }

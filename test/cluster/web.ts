@@ -96,8 +96,8 @@ export function webClient({ lab, kubectl, get }: Cluster) {
     const command = ["timeout", "5", "wget", "-q", "-O", "-", `http://${url}/cgi-bin/who`];
     const answer =
       pod === undefined ? await lab.ok(outside, "busybox", ...command) : await kubectl("exec", pod, "--", ...command);
-    const [answerer = "", asker = ""] = answer.trim().split(" ");
-    return { node: answerer, asker: asker.replace(/^\[::ffff:(.*)\]$/, "$1") };
+    const [responder = "", client = ""] = answer.trim().split(" ");
+    return { node: responder, client: client.replace(/^\[::ffff:(.*)\]$/, "$1") };
   };
   /** Asks until every node's pod has answered. Before kube-proxy knows the Service no pod does; then all must. */
   const askAll = async (url: string, pod?: string) => {

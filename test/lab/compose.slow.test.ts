@@ -80,7 +80,7 @@ describe("the guide", () => {
       await addressOf("db", "store_back"),
       await addressOf("db", "other_back"),
     ];
-    /** In a new container, so that the first question counts. */
+    /** In a new container, so that the first query counts. */
     const inService = async (host: string, project: string, service: string, ...script: string[]) =>
       (
         await type(host, "store", `docker compose -p ${project} run --rm -T ${service} sh -c '${script.join("; ")}'`)

@@ -593,10 +593,10 @@ describe("a datagram that comes from elsewhere", () => {
 
   /** Returns a function that answers the datagrams that arrived since its last call. */
   function answering(socket: SocketIn, peer: StrangePeer) {
-    const answerer = new StrangePeer(socket, pair, h1.underlay);
+    const responder = new StrangePeer(socket, pair, h1.underlay);
     let seen = 0;
     return () => {
-      const heard = answerer.heard();
+      const heard = responder.heard();
       for (const { type, content } of heard.slice(seen)) {
         if (type !== typeHeartbeat || content[0] !== 1) continue;
         const echo = Buffer.alloc(16);

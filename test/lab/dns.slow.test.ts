@@ -28,27 +28,27 @@ async function running(member: Member, ...command: string[]): Promise<LabProgram
 }
 
 /**
- * Keeps 1,200 questions under way that no server answers, over one connection so that none is lost, and holds 300 more connections. Each
- * failure is an answer of 40 bytes.
+ * Keeps 1,200 queries under way that no server answers, over one connection so that none is lost, and holds 300 more connections. Each
+ * failure is a response of 40 bytes.
  */
 const greedyClient = `
 const { connect } = require("node:net");
 const server = process.argv[1];
 let sent = 0, received = 0;
 const name = () => String(sent++).padStart(8, "0") + "\\x06silent\\x04test\\0";
-const question = () => Buffer.from("\\0\\x26\\0\\x01\\x01\\0\\0\\x01\\0\\0\\0\\0\\0\\0\\x08" + name() + "\\0\\x01\\0\\x01", "latin1");
+const query = () => Buffer.from("\\0\\x26\\0\\x01\\x01\\0\\0\\x01\\0\\0\\0\\0\\0\\0\\x08" + name() + "\\0\\x01\\0\\x01", "latin1");
 const asking = connect(53, server).on("data", ({ length }) => (received += length));
 setInterval(() => {
-  asking.write(Buffer.concat(Array.from({ length: 1200 - sent + Math.floor(received / 40) }, question)));
+  asking.write(Buffer.concat(Array.from({ length: 1200 - sent + Math.floor(received / 40) }, query)));
   if (received > 0) console.log("asking");
 }, 250);
 const hold = () => connect(53, server).on("error", () => {}).on("close", () => setTimeout(hold, 1000));
 asking.on("connect", () => { for (let at = 0; at < 300; at++) hold(); });`;
 
-/** Sends questions on 40 connections as fast as the server reads them, and reads the answers. */
+/** Sends queries on 40 connections as fast as the server reads them, and reads the responses. */
 const streamingClient = `
-const question = Buffer.from("\\0\\x16\\0\\x01\\x01\\0\\0\\x01\\0\\0\\0\\0\\0\\0\\x04h2c1\\0\\0\\x01\\0\\x01", "latin1");
-const many = Buffer.concat(Array(10000).fill(question));
+const query = Buffer.from("\\0\\x16\\0\\x01\\x01\\0\\0\\x01\\0\\0\\0\\0\\0\\0\\x04h2c1\\0\\0\\x01\\0\\x01", "latin1");
+const many = Buffer.concat(Array(10000).fill(query));
 for (let at = 0; at < 40; at++) {
   const connection = require("node:net").connect(53, process.argv[1]).on("error", () => {});
   const write = (error) => error || connection.write(many, write);
@@ -66,9 +66,9 @@ raw = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)
 for at in itertools.count():
     name, source = b"\\x08%08d\\6silent\\4test" % at, (198, 18, at >> 8 & 255, at & 255)
     if at % 5 == 0: name, source = b"\\4h2c1", (172, 17, 1, at // 5 % 200)
-    question = b"\\0\\1\\1\\0\\0\\1" + bytes(6) + name + b"\\0\\0\\1\\0\\1"
+    query = b"\\0\\1\\1\\0\\0\\1" + bytes(6) + name + b"\\0\\0\\1\\0\\1"
     ip = struct.pack("!B7xBB2x4B4s", 0x45, 64, 17, *source, socket.inet_aton(sys.argv[1]))
-    raw.sendto(ip + struct.pack("!HHHH", 5353, 53, 8 + len(question), 0) + question, (sys.argv[1], 0))
+    raw.sendto(ip + struct.pack("!HHHH", 5353, 53, 8 + len(query), 0) + query, (sys.argv[1], 0))
     if at % 20 == 0: time.sleep(0.005)
     if at == 5000: print("asking")`;
 
@@ -88,13 +88,13 @@ for at in itertools.count():
     asking.send(b"\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\4h2c1\\0\\0\\1\\0\\1")
     if at == 20000: print("asking")`;
 
-/** A question for `h2c1.weave.internal` whose UDP header has the source port 0, which no ordinary socket sends. */
+/** A query for `h2c1.weave.internal` whose UDP header has the source port 0, which no ordinary socket sends. */
 const fromPortZero = `
 import socket, struct, sys
-question = b"\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\4h2c1\\5weave\\10internal\\0\\0\\1\\0\\1"
+query = b"\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\4h2c1\\5weave\\10internal\\0\\0\\1\\0\\1"
 raw = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP)
 raw.bind((sys.argv[1], 0))
-for _ in range(3): raw.sendto(struct.pack("!HHHH", 0, 53, 8 + len(question), 0) + question, (sys.argv[2], 0))`;
+for _ in range(3): raw.sendto(struct.pack("!HHHH", 0, 53, 8 + len(query), 0) + query, (sys.argv[2], 0))`;
 
 test("each container is found by its name, and each address by its container", async () => {
   for (const name of ["h2c1", "h3c1"]) await soon(() => dig(`-x ${lab.address(name)}`)).toBe(`${name}.weave.internal.`);
@@ -124,7 +124,7 @@ test("a container reaches the DNS server of a host that is not exposed, and noth
   expect(service.stdout()).not.toContain("intruder");
 });
 
-test("another program can have port 53 of all addresses, and its NAT does not take the server's questions", async () => {
+test("another program can have port 53 of all addresses, and its NAT does not take the server's queries", async () => {
   const bindBoth = `require("node:dgram").createSocket("udp4").bind(53, () =>
     require("node:net").createServer().listen(53, "0.0.0.0", () => console.log("bound")));`;
   await running("h1", process.execPath, "--eval", bindBoth);
@@ -144,7 +144,7 @@ test("another program can have port 53 of all addresses, and its NAT does not ta
 test("the DNS server answers neither the underlay nor containers of other hosts", async () => {
   const { id: mac } = (await lab.client("h1").call("GET /v1/status")).router;
   await sh("h3c1", `ip neighbour replace ${server} lladdr ${mac} dev ethwe`);
-  // The local route of h3 would take the question.
+  // The local route of h3 would take the query.
   await sh("h3", `ip route add ${server} via 10.99.0.1 table 7; ip rule add pref 2 lookup local`);
   await sh("h3", "ip rule add pref 1 dport 53 lookup 7; ip rule del pref 0");
   const answers = await Promise.all(["h3c1", "h3"].map((from) => dig("+time=2 h1c1 || true", from)));
@@ -183,14 +183,14 @@ test("a host finds containers through systemd-resolved without a command, also a
   }
   await asked.printed("h1c1.weave.internal");
   expect(asked.stdout()).not.toContain("example.org");
-  // The host's own questions wait during a restart too.
+  // The host's own queries wait during a restart too.
   await lab.signal("h2", "SIGTERM");
   await soon(() => lab.pidsOf("h2")).toEqual([]);
   expect(await sh("h2", `${resolved}/resolvectl domain`)).toContain("weave.internal");
   expect(await sh("h2", `weave stop; ${resolved}/resolvectl domain`)).not.toContain("weave.internal");
   await service?.stop();
   await lab.lab("start", "h2");
-  // resolved would send this question back.
+  // resolved would send this query back.
   expect(await status("-x 10.33.3.3")).toBe("NXDOMAIN");
 });
 
@@ -223,7 +223,7 @@ test("what the mesh does not know others are asked for, and a server that asks u
     `mount --bind ${await lab.file("upstream.conf", `nameserver ${server}\nnameserver 127.0.0.4\n`)} /etc/resolv.conf`,
   );
   await soon(() => dig("+tcp example.org")).toBe("198.51.100.1");
-  const failed = async () => (await names()).questions.failed;
+  const failed = async () => (await names()).queries.failed;
   const before = await failed();
   expect(await status("x.loop.test")).toBe("SERVFAIL");
   await soon(failed).toBeGreaterThan(before);
@@ -253,7 +253,7 @@ describe("with two servers in resolv.conf, of which the first refuses everything
     await until(async () => (await names()).upstream.length === 2, { what: "both servers" });
   });
 
-  test("the second one is asked, also for a name without a dot or like the mesh's, and again if a question is lost", async () => {
+  test("the second one is asked, also for a name without a dot or like the mesh's, and again if a query is lost", async () => {
     for (const name of ["printer", "h2c1.xweave.internal", "h2c1.weave.internal.example", "lossy.test"])
       expect(await dig(name), name).toBe("192.0.2.99");
     expect(await dig("h2c1")).toBe(lab.address("h2c1"));
@@ -265,7 +265,7 @@ describe("with two servers in resolv.conf, of which the first refuses everything
     expect(await dig("+tries=3 +tcp h2c1", "h1")).toContain(lab.address("h2c1"));
   });
 
-  test("a container on Docker's bridge that forges addresses costs the mesh no question, and does not lock its neighbour out", async () => {
+  test("a container on Docker's bridge that forges addresses costs the mesh no query, and does not lock its neighbour out", async () => {
     const docker = await lab.newPod();
     await sh(
       "h1",
@@ -280,31 +280,31 @@ describe("with two servers in resolv.conf, of which the first refuses everything
     await expectNoLossInStall("h1c1");
   });
 
-  test("a client that streams questions without end does not delay datagrams", async () => {
+  test("a client that streams queries without end does not delay datagrams", async () => {
     await running("h1c1", process.execPath, "--eval", streamingClient, server);
     for (const transport of ["+notcp", "+notcp", "+notcp", "+tcp"])
       expect(await dig(`+time=2 ${transport} h2c1`, "h1")).toBe(lab.address("h2c1"));
   });
 
-  test("without an answer a name with a dot is a failure, and one without does not exist", async () => {
+  test("without a response a name with a dot is a failure, and one without does not exist", async () => {
     await servers.stop();
     expect([await status("example.org"), await status("printer")]).toEqual(["SERVFAIL", "NXDOMAIN"]);
   });
 });
 
-test("a container that floods the server with datagrams leaves its neighbour an answer", async () => {
+test("a container that floods the server with datagrams leaves its neighbour a response", async () => {
   const neighbour = await lab.attach("h1");
   await running("h1c1", "python3", "-uc", floodingClient, server);
   await expectNoLossInStall(neighbour);
 });
 
-test("a container that asks more than its share gets every answer, and a datagram from port 0 does not end the server", async () => {
+test("a container that asks more than its share gets every response, and a datagram from port 0 does not end the server", async () => {
   expect((await dig("h2c1.weave.internal ".repeat(300))).split("\n")).toHaveLength(300);
-  const before = (await names()).questions.answered;
+  const before = (await names()).queries.answered;
   await lab.ok("h1c1", "python3", "-c", fromPortZero, lab.address("h1c1"), server);
   expect(await dig("h2c1")).toBe(lab.address("h2c1"));
   // A server that was started again counts from 0.
-  await soon(async () => (await names()).questions.answered).toBeGreaterThan(before);
+  await soon(async () => (await names()).queries.answered).toBeGreaterThan(before);
 });
 
 test("a name has the addresses of all interfaces of its container, and goes with the last one", async () => {

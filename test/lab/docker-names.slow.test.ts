@@ -8,7 +8,7 @@ import { slownessNow } from "./slowness.ts";
 const lab = containerLab({ hosts: 2, containers: 0 });
 const { sh } = lab;
 const hosts = ["h1", "h2"] as const;
-/** The answer of the hosts' name server for every name. */
+/** The response of the hosts' name server for every name. */
 const outside = "192.0.2.80";
 /** A container of h2 on `weave`. */
 let far: string;
@@ -24,7 +24,7 @@ const lookUps = (names: readonly string[]) =>
 const answersIn = (printed: string) => printed.split("\n").map((line) => line.slice(0, -1));
 const finds = (host: string, client: string, ...names: string[]) =>
   sh(host, `docker exec ${client} sh -c '${lookUps(names)}'`).then(answersIn);
-/** In a new container, so that the first question counts. */
+/** In a new container, so that the first query counts. */
 const findsAtOnce = (flags: string, ...names: string[]) =>
   sh("h1", `docker run --rm ${flags} busybox sh -c '${lookUps(names)}'`).then(answersIn);
 /** The words that run a program of the host in a container's network. */
@@ -55,7 +55,7 @@ test("every name that Docker gives a container is found from another host, and o
   expect(await sh("h1", "nft list tables")).not.toContain("weave_docker_dns");
 });
 
-test("the redirection takes a question from the source port of an earlier one for an outside name", async () => {
+test("the redirection takes a query from the source port of an earlier one for an outside name", async () => {
   const ask = (name: string) => sh("h2", `${entering("client-h2")} dig +short -b 0.0.0.0#5300 @10.99.0.2 ${name}`);
   expect([await ask("example.org"), await ask("far")]).toEqual([outside, far]);
 });
@@ -78,7 +78,7 @@ test("a container on several networks finds the names of all, and first those of
   await soon(() => finds("h1", "client-h1", "db")).toEqual([far]);
 });
 
-test("before Docker 28, a stopped container of Docker's own network keeps its name from the first question on", async () => {
+test("before Docker 28, a stopped container of Docker's own network keeps its name from the first query on", async () => {
   await sh("h2", "docker create --name local --network private --network-alias client-h1 busybox");
   await sh(
     "h2",
@@ -119,7 +119,7 @@ test("names and multicast follow the networks' priority and name, and not the or
 test.each(hosts)(
   "a stopped container on %s keeps its names from the default network, while it has them",
   async (host) => {
-    await start("h1", `asker-${host}`, "weave", "--network=back");
+    await start("h1", `front-${host}`, "weave", "--network=back");
     for (const [step, ...wanted] of [
       ["start db", await start(host, "db", "back"), far],
       ["kill db", "", far],
@@ -130,12 +130,12 @@ test.each(hosts)(
       ["rm db unstarted", far, far],
     ]) {
       await sh(host, `docker ${step}`);
-      await soon(() => finds("h1", `asker-${host}`, "db", "far")).toEqual(wanted);
+      await soon(() => finds("h1", `front-${host}`, "db", "far")).toEqual(wanted);
     }
   },
 );
 
-test("other names go where Docker sends them, and a container that publishes port 53 takes no question", async () => {
+test("other names go where Docker sends them, and a container that publishes port 53 takes no query", async () => {
   await start("h1", "hole", "bridge", "-p 53:53/udp -p 53:53/tcp");
   expect(await sh("h1", `${entering("client-h1")} dig +short @169.254.67.83 far`)).toBe(far);
   // No server listens there.
@@ -146,12 +146,12 @@ test.each(hosts)("a container on %s gets the setting for neighbours behind slow 
   soon(() => sh(host, `docker exec client-${host} cat /proc/sys/net/ipv4/neigh/eth0/mcast_resolicit`)).toBe("3"),
 );
 
-test("answers have the replicas of all hosts, and lose an unhealthy one within 2 seconds of Docker's event", async () => {
+test("responses have the replicas of all hosts, and lose an unhealthy one within 2 seconds of Docker's event", async () => {
   const check = "--network-alias=web --health-cmd='test -e /well' --health-interval=300ms --health-retries=1";
   const both = await Promise.all(hosts.map((host) => start(host, `web-${host}`, "weave", check)));
   const answers = async () =>
     new Set([...(await finds("h1", "client-h1", "web")), ...(await finds("h2", "client-h2", "web"))]);
-  // While neither is healthy, the answer has both.
+  // While neither is healthy, the response has both.
   for (const [host, ...wanted] of [
     ["", ...both],
     ["h2", both[1]],
@@ -160,7 +160,7 @@ test("answers have the replicas of all hosts, and lose an unhealthy one within 2
     if (host) await sh(host, `docker exec web-${host} touch /well`);
     await soon(answers).toEqual(new Set([wanted.map(String).toSorted().join(" ")]));
   }
-  // Each line has the time in milliseconds before the question, and the answer.
+  // Each line has the time in milliseconds before the query, and the response.
   const asking = "while :; do echo $(date +%s%3N) $(dig +short @127.0.0.11 web); sleep 0.1; done";
   const client = lab.start(
     "h2",
@@ -184,7 +184,7 @@ test("answers have the replicas of all hosts, and lose an unhealthy one within 2
   await sh("h1", "docker exec web-h1 rm /well");
   await events.printed("health_status: unhealthy");
   const eventMs = Number(/(\d+) health_status: unhealthy/.exec(events.stdout())?.[1]) / 1e6;
-  // A client may keep an answer for its time to live, which is the other second.
+  // A client may cache a response for its time to live, which is the other second.
   const limitMs = eventMs + 1_000 * (await slownessNow());
   const late = () =>
     [...client.stdout().matchAll(/^(\d+) (.*)\n/gm)].flatMap(([, at, answer]) => (Number(at) > limitMs ? answer : []));

@@ -48,7 +48,7 @@ test("containers on two hosts reach each other by IPv4 and IPv6, and weave ps ha
 test.each([
   ["h1", "h2", "other"],
   ["h2", "h1", "pg"],
-])("a container on %s finds one on %s with its first question, and other names as before", async (host, far, name) => {
+])("a container on %s finds one on %s with its first query, and other names as before", async (host, far, name) => {
   const address = await addressOf(far, name);
   await soon(() => known(host, name)).toBe(address);
   const script = `for name in ${name} ${name}.weave.internal example.org ${name}x; do nslookup -type=a $name; done`;

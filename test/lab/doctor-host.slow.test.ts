@@ -133,7 +133,7 @@ test("each obstacle to packets is named in the order of causes, and its remedy w
     expect.stringMatching(/^TCP 6783 to .* rule \d+ of ip filter OUTPUT/),
     expect.stringMatching(/^IPv4 .* other hosts .* iptables-legacy/),
     expect.stringMatching(/^IPv6 from .*h4c1 to .*h4c2 .* inet site passing/),
-    expect.stringMatching(/^the DNS answer .* inet site out/),
+    expect.stringMatching(/^the DNS response .* inet site out/),
   ]);
   for (const problem of problems.slice(0, 4)) await runRemedy(lab, "h4", problem);
   expect(await reached()).toEqual([true, true, true]);

@@ -70,7 +70,7 @@ describe("after 85 s of rest", () => {
 describe("in an idle mesh", () => {
   const lab = meshLab({ hosts: 3, topology: "line" });
 
-  test("a question for a name tests the way to its host", async () => {
+  test("a query for a name tests the way to its host", async () => {
     const connections = async () =>
       (await lab.client("h2").call("GET /v1/status")).connections.filter(({ state }) => state === "established").length;
     const ask = async () =>

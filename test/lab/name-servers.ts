@@ -1,6 +1,6 @@
 /**
- * Two name servers of a host's resolv.conf. The one at 127.0.0.2 refuses every question. The one at 127.0.0.3 knows every name, but does not
- * answer for names below `silent.test`, nor by TCP. It ignores every other question for `lossy.test`.
+ * Two name servers of a host's resolv.conf. The one at 127.0.0.2 refuses every query. The one at 127.0.0.3 knows every name, but does not
+ * answer for names below `silent.test`, nor by TCP. It ignores every other query for `lossy.test`.
  */
 import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
@@ -19,9 +19,9 @@ function serve(address: string, answerTo: (name: string) => Packet | undefined):
 }
 
 serve("127.0.0.2", () => ({ flags: refused }));
-let lossyQuestions = 0;
+let lossyQueries = 0;
 serve("127.0.0.3", (name) =>
-  name.endsWith("silent.test") || (name === "lossy.test" && lossyQuestions++ % 2 === 0)
+  name.endsWith("silent.test") || (name === "lossy.test" && lossyQueries++ % 2 === 0)
     ? undefined
     : { answers: [{ type: "A", name, ttl: 60, data: "192.0.2.99" }] },
 );

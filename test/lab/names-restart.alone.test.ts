@@ -18,7 +18,7 @@ import { busyboxImage, podman5Configure, podmanClear } from "./podman-host.ts";
 
 const lab = containerLab({ hosts: 2 });
 const { folder } = lab;
-/** The answer of the host's name server for every name. */
+/** The response of the host's name server for every name. */
 const outside = "192.0.2.80";
 const names = { mesh: "h2c1.weave.internal", outside: "example.org" };
 /** The promise holds for a router that is back within this time. */
@@ -140,7 +140,7 @@ test("Docker's resolver answers alone while the router hangs", async () => {
   onTestFinished(() => signalRouter("SIGCONT"));
   const answersAlone = async () =>
     ofDocker.every(([, program], at) => program.stdout().includes(`${names.mesh} ${outside}`, before[at]));
-  await until(answersAlone, { what: "Docker's answers" });
+  await until(answersAlone, { what: "Docker's responses" });
   await signalRouter("SIGCONT");
   await allWork();
 });
@@ -199,7 +199,7 @@ test("without a router, connections are reset and the datapath process lets all 
   expect(await failuresNow()).toEqual([]);
 });
 
-test("weave stop leaves no socket in which questions wait", async () => {
+test("weave stop leaves no socket in which queries wait", async () => {
   const inside = await watchedContainer("stopped");
   await shell("weave stop");
   expect(await inside()).toSatisfy(isLeft);

@@ -184,7 +184,7 @@ test("a container that may send nothing asks its resolver, and no other DNS serv
   const found = await Promise.all(cases.map(([name, to]) => finds(name, `@${to} www.example.com`)));
   expect(found.map((text) => text.includes("192.0.2.99"))).toEqual(cases.map(([, , passes]) => passes));
   const first = `docker run --rm --network weave -l weave.namespace=n0 --dns ${internet} busybox nslookup -retry=1 -type=a a.example`;
-  expect(await sh("h2", first), "the first question").toContain("192.0.2.99");
+  expect(await sh("h2", first), "the first DNS query").toContain("192.0.2.99");
   for (const to of ["127.0.0.11", "169.254.67.83"])
     expect(await finds("web1", `@${to} web2`)).toContain(box("web2").ipv4);
   for (const [from, to, passes] of [...cases.slice(2), ["web1", "169.254.67.83", true] as const]) {

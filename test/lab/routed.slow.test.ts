@@ -55,7 +55,7 @@ describe("without encryption", () => {
       /packets [1-9]/,
     );
 
-    // Its own host answers DNS questions.
+    // Its own host answers DNS queries.
     expect(await lab.ok("h1c1", "dig", "+short", `@${linkLocalAddress}`, "h2c1")).toContain(lab.address("h2c1"));
   });
 

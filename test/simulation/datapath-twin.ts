@@ -394,8 +394,8 @@ export class DatapathTwin {
   }
 
   /** The answer to a heartbeat, on the session that it came on. */
-  #echo(asker: DatapathTwin, { entry }: Session): boolean {
-    return this.#datagram(asker.shortId, this.#sessions.get(entry.remoteIndex)) === asker;
+  #echo(requester: DatapathTwin, { entry }: Session): boolean {
+    return this.#datagram(requester.shortId, this.#sessions.get(entry.remoteIndex)) === requester;
   }
 
   #path(peer: number): Path {

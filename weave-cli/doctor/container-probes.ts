@@ -25,7 +25,7 @@ const patienceMs = 3_000;
 /** RFC 863. */
 const discardPort = 9;
 /** A header without a question. The server refuses it at once, and asks no other server. */
-const emptyQuestion = Buffer.from([0x67, 0x83, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
+const emptyQuery = Buffer.from([0x67, 0x83, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
 const restart = "restart the router: weave stop, then weave launch";
 
 /** A container of this host, or one that another host could have. */
@@ -137,7 +137,7 @@ function dnsProbes(container: Container): readonly ContainerProbe[] {
   const origin = { device, fromMac: mac, toMac: bridge.mac };
   const common = { ends: [container], opening, origin, from: ipv4, to: linkLocalAddress, port: 53 };
   return [
-    { ...common, protocol: "udp", isDelivered: true, payload: emptyQuestion },
+    { ...common, protocol: "udp", isDelivered: true, payload: emptyQuery },
     { ...common, protocol: "tcp" },
   ];
 }
@@ -158,7 +158,7 @@ function dnsFindings(results: readonly Result[]): readonly Finding[] {
       return [fail("firewall-dns", `DNS from ${name} is ${obstacleText(fate)}`, why, remedyFor(fate, from, opening))];
     if (!isObstacle(answer)) continue;
     const next = remedyFor(answer, from, answersOpening);
-    return [fail("firewall-dns", `the DNS answer to ${name} is ${obstacleText(answer)}`, why, next)];
+    return [fail("firewall-dns", `the DNS response to ${name} is ${obstacleText(answer)}`, why, next)];
   }
   const asked = results.filter(({ isDelivered, fate }) => isDelivered && fate.kind === "passed");
   const answered = asked.filter(({ answer }) => answer !== undefined).length;

@@ -53,7 +53,7 @@ async function rangeSamples(range: Cidr, foreign: readonly RoutingRule[]): Promi
   return [...named.map(addressIn), ...containers].filter((to) => covers(network, to)).map((to) => ({ to, network }));
 }
 
-/** One for each route behind each rule of ours: answers of the DNS server, a routed mesh, and networks behind other hosts. */
+/** One for each route behind each rule of ours: responses of the DNS server, a routed mesh, and networks behind other hosts. */
 async function ownSamples(own: readonly RoutingRule[]): Promise<readonly Sample[]> {
   const samples: Sample[] = [];
   for (const rule of own.filter(({ table }) => table !== mainTable)) {

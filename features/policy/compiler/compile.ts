@@ -120,14 +120,14 @@ function dockerTables({ egress }: Subjects, egressAddresses: readonly string[]):
   return ipFamilies.flatMap((family) => {
     const type = addressType[family];
     const ofFamily = (texts: readonly string[] = []) => texts.filter((text) => readIp(text)?.family === family);
-    const questions = egress.flatMap((subject) =>
+    const queries = egress.flatMap((subject) =>
       ofFamily(subject.pod.resolvers).flatMap((server) =>
         addressesOf([subject], family).map((client) => `${client} ${server}`),
       ),
     );
     return [
       [`docker_egress${version[family]}`, setOf(type, ofFamily(egressAddresses))] as const,
-      [`resolvers${version[family]}`, setOf([type, type], questions)] as const,
+      [`resolvers${version[family]}`, setOf([type, type], queries)] as const,
     ];
   });
 }

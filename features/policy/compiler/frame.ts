@@ -58,7 +58,7 @@ const alwaysAccepted: Chain = [
 export const resolverPort = 53;
 
 /** Docker's resolver asks some servers from inside the container. No egress rule applies to that, but the server's ingress rules do. */
-const resolverQuestions: Chain = ipFamilies.map((family) => [
+const resolverQueries: Chain = ipFamilies.map((family) => [
   match("meta l4proto", "==", ["tcp", "udp"]),
   match("ct original proto-dst", "==", resolverPort),
   match(
@@ -78,7 +78,7 @@ export function frameOf(judgesHost: boolean): RuleGroup {
   const subjects = (direction: Direction, subject: "client" | "server"): readonly [string, Chain] => [
     direction,
     [
-      ...(judgesHost && direction === "egress" ? resolverQuestions : []),
+      ...(judgesHost && direction === "egress" ? resolverQueries : []),
       ...ipFamilies.map((family) => [
         match(addressOf(subject, family), "==", set(`${direction}_subjects${version[family]}`)),
         goto(`${direction}_peers`),

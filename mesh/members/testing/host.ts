@@ -84,13 +84,13 @@ export class Host {
 
   /** Imitates anti-entropy (gossip/anti-entropy.ts). */
   exchange(other: Host): void {
-    let [asker, asked]: [Host, Host] = [this, other];
+    let [requester, asked]: [Host, Host] = [this, other];
     let message: Uint8Array | undefined = this.members.channelState.digest();
     for (let round = 0; message && round < 8; round++) {
       for (const payload of asked.members.channelState.diff(message))
-        asker.take(asker.members.step(0, { kind: "merge", payload }));
+        requester.take(requester.members.step(0, { kind: "merge", payload }));
       message = asked.members.channelState.refine?.(message);
-      [asker, asked] = [asked, asker];
+      [requester, asked] = [asked, requester];
     }
   }
 

@@ -41,7 +41,7 @@ function serverFlags({ port, ground }: Place): string {
   return `--cap-add NET_ADMIN --network-alias @alias -e UDP_PORT=${port} ${ports}`;
 }
 
-/** The client's nginx ends if its first question for the server's name fails. */
+/** The client's nginx ends if its first query for the server's name fails. */
 export async function startContainers(place: Place): Promise<void> {
   if (place.network !== "weave") await place.createNetwork(place.network);
   await place.start("server", serverFlags(place));
@@ -144,7 +144,7 @@ const names: readonly Scenario[] = [
     needs: isDocker,
   },
   {
-    name: "questions by TCP",
+    name: "queries by TCP",
     see: inClient("/usr/bin/dig +short +tcp @server. example.org"),
     bridge: "<server> 192.0.2.80",
   },

@@ -132,7 +132,7 @@ test("doctor's remedies for wg-quick's MTU and kill switch work", async ({ onTes
 
   const outsideVpn = "! -o wg0 -m mark ! --mark $(wg show wg0 fwmark) -m addrtype ! --dst-type LOCAL";
   await mesh.on("home", `iptables -I OUTPUT ${outsideVpn} -j REJECT`);
-  await mesh.cure("home", /DNS answer/);
+  await mesh.cure("home", /DNS response/);
   await mesh.eventually("home", "busybox ping -4 -c1 -W2 friend").toBeDefined();
   await mesh.expectWorking();
 });

@@ -1,6 +1,6 @@
 /**
- * A question as it is forwarded: the header, the question, and of EDNS the size and whether signatures are wanted (RFC
- * 6891). So equal questions are forwarded as equal bytes and can share an answer, and no client gets another client's
+ * A query as it is forwarded: the header, the question section, and of EDNS the size and whether signatures are wanted (RFC
+ * 6891). So equal queries are forwarded as equal bytes and can share a response, and no client gets another client's
  * cookie (RFC 7873).
  */
 import { decode, type OptAnswer } from "dns-packet";
@@ -36,21 +36,21 @@ export function passedOn(query: Buffer): Buffer | undefined {
   } catch {
     return undefined;
   }
-  const question = Buffer.concat([query.subarray(0, end), Buffer.alloc(options === undefined ? 0 : optionsLength)]);
-  question.writeUInt16BE(1, 4);
-  question.fill(0, 6, 10);
-  question.writeUInt16BE(options === undefined ? 0 : 1, 10);
+  const forwarded = Buffer.concat([query.subarray(0, end), Buffer.alloc(options === undefined ? 0 : optionsLength)]);
+  forwarded.writeUInt16BE(1, 4);
+  forwarded.fill(0, 6, 10);
+  forwarded.writeUInt16BE(options === undefined ? 0 : 1, 10);
   if (options !== undefined) {
-    question.writeUInt16BE(optionsType, end + 1);
-    question.writeUInt16BE(options.udpPayloadSize, end + 3);
-    question.writeUInt16BE(options.flag_do ? 0x8000 : 0, end + 7);
+    forwarded.writeUInt16BE(optionsType, end + 1);
+    forwarded.writeUInt16BE(options.udpPayloadSize, end + 3);
+    forwarded.writeUInt16BE(options.flag_do ? 0x8000 : 0, end + 7);
   }
-  return question;
+  return forwarded;
 }
 
-/** The same answer with the number of another client's question. */
-export function numberedAs(query: Buffer, answer: Uint8Array): Buffer {
-  const copy = Buffer.from(answer);
+/** The same response with the id of another client's query. */
+export function numberedAs(query: Buffer, response: Uint8Array): Buffer {
+  const copy = Buffer.from(response);
   copy.writeUInt16BE(query.readUInt16BE());
   return copy;
 }
@@ -68,7 +68,7 @@ export function questionEnd(query: Buffer): number {
 }
 
 /** The name of a plain query's question, in lower case. */
-export function nameAsked(query: Buffer): string {
+export function queriedName(query: Buffer): string {
   const labels: string[] = [];
   for (let at = headerLength, length = query[at]; length; at += 1 + length, length = query[at])
     labels.push(query.toString("latin1", at + 1, at + 1 + length));
