@@ -49,8 +49,9 @@ export function scenarioOf(
   return { seed: 1, launches, features, steps: [...start, ...steps], healAt, settledAt: healAt + 30_000 };
 }
 
-export function played(scenario: Scenario): Promise<Outcome> {
-  return inOwnTask(() => play(scenario, { crypto: standInCrypto }));
+/** `log` gets every event of every router as a line. */
+export function played(scenario: Scenario, log?: (line: string) => void): Promise<Outcome> {
+  return inOwnTask(() => play(scenario, { crypto: standInCrypto, log }));
 }
 
 /** Containers named `${prefix}0` and so on ask for addresses. */

@@ -189,3 +189,22 @@ it("only one of two separated admins takes the addresses of an ejected host", as
   ]);
   expect(outcome.eventsByName["space-taken-over"]).toBe(1);
 });
+
+it("a network lists a new host by its signed name, which is not the name of the host that it replaces", async () => {
+  const scenario = scenarioOf({ hosts: [{}, {}, { targets: ["h2"] }], features: true, healAt: 20_000 }, [
+    { at: 3_000, work: { kind: "recover", host: 1, dismisses: false } },
+    // h1 ejects h3 while h2 is down. Then h2 admits the new h3 while h1 is down, so for h2 the name is taken.
+    { at: 6_000, fault: { kind: "kill", host: 1, forMs: 3_000 } },
+    { at: 7_000, work: { kind: "eject", host: 2, releaseSeconds: 0 } },
+    { at: 7_500, fault: { kind: "remove", host: 2, by: 0, afterMs: 3_500, leaves: false } },
+    { at: 8_000, fault: { kind: "kill", host: 0, forMs: 8_000 } },
+    { at: 18_000, use: { kind: "create-network", host: 2, network: "red" } },
+    { at: 19_000, use: { kind: "start-container", host: 2, container: "f1", network: "red", name: "db", app: "back" } },
+  ]);
+  const admissions: string[] = [];
+  const outcome = await played(scenario, (line) => {
+    if (line.includes("h2 info host-admitted")) admissions.push(line);
+  });
+  expect(admissions).toContainEqual(expect.stringContaining("h3-2"));
+  expect(outcome).toMatchObject({ violations: [], eventsByName: { "start-container": 1 } });
+});

@@ -14,6 +14,7 @@ import { bridgeOf, defaultNetwork } from "../../../host/network-devices.ts";
 import { overlaps, rangeOf } from "../../../ipam-crdt/range.ts";
 import { lets } from "../../policy/interpret.ts";
 import { pick } from "../draw.ts";
+import { shownOn } from "../operator.ts";
 import { componentsOf } from "../topology-checker.ts";
 import type { World } from "../world.ts";
 import type { Container } from "./machine.ts";
@@ -143,7 +144,7 @@ function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<
   const listed = router.networks.list();
   for (const name of networkNames) {
     const [here, there] = [listed, first.router.networks.list()].map((list) => list.find((one) => one.name === name));
-    const users = all.filter((site) => usedNetworks(site).has(numberOf(name))).map(({ host }) => host.name);
+    const users = all.filter((site) => usedNetworks(site).has(numberOf(name))).map(signedNameOf);
     if ((here === undefined) !== (there === undefined))
       yield `only one of it and ${first.host.name} has the network ${name}`;
     if (String(here?.hosts ?? []) !== String(users.toSorted()))
@@ -156,6 +157,11 @@ function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<
       if (other.name !== name && (other.number === here.number || overlaps(rangeOf(other.subnet), rangeOf(subnet))))
         yield `network ${name} at ${formatCidr(subnet)} collides with ${other.name}, without a warning`;
   }
+}
+
+/** Differs from the machine's name if the admitting host knew another member of that name (decision 0106). */
+function signedNameOf({ host }: Running): string | undefined {
+  return shownOn(host, host.identity.key)?.name;
 }
 
 function usedNetworks({ machine, router }: Running): ReadonlySet<number> {
