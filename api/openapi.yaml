@@ -2543,6 +2543,13 @@ components:
         ipv6Prefix: {anyOf: [{type: string}, {type: "null"}]}
         meshId: {anyOf: [{type: string}, {type: "null"}]}
         allocated: {type: integer, description: The number of addresses that this host allocated.}
+        takeoverAwaits:
+          type: array
+          items:
+            type: object
+            properties: {id: {type: string}, name: {type: string}}
+            required: [id, name]
+          description: The members that must answer before this admin takes the addresses of ejected hosts.
         disputed:
           type: array
           items: {type: string}
@@ -2589,6 +2596,7 @@ components:
           ipv6Prefix,
           meshId,
           allocated,
+          takeoverAwaits,
           disputed,
           duplicates,
           otherMeshes,

@@ -134,6 +134,10 @@ export const IpamView = v.object({
   ipv6Prefix: v.nullable(v.string()),
   meshId: v.nullable(v.string()),
   allocated: about(integer, "The number of addresses that this host allocated."),
+  takeoverAwaits: about(
+    v.array(v.object({ id: v.string(), name: v.string() })),
+    "The members that must answer before this admin takes the addresses of ejected hosts.",
+  ),
   disputed: about(
     v.array(v.string()),
     "Ranges that no host allocates from, because the ring's records contradict each other.",

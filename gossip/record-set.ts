@@ -183,6 +183,12 @@ export class RecordSet<T> {
     for (const records of this.#byKey.values()) yield* records;
   }
 
+  /** The wanted ones of the records whose authors may not write now. Checks the signature of each at every call. */
+  waitingRecords(isWanted: (record: SignedRecord<T>) => boolean): readonly SignedRecord<T>[] {
+    const wanted = [...this.#waiting.values()].filter(isWanted);
+    return wanted.filter((record) => isSigned(this.#deps.crypto, this.#domain, record));
+  }
+
   /** The number and size of the records in a limit's group. */
   usage(group: string): { readonly records: number; readonly bytes: number } {
     return this.#limits.usage(group);

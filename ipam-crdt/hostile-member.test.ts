@@ -18,7 +18,7 @@ import { encodeContent, ringKind, ringKindName } from "./record.ts";
 import { genesisKey } from "./replica.ts";
 import { Ring } from "./ring.ts";
 import { allAdmins, Roles } from "./testing/roles.ts";
-import { addressIn, allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
+import { addressIn, allocated, divided, eject, range, small, started, takeOver } from "./testing/started-world.ts";
 import { MemoryDisk, type World, type WorldNode } from "./testing/world.ts";
 import { encodeRingDelta } from "./wire.ts";
 
@@ -131,7 +131,7 @@ test("a member takes nothing, through partitions, lost messages and the ejection
       if (round === 22) {
         world.forgetHeldAddresses(world.node(4));
         world.crash(world.node(4));
-        for (const index of [0, 1]) world.step(world.node(index), { kind: "take-over", peers: [world.keyOf(4)] });
+        for (const index of [0, 1]) eject(world, index, 4);
       }
       if (round === 25) world.partition(world.nodes.map(() => 0));
       for (const node of world.nodes) if (randomBelow(random, 2) > 0) world.allocate(node, `c${round}`);

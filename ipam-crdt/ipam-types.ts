@@ -58,7 +58,7 @@ export type IpamInput =
   | { readonly kind: "members-changed" }
   /** This host, an admin, makes the first ring. Ignored if it has one. */
   | { readonly kind: "found"; readonly range: Cidr }
-  /** This host, an admin, takes the addresses of these ejected hosts. Repeats do no harm. */
+  /** This host, an admin, takes the addresses of these ejected hosts. Repeat it from time to time, and after `members-changed`. */
   | { readonly kind: "take-over"; readonly peers: readonly PeerKey[] }
   /** A twin of this identity lives: nothing is given, donated or written any more. */
   | { readonly kind: "fenced" | "fence-lifted" }
@@ -185,6 +185,8 @@ export interface IpamStatus {
   readonly state: IpamState;
   /** Not every member has answered since the launch, so this host gives only small, randomly placed blocks. */
   readonly isCautious: boolean;
+  /** The members that must answer before this admin takes the addresses of ejected hosts. Empty: no takeover waits. */
+  readonly takeoverAwaits: readonly PeerKey[];
   readonly range: Cidr | undefined;
   /** Undefined while there is no ring. */
   readonly mode: MeshMode | undefined;

@@ -65,6 +65,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #announced = false;
   #present: ReadonlySet<PeerKey>;
   #reclaimAt: Millis = 0;
+  /** Ejected hosts whose addresses are due to us, while the takeover has not begun. */
+  #dueOwners: readonly PeerKey[] = [];
+  /** The ring came from other hosts in this launch, and not every member was asked for its records. */
+  #hasAdoptedRing = false;
   #ownership: (Ownership & { readonly ring: RingOwnership }) | undefined;
 
   constructor(deps: IpamDeps, options: IpamOptions) {
@@ -124,12 +128,16 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         this.#replica.reviewAuthors();
         this.#ringAdmin.membersChanged();
         this.#storeCheck.membersChanged();
+        // An ejection may have been undone. The input `take-over` follows for those that still hold.
+        this.#dueOwners = [];
         break;
       case "found":
         this.#found(input.range);
         break;
       case "take-over":
-        this.#ringAdmin.take(input.peers);
+        this.#dueOwners = input.peers;
+        if (this.#hasAdoptedRing) this.#storeCheck.beCautious();
+        this.#hasAdoptedRing = false;
         break;
       case "fenced":
         this.#storeCheck.fence();
@@ -169,6 +177,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       now: this.#now,
       state: this.#state(),
       isCautious: this.#storeCheck.isCautious,
+      takeoverAwaits: this.#dueOwners.length > 0 ? this.#storeCheck.awaited : [],
       replica: this.#replica,
       assigned: this.#assigned,
       present: this.#present,
@@ -242,6 +251,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     const isAsked = mode === "routed" && formatCidr(range) === formatCidr(genesis.cidr);
     if (genesis.mode === "routed" && !isAsked) return false;
     this.#becomePrimed(genesis);
+    this.#hasAdoptedRing = true;
     return true;
   }
 
@@ -278,11 +288,25 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       this.#outbox.event(state === "unconfirmed" ? "warn" : "info", `store-${state}`);
       if (this.#storeCheck.mayGive) this.#allocator.caughtUp(this.#moment(now));
     }
+    this.#beginOrPostponeTakeover();
     if (!this.#mayGive) return;
     this.#reconciler.repeatVoided();
     this.#ringAdmin.advance(now);
     this.#reconciler.yieldDisputed();
     this.#reclaim(now);
+  }
+
+  /**
+   * A takeover voids every gift of the ejected host that our ring lacks. The member that received such a gift has its record,
+   * so the takeover waits until every member has answered (decision 0146).
+   */
+  #beginOrPostponeTakeover(): void {
+    if (this.#storeCheck.isCautious || !this.#mayGive) {
+      this.#ringAdmin.cancelTakeover();
+      return;
+    }
+    this.#ringAdmin.take(this.#dueOwners);
+    this.#dueOwners = [];
   }
 
   #announce(): void {

@@ -5,8 +5,9 @@
 import type { Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
+import { mayOwn } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import { compareAge, type Ownership } from "./ownership.ts";
+import { compareAge, type Ownership, ownershipOf } from "./ownership.ts";
 import {
   alignedBlocks,
   contains,
@@ -60,17 +61,44 @@ export class Reconciler {
     const usedBlocks = [...removed].flatMap((peer) => this.#replica.ring?.usageOf(peer)?.blocks ?? []);
     for (const address of usedBlocks.flatMap(usedIn))
       if (isWithinAny(taken, address)) this.#assigned.quarantineUnused(address, now);
+    const kept = this.#ownedByVoidTokens(taken);
+    const ours = taken.flatMap((claim) => without(claim, kept));
     // Merge with our own ranges into larger blocks, so that the number of tokens does not grow.
-    const blocks = joined([...this.#replica.owned(), ...taken])
+    const blocks = joined([...this.#replica.owned(), ...ours])
       .flatMap(alignedBlocks)
       .map(rangeOf)
-      .filter((block) => overlapping(taken, block).length > 0);
+      .filter((block) => overlapping(ours, block).length > 0);
     this.#replica.assign(blocks, self, number);
     const before = this.#replica.ownership?.claims;
+    for (const part of kept) this.#replica.assign([part], part.owner, number, before);
     for (const claim of claims) {
       const other = claim.owners.find((owner) => !removed.has(owner));
       if (other !== undefined) this.#replica.assign([claim], other, number, before);
     }
+  }
+
+  /**
+   * The parts of `taken` that other members own if the tokens count that dismissed admins signed and no seal lists. Sorted and apart.
+   * Such a token may have replaced the only record of a gift, and an ejected giver cannot repeat the gift (`repeatVoided`).
+   * A stolen admin gains nothing by this, because each member gets the same addresses by asking for them.
+   */
+  #ownedByVoidTokens(taken: readonly Range[]): readonly (Range & { readonly owner: PeerKey })[] {
+    const { ring, authority, identity } = this.#replica;
+    const dismissed = authority.dismissals();
+    const voidTokens = ring?.records.waitingRecords(
+      ({ author, value }) => value.kind === "token" && dismissed.has(author),
+    );
+    if (!ring || !voidTokens?.length) return [];
+    const members = new Set(authority.members().map(({ peer }) => peer));
+    const { claims } = ownershipOf(ring.genesis, [...ring.records.records(), ...voidTokens]);
+    return claims.flatMap((claim) => {
+      const owner = claim.owners.find((key) => members.has(key));
+      if (owner === undefined || owner === identity.key) return [];
+      const blocks = within(taken, claim).flatMap(alignedBlocks);
+      return blocks
+        .filter((prefix) => this.#replica.hasRoomFor(prefix) && mayOwn(authority.termsOf(owner), rangeOf(prefix)))
+        .map((prefix) => ({ ...rangeOf(prefix), owner }));
+    });
   }
 
   /**

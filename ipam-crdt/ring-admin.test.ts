@@ -1,8 +1,9 @@
 /** The ring and its admins: the founder, gifts with and without an admin, and ejected hosts. */
 import { expect, test } from "vitest";
+import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { sizeOf } from "./range.ts";
-import { addressIn, allocated, ownedBy, small, started } from "./testing/started-world.ts";
-import type { World } from "./testing/world.ts";
+import { addressIn, allocated, eject, ownedBy, small, started, takeOver } from "./testing/started-world.ts";
+import { World } from "./testing/world.ts";
 import { encodeMessage } from "./wire.ts";
 
 /** All running hosts agree, each address has one owner, and no container has the address of another. */
@@ -41,7 +42,7 @@ test("two admins that take an ejected host's addresses at the same time give non
     world.crash(ejected);
     world.runFor(1_000);
     for (const index of [0, 1]) {
-      world.step(world.node(index), { kind: "take-over", peers: [ejected.identity.key] });
+      eject(world, index, ejected.index);
       world.runFor(seed % 4);
     }
     for (let i = 0; i < 200; i++) world.at(i, () => world.allocate(world.node(i % 2), `new${i}`));
@@ -49,6 +50,87 @@ test("two admins that take an ejected host's addresses at the same time give non
     expect(ownedBy(world, ejected.index)).toBe(0);
     checkWhole(world);
   }
+});
+
+/**
+ * Node 2 gives node 3 a block while the admins 0 and 1 are off. Then node 2 is lost, and both admins start while node 3 is out
+ * of reach: node 0 with its ring, and node 1 as a new machine.
+ */
+function withUnknownGift(): World {
+  const world = new World(1, standInCrypto, 4, () => ({ range: small }));
+  world.roles.appointed.add(world.keyOf(1));
+  for (const index of [0, 2, 3]) world.start(world.node(index));
+  allocated(world, 2, "c");
+  world.crash(world.node(0));
+  expect(addressIn(allocated(world, 3, "c"))).toMatch(/^10/);
+  world.forgetHeldAddresses(world.node(2));
+  world.crash(world.node(2));
+  world.partition([0, 0, 1, 1]);
+  for (const index of [0, 1]) world.start(world.node(index));
+  world.runFor(15_000);
+  return world;
+}
+
+const awaitedBy = (world: World, admin: number) => world.node(admin).ipam?.status().takeoverAwaits;
+
+test.each([
+  ["was launched again", 0],
+  ["has just joined", 1],
+])("an admin that %s takes no addresses until every member has answered", (_, admin) => {
+  const world = withUnknownGift();
+  const given = ownedBy(world, 3, 3);
+  expect(awaitedBy(world, admin)).toEqual([]);
+  takeOver(world, admin, 2);
+  world.runFor(60_000);
+  expect(ownedBy(world, 2)).toBeGreaterThan(given);
+  expect(awaitedBy(world, admin)).toEqual([world.keyOf(3)]);
+  world.partition([0, 0, 0, 0]);
+  world.runFor(10_000);
+  expect([ownedBy(world, 2), ownedBy(world, 3), awaitedBy(world, admin)]).toEqual([0, given, []]);
+  checkWhole(world);
+});
+
+test("a takeover waits no longer for a member that is ejected too", () => {
+  const world = withUnknownGift();
+  takeOver(world, 0, 2);
+  expect(awaitedBy(world, 0)).toEqual([world.keyOf(3)]);
+  takeOver(world, 0, 3);
+  expect([ownedBy(world, 2), awaitedBy(world, 0)]).toEqual([0, []]);
+});
+
+test("a host keeps its addresses if its ejection is undone while the takeover waits", () => {
+  const world = withUnknownGift();
+  takeOver(world, 0, 2);
+  world.roles.ejected.clear();
+  world.step(world.node(0), { kind: "members-changed" });
+  world.start(world.node(2));
+  world.partition([0, 0, 0, 0]);
+  world.runFor(20_000);
+  expect(world.node(0).ipam?.status()).toMatchObject({ isCautious: false, epoch: 0 });
+  expect(ownedBy(world, 2)).toBeGreaterThan(0);
+});
+
+const subnet = { address: small.address + 64, prefixLength: 28 };
+const confined = { networks: [{ name: "robots", subnet }], ephemeralSeconds: undefined };
+
+test.each([
+  ["a member", 128, () => undefined],
+  ["no confined host", 0, (world: World) => world.roles.terms.set(world.keyOf(2), confined)],
+  ["no ejected host", 0, (world: World) => world.roles.ejected.add(world.keyOf(2))],
+])("a takeover leaves to %s the block that it has by a void token of a dismissed admin", (_, left, change) => {
+  const world = started(3, small, { admins: 2 });
+  world.runFor(5_000);
+  world.partition([0, 1, 0]);
+  allocated(world, 2, "c");
+  expect([ownedBy(world, 2, 2), ownedBy(world, 2, 1)]).toEqual([128, 0]);
+  world.crash(world.node(0));
+  world.roles.dismissed.add(world.keyOf(0));
+  world.step(world.node(1), { kind: "members-changed" });
+  world.partition([0, 0, 0]);
+  world.runFor(5_000);
+  change(world);
+  takeOver(world, 1, 0);
+  expect([ownedBy(world, 1, 1), ownedBy(world, 2, 1)]).toEqual([256 - left, left]);
 });
 
 test("another admin confirms what a dismissed one wrote", () => {
@@ -62,9 +144,6 @@ test("another admin confirms what a dismissed one wrote", () => {
   expect([1, 2].map((index) => ownedBy(world, index, 1))).toEqual(before);
   expect(world.node(1).ipam?.status().explainPeer(world.keyOf(0)).records).toBe(1);
 });
-
-const subnet = { address: small.address + 64, prefixLength: 28 };
-const confined = { networks: [{ name: "robots", subnet }], ephemeralSeconds: undefined };
 
 test("a confined host gets addresses only in its subnet, even if it asks for more or another host leaves", () => {
   const world = started(3, small);

@@ -79,6 +79,12 @@ export class RingAdmin {
     for (const peer of peers) if (peer !== this.#replica.identity.key) this.#ejected.add(peer);
   }
 
+  /** Ends a takeover before it has taken any address. */
+  cancelTakeover(): void {
+    this.#ejected.clear();
+    this.#decision = undefined;
+  }
+
   wakeAt(): Millis {
     if (!this.#replica.ring) return never;
     return Math.min(
@@ -119,8 +125,7 @@ export class RingAdmin {
     const { ring, ownership, authority, identity } = this.#replica;
     const claims = ownership?.claims.filter(({ owners }) => owners.some((owner) => this.#ejected.has(owner))) ?? [];
     if (!ring || claims.length === 0 || !authority.isAdmin(identity.key)) {
-      this.#ejected.clear();
-      this.#decision = undefined;
+      this.cancelTakeover();
       return;
     }
     const number = this.#decision;

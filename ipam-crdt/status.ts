@@ -15,6 +15,7 @@ import type { Replica } from "./replica.ts";
 export interface StatusParts extends ExplanationParts {
   readonly state: IpamState;
   readonly isCautious: boolean;
+  readonly takeoverAwaits: readonly PeerKey[];
   readonly present: ReadonlySet<PeerKey>;
   readonly idOf: (peer: PeerKey) => HostId;
   readonly pending: IpamStatus["pending"];
@@ -30,6 +31,7 @@ export function statusOf(parts: StatusParts): IpamStatus {
   return {
     state,
     isCautious: parts.isCautious,
+    takeoverAwaits: parts.takeoverAwaits,
     range: genesis?.cidr,
     mode: genesis?.mode,
     defaultSubnet: genesis && (defaultSubnet ?? genesis.cidr),

@@ -8,7 +8,8 @@
  * ask. So the check needs one reachable neighbour that has the newer records.
  *
  * The only host that has them may be off, and nothing waits for it. So a router that was launched with a ring stays *cautious*
- * until every member has answered, `askedMax` at a time: it gives addresses only in small, randomly placed blocks (decision 0125).
+ * until every member has answered, `askedMax` at a time: it gives addresses only in small, randomly placed blocks (decision 0125),
+ * and takes none from ejected hosts (decision 0146).
  *
  * A fenced router, of which a clone runs, gives no addresses until the fence lifts. Then it checks its store again.
  */
@@ -91,12 +92,17 @@ export class StoreCheck {
     return this.#awaited !== undefined && this.#awaited.size > 0;
   }
 
+  /** The members whose answers a cautious router waits for. */
+  get awaited(): readonly PeerKey[] {
+    return [...(this.#awaited ?? [])];
+  }
+
   /** Also for the whole launch if the store knew no other member: it may have forgotten all that could answer. */
   get givesSmallBlocks(): boolean {
     return this.#awaited !== undefined;
   }
 
-  /** Our store may be an old copy. Call it after `begin`. */
+  /** Our ring may lack records that only some members have. Call it after `begin`. */
   beCautious(): void {
     this.#wasAlone = this.#otherMembers().length === 0;
     this.#awaited = this.#unanswered();

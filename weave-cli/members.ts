@@ -5,10 +5,12 @@ import { createInterface } from "node:readline/promises";
 import { WeaveClient } from "../api/client.ts";
 import { defaultInvitation, neverExpires, usesMax } from "../api/defaults.ts";
 import { apiError, invalidField } from "../api/error.ts";
+import { hostLabels } from "../api/host-label.ts";
 import type { MembersView, MemberView } from "../api/members.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
 import type { StatusView } from "../api/status.ts";
+import { takeoverWaitText } from "../api/takeover-wait.ts";
 import type { WeaveError } from "../base/error.ts";
 import { warnOfClocks } from "./doctor/clock.ts";
 import { note, type OutputOptions, print } from "./output.ts";
@@ -151,12 +153,25 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
     });
     changed ||= answer.changed;
   }
-  const notes = tokenNotes(before, await client.call("GET /v1/members"));
+  const after = await client.call("GET /v1/members");
+  const notes = tokenNotes(before, after);
   for (const text of notes) note(text);
   if (before.admission !== "invitation")
     note(`weave: this does not lock ${hosts} out: ${lockOutAdvice[before.admission]}`);
   if (keepToken && notes.length === 0) note("weave: there is no token to keep: it was for one host, or has ended");
-  print({ json }, { changed, peers }, () => (changed ? ejectionText(hosts, now) : `ejected ${hosts} already`));
+  const awaited = now ? await awaitedAbsentMembers(client, after) : [];
+  if (awaited.length > 0) note(`weave: warning: ${takeoverWaitText(awaited)}`);
+  print({ json }, { changed, peers }, () => {
+    if (!changed) return `ejected ${hosts} already`;
+    return awaited.length > 0 ? `ejected ${hosts}` : ejectionText(hosts, now);
+  });
+}
+
+/** The labels of the members that delay the takeover. Reachable members are left out, because they answer within moments. */
+async function awaitedAbsentMembers(client: WeaveClient, { members }: MembersView): Promise<readonly string[]> {
+  const { ipam } = await client.call("GET /v1/status");
+  const awaited = new Set(ipam.takeoverAwaits.map(({ id }) => id));
+  return members.filter(({ id, reachable }) => awaited.has(id) && !reachable).map(hostLabels(members));
 }
 
 function ejectionText(hosts: string, now: boolean): string {

@@ -19,11 +19,14 @@ export class Roles implements Authority {
   readonly appointed = new Set<PeerKey>();
   readonly dismissed = new Set<PeerKey>();
   readonly admitted = new Set<PeerKey>();
+  /** Admitted once, and not members any more. */
+  readonly ejected = new Set<PeerKey>();
   readonly terms = new Map<PeerKey, HostTerms>();
   termsOf = (peer: PeerKey): HostTerms => this.terms.get(peer) ?? noTerms;
   isAdmin = (peer: PeerKey): boolean => this.appointed.has(peer) && !this.dismissed.has(peer);
   admins = (): readonly PeerKey[] => [...this.appointed].filter(this.isAdmin);
-  members = (): readonly { readonly peer: PeerKey }[] => Array.from(this.admitted, (peer) => ({ peer }));
+  members = (): readonly { readonly peer: PeerKey }[] =>
+    Array.from(this.admitted.difference(this.ejected), (peer) => ({ peer }));
   dismissals = (): ReadonlyMap<PeerKey, string> =>
     new Map(Array.from(this.dismissed, (peer) => [peer, peer.slice(0, 32)]));
   wasMember = (peer: PeerKey): boolean => this.admitted.has(peer);

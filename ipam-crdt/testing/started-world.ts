@@ -37,9 +37,16 @@ export function divide(world: World): World {
   return world;
 }
 
-/** The admin `by` takes the addresses of a node that it has ejected. */
+/** The admin `by` ejects a node, whose addresses are due at once. */
+export function eject(world: World, by: number, removed: number): void {
+  world.roles.ejected.add(world.keyOf(removed));
+  world.step(world.node(by), { kind: "members-changed" });
+  world.step(world.node(by), { kind: "take-over", peers: [...world.roles.ejected] });
+}
+
+/** As `eject`, and the admin has time to take the addresses. */
 export function takeOver(world: World, by: number, removed: number): void {
-  world.step(world.node(by), { kind: "take-over", peers: [world.keyOf(removed)] });
+  eject(world, by, removed);
   world.runFor(3_000);
 }
 

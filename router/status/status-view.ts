@@ -18,6 +18,7 @@ import type {
   StatusView,
   TargetView,
 } from "../../api/status.ts";
+import { takeoverWaitText } from "../../api/takeover-wait.ts";
 import { version } from "../../api/version.ts";
 import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
@@ -112,6 +113,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
       "the front on this host does not report its clients' addresses, so one stranger can lock out all of them. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
     );
   warnings.push(...duplicateWarnings(ipam.duplicates(), labelsIn(status)));
+  if (ipam.takeoverAwaits.length > 0) warnings.push(takeoverWaitText(ipam.takeoverAwaits.map(labelsIn(status))));
   const [disputed] = ipam.disputed;
   if (disputed)
     warnings.push(
@@ -273,6 +275,7 @@ function ipamView(
     meshId: ipam.meshId ? toHex(ipam.meshId) : null,
     allocated: ipam.allocations.reduce((sum, allocation) => sum + allocation.addresses.length, 0),
     otherMeshes,
+    takeoverAwaits: ipam.takeoverAwaits.map(named),
     disputed: ipam.disputed.map(({ first, last }) => `${formatIpv4(first)}-${formatIpv4(last)}`),
     duplicates: ipam.duplicates().map(({ address, hosts }) => ({
       address: formatIpv4(address),

@@ -24,7 +24,7 @@ function addressesOn(lab: MeshLab) {
 
 describe("a mesh of 4 hosts and 4,096 addresses", () => {
   const lab = meshLab({ hosts: 4, containers: 0, words: ["--flag=--ipalloc-range=10.77.0.0/20"] });
-  const { tries, ownedBy } = addressesOn(lab);
+  const { tries, ownedBy, restart, statusOf, warningsOn } = addressesOn(lab);
 
   test("the admin takes over the addresses of a dead host", async () => {
     expect(await tries("h1", "host", "rm", "unknown")).toMatchObject(failure(4, "PEER_UNKNOWN"));
@@ -42,6 +42,23 @@ describe("a mesh of 4 hosts and 4,096 addresses", () => {
     await eventually(() => ownedBy("h1", "h1")).toBe(own + before);
     await expectOneRing(lab, ["h1", "h2", "h3"]);
     expect(await ownedBy("h2", "h4")).toBe(0);
+  });
+
+  test("after a restart the admin waits for an absent member, names it, and continues when that is removed too", async () => {
+    for (const host of ["h2", "h3"]) await labKill(lab.name, host, "host");
+    await restart("h1");
+    const advice = /only after an answer from h2, .* remove it with weave host rm/;
+    expect(await tries("h1", "host", "rm", "--now", "h3")).toMatchObject({
+      status: 0,
+      stdout: "ejected h3\n",
+      stderr: expect.stringMatching(advice),
+    });
+    await eventually(async () => (await statusOf("h1")).ipam.state).toBe("unconfirmed");
+    expect(await warningsOn("h1")).toMatch(advice);
+    expect(await tries("h1", "host", "rm", "h2")).toMatchObject({ status: 0 });
+    await eventually(() => ownedBy("h1", "h3")).toBe(0);
+    expect(await ownedBy("h1", "h2")).toBeGreaterThan(0);
+    expect(await warningsOn("h1")).not.toMatch(advice);
   });
 });
 

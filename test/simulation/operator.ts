@@ -32,6 +32,7 @@ interface World {
   readonly ownership: OwnershipChecker;
   readonly excuses: Excuses;
   readonly takenOver: Set<PeerKey>;
+  readonly abandoned: ReadonlySet<Host>;
   readonly faultCounts: ReadonlyMap<string, number>;
   readonly healed: boolean;
   host(index: number): Host;
@@ -158,6 +159,7 @@ export class Operator {
 
   #review(): void {
     for (const admin of this.#runningAdmins()) this.#reviewAdmin(admin);
+    for (const admin of this.#runningAdmins()) this.#reviewTakeover(admin);
     for (const [peer, ejection] of this.ejections) this.#reviewEjection(peer, ejection);
     for (const host of this.#world.hosts) if (this.#uninvited.has(host) || this.#needsToken(host)) this.invite(host);
     this.#reviewRing();
@@ -169,6 +171,15 @@ export class Operator {
     if (!healed || runningHosts.some((host) => !host.ejected && host.ipam?.range)) return;
     const [admin] = this.#runningAdmins();
     if (admin?.router?.status().founding?.isLost) this.#command(admin, { kind: "found" });
+  }
+
+  /** Follows the advice of `weave status` on an admin whose takeover waits for a host that is gone for good. */
+  #reviewTakeover(admin: Host): void {
+    for (const gone of this.#world.abandoned) {
+      if (!admin.ipam?.takeoverAwaits.includes(gone.identity.key)) continue;
+      this.#dismiss(gone.identity.key);
+      this.#eject(gone, 24 * hourSeconds);
+    }
   }
 
   #reviewAdmin(admin: Host): void {

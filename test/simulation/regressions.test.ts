@@ -190,6 +190,35 @@ it("only one of two separated admins takes the addresses of an ejected host", as
   expect(outcome.eventsByName["space-taken-over"]).toBe(1);
 });
 
+/** h3 gives h4 a block, and is ejected. h2 is restored from before the gift, and replaces the admin while h4 is away. */
+function afterForgottenGift(h4Away: Step): Promise<Outcome> {
+  return outcomeOf({ hosts: alike(4), healAt: 40_000 }, [
+    ...attaches(2_000, 2, 1),
+    { at: 3_000, fault: { kind: "snapshot", host: 1, containers: "hidden", afterMs: 17_000, forMs: 1_000 } },
+    // While h1 is down, only h3 can give addresses to h4.
+    { at: 4_000, fault: { kind: "kill", host: 0, forMs: 12_000 } },
+    ...attaches(12_000, 3, 1),
+    { at: 18_000, work: { kind: "eject", host: 2, releaseSeconds: 0 } },
+    h4Away,
+    { at: 19_000, work: { kind: "recover", host: 1, dismisses: true } },
+    { at: 19_500, fault: { kind: "remove", host: 0, by: 1, afterMs: 3_000, leaves: false } },
+  ]);
+}
+
+it("a restored admin does not take a block that an ejected host gave to a member that is out of reach", async () => {
+  const groups = [[0, 1], [2], [3]];
+  const outcome = await afterForgottenGift({ at: 18_500, fault: { kind: "partition", groups, forMs: 21_500 } });
+  expect([outcome.violations, outcome.excused]).toEqual([[], {}]);
+  expect(outcome).toMatchObject({ answered: 2, faults: { snapshot: 1 }, eventsByName: { "space-taken-over": 2 } });
+  expect(outcome.eventsByName).not.toHaveProperty("own-space-lost");
+});
+
+it("a restored admin takes the addresses of ejected hosts once the member that it waits for is removed too", async () => {
+  const fault = { kind: "remove", host: 3, by: 1, afterMs: 0, leaves: false, isAbandoned: true } as const;
+  const outcome = await afterForgottenGift({ at: 18_500, fault });
+  expect(outcome).toMatchObject({ violations: [], eventsByName: { "space-taken-over": 2 } });
+});
+
 it("a network lists a new host by its signed name, which is not the name of the host that it replaces", async () => {
   const scenario = scenarioOf({ hosts: [{}, {}, { targets: ["h2"] }], features: true, healAt: 20_000 }, [
     { at: 3_000, work: { kind: "recover", host: 1, dismisses: false } },
