@@ -19,7 +19,7 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { granted, heldBy } from "./address-requests.ts";
 import { type Adoption, claimBorne } from "./adoption.ts";
-import { assertOwnMacs, macFor } from "./container-mac.ts";
+import { assertOwnMacs, chosenMac, macFor } from "./container-mac.ts";
 import { type EndpointRow, factsOf } from "./endpoint-row.ts";
 import { type AddressOwner, portOf } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, placeOf, requestIn } from "./placement.ts";
@@ -120,7 +120,7 @@ export class Attacher {
       ipv6: carriesIpv6(mtu) ? ipv6 : [],
       allowed: extras?.allowed ?? existing?.allowed,
       // Chosen here, because the container's link-local address follows from it.
-      mac: extras?.mac ?? existing?.mac ?? macFor(ipam(), held),
+      mac: chosenMac(this.#deps, joining, held) ?? existing?.mac ?? macFor(ipam(), held),
     };
     assertOwnMacs(ipam(), placed);
     const row = existing ?? { ...placed, ...facts, hostInterface: port, names: [], isNew: true };

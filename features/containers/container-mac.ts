@@ -1,9 +1,9 @@
 /** A container's MAC: the one that follows from its address (decision 0065), or one that its user or runtime chose. */
 import { apiError } from "../../api/error.ts";
-import { type Cidr, cidrContains, formatIpv4 } from "../../base/address.ts";
+import { type Cidr, cidrContains, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { addressOfMac, derivedMac } from "../../base/derived-mac.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import { changeMac, randomMac } from "../../host/attach.ts";
+import { type AttachExtras, changeMac, randomMac } from "../../host/attach.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { type AddressOwner, portOf } from "./owners.ts";
@@ -17,9 +17,40 @@ export function macFor({ range, ipv6Prefix }: Mesh, addresses: readonly Cidr[]):
   return first && ipv6Prefix ? derivedMac(ipv6Prefix, first.address) : randomMac();
 }
 
+interface MacDeps {
+  ipam(): Mesh;
+  event(event: EventOutput): void;
+}
+
+interface MacRequest {
+  /** The container's id. */
+  readonly id: string;
+  readonly extras?: Pick<AttachExtras, "waitsAs"> & { readonly mac?: string | undefined };
+}
+
+/**
+ * Returns the MAC that the user chose, or undefined if there is none. A MAC that follows from another address of the mesh is not a
+ * choice: a tool has copied it from an earlier container (decision 0144). `addresses`: those of the new interface.
+ */
+export function chosenMac(deps: MacDeps, { id, extras }: MacRequest, addresses: readonly Cidr[]): string | undefined {
+  const mac = extras?.mac;
+  // Docker sets the MAC on the interface itself, so weave can only accept or refuse it.
+  if (mac === undefined || extras?.waitsAs !== undefined) return mac;
+  const address = otherAddressOf(deps.ipam(), mac, addresses);
+  if (address === undefined) return mac;
+  deps.event(event("info", "copied-mac-ignored", { container: id, mac, belongsTo: formatIpv4(address) }));
+  return undefined;
+}
+
+/** The address of the mesh from which the MAC follows, unless that address is among `own`. */
+function otherAddressOf({ range, ipv6Prefix }: Mesh, mac: string, own: readonly Cidr[]): Ipv4 | undefined {
+  const address = range && ipv6Prefix && addressOfMac(ipv6Prefix, range, mac);
+  return own.some((cidr) => cidr.address === address) ? undefined : address;
+}
+
 /** Other hosts send the frames for a MAC that follows from an address to that address's owner. @throws MAC_TAKEN */
 export function assertOwnMacs(
-  { range, ipv6Prefix }: Mesh,
+  mesh: Mesh,
   {
     containerId: container,
     mac: own,
@@ -28,17 +59,15 @@ export function assertOwnMacs(
   }: Pick<Attachment, "containerId" | "mac" | "allowed" | "addresses">,
 ): void {
   for (const mac of [own, ...allowed]) {
-    const address = range && ipv6Prefix && addressOfMac(ipv6Prefix, range, mac);
-    if (address === undefined || addresses.some((one) => one.address === address)) continue;
-    const text = `cannot give ${container} the MAC ${mac}: it belongs to the address ${formatIpv4(address)}. Choose a MAC that does not begin with ${mac.slice(0, 5)}`;
+    const address = otherAddressOf(mesh, mac, addresses);
+    if (address === undefined) continue;
+    const text = `cannot give ${container} the MAC ${mac}: it belongs to the address ${formatIpv4(address)}. Give the container that address, remove the MAC from its settings, or choose a MAC that does not begin with ${mac.slice(0, 5)}`;
     throw apiError("MAC_TAKEN", text, { container, mac });
   }
 }
 
-interface OtherMacDeps {
+interface OtherMacDeps extends MacDeps {
   readonly writer: RowWriter;
-  ipam(): Mesh;
-  event(event: EventOutput): void;
 }
 
 /** The runtime gave the interface another MAC than weave did. Call it with the container's lock held. @throws CONTAINER_UNKNOWN, MAC_TAKEN */

@@ -76,10 +76,10 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
     signal,
   );
   const [[ipv4], [ipv6]] = [attachment.addresses, attachment.ipv6];
-  // Return only the values that Docker did not supply.
+  // Return only the addresses that Docker did not supply, and never the MAC. Updaters copy a MAC from `docker inspect` into
+  // the next container's settings, and Docker then sets it on an interface that may have another address (decision 0144).
   return {
     Interface: {
-      ...(mac === undefined && { MacAddress: attachment.mac }),
       ...(address === undefined && ipv4 !== undefined && { Address: formatCidr(ipv4) }),
       ...(ipv6 !== undefined && !hasIpv6 && { AddressIPv6: isSingle ? `${ipOf(ipv6)}/128` : ipv6 }),
     },

@@ -46,9 +46,13 @@ while True: port.send(bytes.fromhex("ffffffffffff02005e1000019000") + bytes(46))
   await claiming.printed("ready");
   expect(await sh("h2c1", `ping -c10 -i0.1 -W5 ${address}`)).toContain("10 received");
   expect(captured(drawn)).toEqual([]);
-  expect((await add("taken", await macOf(lab, "h1c1")))?.msg).toContain(
-    `belongs to the address ${lab.address("h1c1")}`,
-  );
+  // The MAC of a running container is ignored: the copy gets the MAC of its own address, and both are reachable.
+  const original = await macOf(lab, "h1c1");
+  const copy = await add("copy", original);
+  const copyAddress = ipOf(copy?.ips?.[0]?.address ?? "");
+  const addressBytes = copyAddress.split(".").map((byte) => Number(byte).toString(16).padStart(2, "0"));
+  expect(copy?.interfaces?.at(-1)?.mac).toBe([original.slice(0, 5), ...addressBytes].join(":"));
+  for (const reached of [copyAddress, lab.address("h1c1")]) await reaches("h2c1", reached);
 });
 
 test("no other host can speak as a container's DNS server, also behind a VLAN tag", async () => {

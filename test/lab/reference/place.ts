@@ -29,6 +29,8 @@ export interface Ground extends Engine {
   readonly outside: (command: readonly string[]) => Promise<string>;
   /** Stops dockerd, and starts it again. */
   restartDocker(host: string): Promise<void>;
+  /** Cuts the host's power, and starts its router and its runtime again. Only containers with a restart policy of Docker return. */
+  reboot(host: string): Promise<void>;
 }
 
 /** The containers that run on the first host in every place. */
@@ -92,6 +94,32 @@ export class Place {
   async create(role: string, flags = "", network = this.network): Promise<void> {
     const all = `--name @${role} --hostname @${role}-host ${this.joining(network)} ${flags}`;
     await this.command(role, `create ${all}`, ...this.ground.volumes, busyboxImage, "sh", "/test/start.sh");
+  }
+
+  /**
+   * Creates the container `copy` with the settings that `inspect` shows for `role`, as an updater or a web panel does. The copy
+   * gets its own host name.
+   */
+  async createFromInspect(role: string, copy: string): Promise<void> {
+    const { lab, runtime, release } = this.ground;
+    const [{ Config, HostConfig, NetworkSettings }] = JSON.parse(
+      await this.command(role, `container inspect @${role}`),
+    );
+    const mac: string = NetworkSettings.Networks[this.network].MacAddress;
+    if (runtime === "podman") return this.create(copy, `--mac-address ${mac}`);
+    const body = {
+      ...Config,
+      Hostname: this.named(`@${copy}-host`),
+      // Before Docker 25, a MAC is a setting of the container and not of its endpoint.
+      ...(release < 25 && { MacAddress: mac }),
+      HostConfig,
+      NetworkingConfig: {
+        EndpointsConfig: { [this.network]: { ...NetworkSettings.Networks[this.network], Aliases: [] } },
+      },
+    };
+    const url = this.named(`http://docker/containers/create?name=@${copy}`);
+    const curl = ["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--unix-socket", "/var/run/docker.sock"];
+    await lab.ok(this.hostOf(copy), ...curl, "--json", JSON.stringify(body), url);
   }
 
   /** The flags of `run` for a network, as the guides teach them. */

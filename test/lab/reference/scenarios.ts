@@ -10,6 +10,8 @@ import type { Engine, Place } from "./place.ts";
 export interface Scenario {
   /** If it has `differs`, this is the first column of its row in docs/guides/docker.md. */
   readonly name: string;
+  /** Runs in each place, and then the first host reboots. The containers of earlier scenarios stay down there. */
+  beforeReboot?(place: Place): Promise<void>;
   see(place: Place): Promise<string>;
   /** The result on a bridge, if dockerd has no options. */
   readonly bridge: string;
@@ -97,6 +99,16 @@ const identity: readonly Scenario[] = [
     name: "no IPv6 address unless the network asks for it",
     see: inClient("ip -6 -o address show scope global | wc -l; addresses @server. aaaa | wc -l"),
     bridge: "0 0",
+  },
+  {
+    name: "the MAC in docker inspect",
+    async see(place) {
+      const format = `{{(index .NetworkSettings.Networks "${place.network}").MacAddress}}`;
+      const shown = await place.command("client", "container inspect @client --format", format);
+      return shown === (await place.in("client", "cat /sys/class/net/eth0/address")) ? "that of eth0" : shown;
+    },
+    bridge: "that of eth0",
+    differs: withDocker(""),
   },
   {
     name: "/etc/hosts",
@@ -504,6 +516,38 @@ const options: readonly Scenario[] = [
   },
 ];
 
+/** `near-new` replaces `near-old`, and `near-copy` is created while its original runs. Both have the MAC that `inspect` showed. */
+const createdFromInspect: Scenario = {
+  name: "create again from inspect, then reboot",
+  async beforeReboot(place) {
+    const start = async (role: string) => {
+      await place.command(role, `start @${role}`);
+      await place.started(role);
+    };
+    await place.start("near-old", "--restart unless-stopped");
+    await place.createFromInspect("near-old", "near-new");
+    await place.command("near-old", "stop -t 0 @near-old");
+    await start("near-new");
+    await place.remove("near-old");
+    await place.createFromInspect("near-new", "near-copy");
+    await start("near-copy");
+  },
+  async see(place) {
+    // Docker starts them by their restart policy. With podman, systemd would.
+    if (!isDocker(place.ground)) await place.command("near-new", "start @near-copy @near-new");
+    await place.command("far", "start @far");
+    await place.started("far");
+    const seen: string[] = [];
+    for (const role of ["near-new", "near-copy"]) {
+      await place.started(role);
+      seen.push(await becomes(place, "get @far/client", `<${role}>`, role));
+    }
+    return seen.join(" ");
+  },
+  bridge: "<near-new> <near-copy>",
+  needs: ({ flags }) => flags.length === 0,
+};
+
 /** In the order in which they run. */
 export const scenarios: readonly Scenario[] = [
   ...identity,
@@ -515,4 +559,5 @@ export const scenarios: readonly Scenario[] = [
   ...life.map((scenario) => ({ ...scenario, isSerial: true })),
   ...options.map((scenario) => ({ ...scenario, isRare: true })),
   ...networks,
+  createdFromInspect,
 ];

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { run } from "../../../host/run.ts";
+import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { type DockerOptions, type DockerRelease, dockerClient, endContainers, startDocker } from "../docker-host.ts";
 import { type LabProgram, meshLab, programOf, until } from "../mesh-lab.ts";
 import { makeBusyboxImage, podman5Configure, podmanClear } from "../podman-host.ts";
@@ -54,6 +55,15 @@ export function compareWithBridge(engine: Engine & { readonly release: DockerRel
         await daemons.get(host)?.stop();
         daemons.set(host, await startDocker(lab, host, folder, options));
       },
+      async reboot(host) {
+        await labKill(lab.name, host, "host");
+        await endContainers(join(folder, host));
+        // The host's /run. Its mounts ended with the host's mount namespace.
+        await rm(join(folder, host, "run"), { recursive: true });
+        await labStart(lab.name, host, { connected: true });
+        await site.connect(host);
+        daemons.set(host, await boot(ground, host, folder, options));
+      },
       outside: async ([program = "", ...words]) => (await run(program, words, { netns: site.netns() })).stdout,
     };
     await writeFiles(folder);
@@ -84,6 +94,10 @@ async function compare(scenario: Scenario, places: readonly Place[], { flags }: 
   const see = async (place: Place) => {
     seen[place.kind] = await scenario.see(place);
   };
+  if (scenario.beforeReboot !== undefined) {
+    for (const place of places) await scenario.beforeReboot(place);
+    await places[0]?.ground.reboot("h1");
+  }
   if (scenario.isSerial) for (const place of places) await see(place);
   else await Promise.all(places.map(see));
   // An option of dockerd may change the reference. Without options, a scenario that fails everywhere must not pass.
@@ -115,8 +129,8 @@ async function writeFiles(folder: string): Promise<void> {
 }
 
 /** Returns dockerd, which also gives podman's hosts a /run of their own. */
-async function install(ground: Ground, host: string, folder: string, options: DockerOptions): Promise<LabProgram> {
-  const { lab, client } = ground;
+async function boot(ground: Ground, host: string, folder: string, options: DockerOptions): Promise<LabProgram> {
+  const { lab } = ground;
   await lab.ok(host, "ip", "route", "replace", "default", "via", machine);
   await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
   // Without Docker's rules, the administrator masquerades.
@@ -124,10 +138,15 @@ async function install(ground: Ground, host: string, folder: string, options: Do
     "table ip own { chain out { type nat hook postrouting priority 100; oifname site masquerade; }; }";
   if (ground.flags.includes("--iptables=false")) await lab.ok(host, "nft", masquerading);
   const daemon = await startDocker(lab, host, folder, options);
-  if (ground.runtime === "podman") {
-    await podman5Configure(lab, host, folder);
-    await lab.ok(host, client, "network", "create", "--driver=weave", "weave");
-  }
+  if (ground.runtime === "podman") await podman5Configure(lab, host, folder);
+  return daemon;
+}
+
+/** The first boot, which also gives the host its image and the network `weave`. Returns dockerd. */
+async function install(ground: Ground, host: string, folder: string, options: DockerOptions): Promise<LabProgram> {
+  const { lab, client } = ground;
+  const daemon = await boot(ground, host, folder, options);
+  if (ground.runtime === "podman") await lab.ok(host, client, "network", "create", "--driver=weave", "weave");
   await lab.ok(host, client, "load", "--quiet", "--input", join(folder, "busybox.tar"));
   const hasNetwork = async () => (await lab.exec(host, client, "network", "inspect", "weave")).status === 0;
   await until(hasNetwork, { what: `the network of ${host}`, everyMs: 300 });
