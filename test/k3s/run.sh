@@ -1,6 +1,6 @@
 #!/bin/sh
 # run.sh DIR: tests the release that deploy/release/build.sh wrote to DIR on real k3s, in the layout of docs/guides/k3s.md. Needs root,
-# Docker, Docker Hub, skopeo, helm and kubectl. It changes kernel settings, so use a machine that you throw away.
+# Docker, Docker Hub, skopeo, openssl, helm and kubectl. It changes kernel settings, so use a machine that you throw away.
 #
 #     server 203.0.113.1 --- 203.0.113.2 NAT 192.168.77.1 --- home1 192.168.77.11, home2 192.168.77.12
 set -eu
@@ -62,7 +62,8 @@ nsenter --net --target "$(docker inspect --format '{{.State.Pid}}' "$prefix-nat"
   iptables -t nat -A POSTROUTING -d 203.0.113.0/24 -j MASQUERADE
   iptables -A INPUT -s 203.0.113.0/24 -j DROP'
 
-start server internet $server "exec k3s $(sed -n '/^server# curl /,/[^\\]$/{s/.* sh -s - //;p;}' docs/guides/k3s.md)"
+agent_secret=$(sh -ec "$(sed -n 's/^server# agent_secret=/echo /p' docs/guides/k3s.md)")
+start server internet $server "agent_secret=$agent_secret; exec k3s $(sed -n '/^server# curl /,/[^\\]$/{s/.* sh -s - //;p;}' docs/guides/k3s.md)"
 agent_flags=$(sed -n 's/^home1# .* sh -s - //p' docs/guides/k3s.md)
 eventually docker cp "$prefix-server:/etc/rancher/k3s/k3s.yaml" "$KUBECONFIG"
 sed -i "s/127.0.0.1/$server/" "$KUBECONFIG"
@@ -73,6 +74,15 @@ for number in 1 2; do
     "ip route add 203.0.113.0/24 via 192.168.77.1; exec k3s agent --server https://$server:6443 --token $token $agent_flags"
 done
 eventually kubectl get nodes home1 home2
+
+# status_for TOKEN PATH: prints the HTTP status with which k3s answers. A token ends in `::USER:PASSWORD`.
+status_for() {
+  curl --silent --insecure --max-time 20 --output /dev/null --write-out '%{http_code}' --user "${1#*::}" "https://$server:6443/v1-k3s/$2"
+}
+# The nodes' token is valid, but lacks the rights of a server.
+[ "$(status_for "$token" config)" = 200 ]
+[ "$(status_for "$(docker exec "$prefix-server" cat /var/lib/rancher/k3s/server/token)" encrypt/status)" = 200 ]
+[ "$(status_for "$token" encrypt/status)" = 403 ]
 
 sh test/k3s/check.sh "$work/weave" busybox:1.37 server $server
 
