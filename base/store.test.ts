@@ -1,8 +1,8 @@
 /**
- * The store on real files: a trace of system calls shows a sync before each answer, and every unusable file gives an error
- * that names it.
+ * The store on real files: confirmed writes survive SIGKILL in the middle of writing, a trace of system calls shows a
+ * sync before each answer, and every unusable file gives an error that names it.
  */
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -22,6 +22,7 @@ function fileNamed(name: string): string {
 }
 
 const number = (value: number) => new Uint8Array(new Float64Array([value]).buffer);
+const numberIn = (bytes: Uint8Array | undefined) => (bytes ? new Float64Array(bytes.slice().buffer)[0] : undefined);
 
 /** Writes `n/<i>` and `last` together for i = from, from + 1, ... and prints i once that is durable. */
 const writer = `
@@ -39,6 +40,20 @@ function writerArguments(file: string, from: number, count: number): string[] {
   return ["--no-warnings", "--input-type=module", "-e", writer, file, String(from), String(count)];
 }
 
+/** Kills the writer `afterMs` after its first confirmation. Returns the last number that the writer confirmed. */
+function killedWriter(file: string, from: number, afterMs: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const child = spawn(process.execPath, writerArguments(file, from, 1e9), { stdio: ["ignore", "pipe", "inherit"] });
+    let said = "";
+    child.stdout.on("data", (chunk: Buffer) => {
+      if (said === "") setTimeout(() => child.kill("SIGKILL"), afterMs);
+      said += chunk.toString();
+    });
+    child.on("error", reject);
+    child.on("close", () => resolve(Number(said.slice(0, said.lastIndexOf("\n")).split("\n").at(-1))));
+  });
+}
+
 function failureOf(action: () => unknown): WeaveError {
   try {
     action();
@@ -50,6 +65,24 @@ function failureOf(action: () => unknown): WeaveError {
 }
 
 describe("durability", () => {
+  it("keeps every confirmed write after SIGKILL, ten times, and never half of a write", {
+    timeout: 120_000,
+  }, async () => {
+    const file = fileNamed("killed");
+    let next = 0;
+    for (let round = 0; round < 10; round++) {
+      const last = await killedWriter(file, next, (round * 3) % 17);
+      expect(last).toBeGreaterThanOrEqual(next);
+      const store = SqliteStore.open(file);
+      for (let i = 0; i <= last; i++) expect(numberIn(store.get(`n/${i}`))).toBe(i);
+      const held = numberIn(store.get("last")) as number;
+      expect(held).toBeGreaterThanOrEqual(last);
+      expect(held).toBe(store.keys("n/").length - 1);
+      next = held + 1;
+      store.close();
+    }
+  });
+
   const tracer = "strace";
   const canTrace = spawnSync(tracer, ["-o", "/dev/null", "true"]).status === 0;
   it.skipIf(!canTrace)("syncs the file before it answers, each time", { timeout: 120_000 }, () => {
