@@ -73,6 +73,11 @@ test("each thing that is in a router's way is found, and gone when it is mended"
     ip link del site
     ip link set eth0 mtu 1500`);
   expect(await problemCodesAt(lab, "h4")).toEqual([]);
+
+  // Hosts of a lab have one clock, so the command's process gets another. It starts in 1970, as on a machine without a battery.
+  const in1970 = "--import=data:text/javascript,Date.now=()=>Math.round(performance.now())";
+  const { status, stdout } = await lab.exec("h4", "env", `NODE_OPTIONS=${in1970}`, "weave", "doctor");
+  expect([status, stdout]).toEqual([1, expect.stringContaining("WARN  clock  this host's clock shows the year 1970")]);
   await shell("umount /var/lib/weave");
 });
 

@@ -1,4 +1,4 @@
-/** Finds wrong clocks by the clocks of connected hosts. */
+/** Finds wrong clocks: this host's by its year, and any host's by the clocks of connected hosts. */
 
 import type { WeaveClient } from "../../api/client.ts";
 import { hostLabel } from "../../api/host-label.ts";
@@ -9,8 +9,22 @@ import { type Finding, ok, warn } from "./finding.ts";
 
 /** More than the error of any synchronised clock, or than a slow answer can cause. */
 const differenceMsMax = 5_000;
+/** An earlier year cannot be right, because this program did not exist then. */
+const yearLeast = 2026;
 const clockMatters =
   "weave's invitations may expire too early or too late, logs of two hosts cannot be compared, and certificates of other programs fail";
+
+/**
+ * Needs neither a router nor another host. A machine without a battery for its clock starts in 1970, or on the day when its system
+ * was built.
+ * @param unixMs this host's time, in milliseconds since 1970
+ */
+export function ownClockFinding(unixMs: number): Finding {
+  const year = new Date(unixMs).getUTCFullYear();
+  if (year >= yearLeast) return ok("clock", `this host's clock shows a plausible year, ${year}`);
+  const next = "timedatectl set-ntp true (without a time server, set the time with timedatectl set-time)";
+  return warn("clock", `this host's clock shows the year ${year}`, clockMatters, next);
+}
 
 export function clockFindings(connections: readonly ConnectionView[]): readonly Finding[] {
   const told = connections.flatMap(({ id, name, clockAheadMs }) =>
@@ -41,7 +55,7 @@ export function clockFindings(connections: readonly ConnectionView[]): readonly 
 /** For commands that sign a time. */
 export async function warnOfClocks(client: WeaveClient): Promise<void> {
   const { connections } = await client.call("GET /v1/status");
-  const wrong = clockFindings(connections).find(({ level }) => level !== "ok");
+  const wrong = [ownClockFinding(Date.now()), ...clockFindings(connections)].find(({ level }) => level !== "ok");
   if (wrong) note(`weave: warning: ${wrong.what}. Set the wrong clock: timedatectl set-ntp true`);
 }
 

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { kernelOptions } from "../../host/kernel/options.ts";
+import { ownClockFinding } from "./clock.ts";
 import { cniFindings } from "./cni.ts";
 import { causesFirst, type Finding, fail, warn } from "./finding.ts";
 import { listenersIn } from "./inspect.ts";
@@ -99,6 +100,9 @@ describe("each problem is named, with why and what to do", () => {
       ["warn conntrack"],
     ],
     ["little memory", resourceFindings({ ...resources, memoryAvailableBytes: 1e8 }), ["warn memory"]],
+    ["a clock without a battery", [ownClockFinding(0)], ["warn clock"]],
+    ["a clock that is older than weave", [ownClockFinding(Date.UTC(2026, 0) - 1)], ["warn clock"]],
+    ["a clock in weave's first year", [ownClockFinding(Date.UTC(2026, 0))], []],
     ["a read-only disk", stateFindings({ ...directory, writable: false, freeBytes: 0 }), ["fail state-directory"]],
     ["a disk with too many files", stateFindings({ ...directory, freeFiles: 0 }), ["fail disk"]],
     ["a disk that is nearly full", stateFindings({ ...directory, freeBytes: 1e8 }), ["warn disk"]],

@@ -19,6 +19,7 @@ import { readSysctl } from "../../host/sysctl.ts";
 import { readText } from "../../host/text-file.ts";
 import { underlayDevices } from "../../host/underlay-devices.ts";
 import { attachedHere } from "./attached.ts";
+import { ownClockFinding } from "./clock.ts";
 import { cniFindings } from "./cni.ts";
 import type { Finding } from "./finding.ts";
 import { type KernelFacts, kernelFindings } from "./kernel.ts";
@@ -74,6 +75,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
     ...cniFindings(defaultCniFolders.confDir),
     ...stateFindings(state),
     ...resourceFindings(resources),
+    ownClockFinding(Date.now()),
   ];
 }
 
