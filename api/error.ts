@@ -51,6 +51,8 @@ export const apiErrors = {
   NAME_UNKNOWN: "unknown",
   /** Another router uses the state directory. Facts: directory, pid. */
   STATE_IN_USE: "running",
+  /** The launch would turn a host into a Kubernetes node, or the reverse. Facts: role, wanted, directory. */
+  STATE_OTHER_ROLE: "refused",
   /** The state directory comes from another machine. Facts: directory, remembered, found. */
   IDENTITY_MACHINE_CHANGED: "refused",
   /** Another router answers on the socket. Facts: socket. */

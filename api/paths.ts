@@ -11,6 +11,8 @@ export interface RunPaths {
   readonly datapathSocket: string;
   /** The folder of the endpoint table. */
   readonly endpoints: string;
+  /** The role of the router that set up the host's network, one line (router/role.ts). */
+  readonly role: string;
   /** Copies of the shared values, in a folder for each identity of the host. */
   readonly values: string;
   /** Authenticates the sessions of browsers that look at the map. */
@@ -37,6 +39,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
     socket: `${directory}/weave.sock`,
     datapathSocket: `${directory}/datapath.sock`,
     endpoints: `${directory}/endpoints`,
+    role: `${directory}/role`,
     values: `${directory}/values`,
     mapKey: `${directory}/map.key`,
     token: `${directory}/token`,

@@ -1,7 +1,7 @@
 /**
  * Launches a router in this process. The order is a safety property: nothing is promised before it holds.
  *
- * 1. Requirements, the lock on the state directory, identity and store: two routers never use one identity.
+ * 1. Requirements, the host's role, the lock on the state directory, identity and store: two routers never use one identity.
  * 2. The host's network, rules before interfaces: no packet passes unfiltered.
  * 3. The router's own parts and the features (`features.ts`), in the order of the list below.
  * 4. The API, whose first answer means *ready*.
@@ -55,6 +55,7 @@ import { dialRefusal, proxyAddressesFeature } from "./own-traffic.ts";
 import { packetPathOf } from "./packet-path.ts";
 import { PortGuard } from "./port-guard.ts";
 import { recoveryPhraseWarnings } from "./recovery-phrase-file.ts";
+import { assertSameRole, recordRole, roleOf } from "./role.ts";
 import { Servers } from "./servers.ts";
 import { isWithinNetworks, validateValue } from "./shared-values.ts";
 import { type Ends, endsOf } from "./shutdown.ts";
@@ -73,11 +74,13 @@ interface LaunchParts extends Surroundings {
 
 /**
  * Returns when the router is ready.
- * @throws the codes of `state-dir.ts`, host's, MESH_LISTEN_FAILED, DATAPATH_NOT_STARTED, ROUTER_ALREADY_RUNNING
+ * @throws the codes of `state-dir.ts`, host's, STATE_OTHER_ROLE, MESH_LISTEN_FAILED, DATAPATH_NOT_STARTED, ROUTER_ALREADY_RUNNING
  */
 export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const { config, paths, log } = parts;
   for (const option of await assertRequirements()) log.logger.info(lackText(option));
+  // First, because the next check advises to stop the other router, which would not help.
+  assertSameRole(config, paths);
   await assertUnanswered(paths.socket);
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
   await assertRangeFree(config);
@@ -85,6 +88,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     path: config.stateDirectory,
     machine: readHardwareFacts(parts.environment),
     identity: config.identity,
+    role: roleOf(config),
   });
   const store = SqliteStore.open(state.store);
   const identity = identityOf(realCrypto, state.identitySeed);
@@ -114,6 +118,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   kernel.start(report);
   const endpoints = new EndpointTable(rowFilesIn(paths.endpoints));
   const isRouted = ipam.ownership() !== undefined;
+  recordRole(config, paths);
   const network = await bringUpNetwork(settings, endpoints, { isRouted, isNode: config.expectPolicy });
   for (const warning of config.warnings) log.logger.warn(warning);
 

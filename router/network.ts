@@ -222,12 +222,12 @@ export class HostNetwork {
 }
 
 /** Removes containers' interfaces, bridge, TAP device and all rules. The datapath process has ended before. */
-export async function takeDownNetwork({ endpoints, values }: RunPaths): Promise<void> {
+export async function takeDownNetwork({ endpoints, values, role }: RunPaths): Promise<void> {
   await releaseLanPorts();
   await removeAttachments();
   for (const { name, master } of await listLinks())
     if ([name, master].includes(egressBridge)) await gateDevice(name, "none");
-  for (const folder of [endpoints, values]) rmSync(folder, { recursive: true, force: true });
+  for (const path of [endpoints, values, role]) rmSync(path, { recursive: true, force: true });
   await removeAllRouting();
   await removeAllLinks();
   // Other interfaces stop forwarding before their guard goes.

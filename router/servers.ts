@@ -86,7 +86,7 @@ export class Servers {
       ...(await further()),
     });
     this.#serveMetrics = async () => {
-      this.#metrics = await serveMetrics(config.metricsAt, { ready, reading });
+      this.#metrics = await serveMetrics(config.metricsAt, { ready, reading, isNode: config.kubernetes !== undefined });
       await guard.apply(config.metricsAt !== undefined && this.#metrics.warning === undefined);
     };
     await this.#serveMetrics();

@@ -13,7 +13,7 @@ afterEach(() => rmSync(path, { recursive: true, force: true }));
 const here = { "machine-id": "a", "boot-disk": "d" };
 
 function open(machine: Readonly<Record<string, string>> = here, identity?: "keep" | "new") {
-  using state = openStateDirectory({ path, machine, identity });
+  using state = openStateDirectory({ path, machine, identity, role: "host" });
   return { seed: Buffer.from(state.identitySeed).toString("hex"), fresh: state.fresh };
 }
 
@@ -26,7 +26,7 @@ test("an identity is made once, secret, and found again", () => {
 
 test("two routers do not share a directory, and the lock goes with its holder", () => {
   {
-    using _held = openStateDirectory({ path, machine: here, identity: undefined });
+    using _held = openStateDirectory({ path, machine: here, identity: undefined, role: "host" });
     expect(() => open()).toThrow(expect.objectContaining({ code: "STATE_IN_USE" }));
   }
   expect(open().fresh).toBe(false);

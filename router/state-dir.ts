@@ -1,6 +1,6 @@
 /**
- * The state directory, by default `/var/lib/weave`: `identity.json` (the secret seed and the facts of the machine that
- * made it, 0600), `weave.db` (the durable store: ring, addresses, targets, incarnation), and `lock`. Only one router
+ * The state directory, by default `/var/lib/weave`: `identity.json` (the secret seed, the host's role and the facts of the
+ * machine that made it, 0600), `weave.db` (the durable store: ring, addresses, targets, incarnation), and `lock`. Only one router
  * can use it at a time: the lock (`host/file-lock.ts`) ends with its process. On another machine the directory is
  * refused until the user declares whether the host moved or was cloned.
  */
@@ -19,6 +19,10 @@ import { takeFileLock } from "../host/file-lock.ts";
 import { placeFile } from "../host/place-file.ts";
 import { readText } from "../host/text-file.ts";
 
+/** `host`: the router runs without `--kubernetes`. The others are the values of that flag. */
+export const roles = ["host", "primary", "secondary"] as const;
+export type Role = (typeof roles)[number];
+
 export interface StateDirectory extends Disposable {
   /** Ed25519 seed, 32 bytes. */
   readonly identitySeed: Uint8Array;
@@ -33,6 +37,8 @@ export interface OpenStateOptions {
   readonly machine: HardwareFacts;
   /** The identity to use if the machine changed; undefined refuses to launch. */
   readonly identity: "keep" | "new" | undefined;
+  /** Stored with a new identity. An existing identity keeps its role. */
+  readonly role: Role;
 }
 
 /**
@@ -78,6 +84,7 @@ const storedIdentity = v.object({
   version: v.literal(identityVersion),
   seed: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
   machine: v.record(v.string(), v.string()),
+  role: v.optional(v.picklist(roles), "host"),
 });
 
 /** The durable store's file in a state directory. */
@@ -91,7 +98,13 @@ export function checkIdentity(path: string, machine: HardwareFacts): void {
   if (found) assertSameMachine(path, found.machine, machine);
 }
 
-function openIdentity({ path, machine, identity }: OpenStateOptions): Pick<StateDirectory, "identitySeed" | "fresh"> {
+/** Changes nothing. Undefined: no router has used the directory yet. @throws STATE_UNUSABLE, STATE_CORRUPT */
+export function storedRole(path: string): Role | undefined {
+  return identityIn(path)?.role;
+}
+
+function openIdentity(options: OpenStateOptions): Pick<StateDirectory, "identitySeed" | "fresh"> {
+  const { path, machine, identity } = options;
   const found = identityIn(path);
   const hasMoved = found !== undefined && changedFacts(found.machine, machine).length > 0;
   if (found && identity === undefined) assertSameMachine(path, found.machine, machine);
@@ -101,8 +114,14 @@ function openIdentity({ path, machine, identity }: OpenStateOptions): Pick<State
     for (const name of readdirSync(path).filter((one) => one.startsWith(storeFile)))
       rmSync(`${path}/${name}`, { force: true });
   const seed = fresh ? randomBytes(32).toString("hex") : found.seed;
+  const role = fresh ? options.role : found.role;
   // A fact that was unavailable before is remembered from now on.
-  const record = { version: identityVersion, seed, machine: hasMoved ? machine : { ...found?.machine, ...machine } };
+  const record = {
+    version: identityVersion,
+    seed,
+    role,
+    machine: hasMoved ? machine : { ...found?.machine, ...machine },
+  };
   const file = `${path}/${identityFile}`;
   if (!isDeepStrictEqual(record, found))
     usable(file, () => placeFile(file, 0o600, `${JSON.stringify(record, null, 2)}\n`));

@@ -252,7 +252,8 @@ spec:
             - { name: control, containerPort: 6783, hostPort: 6783, protocol: TCP }
             - { name: metrics, containerPort: 6782, hostPort: 6782, protocol: TCP }
           readinessProbe:
-            httpGet: { host: 127.0.0.1, port: 6782, path: /ready }
+            # Not /ready, which a router that the machine itself runs would answer too.
+            httpGet: { host: 127.0.0.1, port: 6782, path: /ready/node }
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
@@ -439,4 +440,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum d36c15ce0b86959539a475fc141d2a36964193d8c9bd4f82d4832a57091393f6
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 69da645226cc11cda75d4861dc4ad2e07d530667c84df67ffbda18df7c3da0fe

@@ -88,6 +88,9 @@ const alignAfterMs: Millis = 100;
 /** Collecting the garbage of changes takes as long as applying one, so it waits for a pause. */
 const restAfterMs: Millis = 2_000;
 
+const meshPoliciesIgnored =
+  "the mesh's policies do not protect this host's containers: it takes its policies from Kubernetes, although no admin admitted it as a node. Run weave reset, and join again as a host or with a token of weave invite --cluster";
+
 export class HostPolicy {
   readonly name = "policy";
   readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#retry() }];
@@ -173,10 +176,16 @@ export class HostPolicy {
     return [
       ...this.#mesh.warnings(rows),
       ...this.#labelWarnings,
+      ...(this.#ignoresMeshPolicies ? [meshPoliciesIgnored] : []),
       ...(this.#handedIn.cluster === undefined ? [] : nonPodWarnings(rows)),
       ...(isJudging && rows.some(({ published }) => published) ? closedPortWarnings(this.#shared, this.#host()) : []),
       ...(isJudging && rows.some(({ allowed }) => allowed?.length) ? this.#allowedAddressWarnings(rows) : []),
     ];
+  }
+
+  /** A node that an admin admitted is meant to follow its cluster. Any other host would drop the mesh's policies unnoticed. */
+  get #ignoresMeshPolicies(): boolean {
+    return this.isOfKubernetes && this.#handedIn.cluster === undefined && this.#mesh.hasPolicies;
   }
 
   #allowedAddressWarnings(rows: readonly EndpointRow[]): readonly string[] {

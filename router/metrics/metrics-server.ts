@@ -1,6 +1,6 @@
 /**
  * Serves metrics and readiness over HTTP for monitors and probes that cannot open the API's socket: `GET /metrics` and
- * `GET /ready` (200 or 503). It is read-only and serves no secret, but names every host of the mesh, so it listens on
+ * `GET /ready` (200 or 503), and `GET /ready/node` for kubelet. It is read-only and serves no secret, but names every host of the mesh, so it listens on
  * this host only by default. A port that is taken does not keep the router from running: it is a warning.
  *
  * Limits: `connectionsMax` at a time, a request within `requestMs`; one scrape is made at a time, others share it.
@@ -21,6 +21,8 @@ const { createServer } = process.getBuiltinModule("node:http");
 export interface MetricsSources {
   readonly reading: () => Promise<Reading>;
   readonly ready: () => Promise<ReadyView>;
+  /** The router runs with `--kubernetes`. */
+  readonly isNode: boolean;
 }
 
 export interface MetricsServer {
@@ -54,7 +56,7 @@ export async function serveMetrics(at: Endpoint | undefined, sources: MetricsSou
     return scrape;
   };
   server.on("request", (request: IncomingMessage, response: ServerResponse) => {
-    answer(request, response, { scraped, ready: sources.ready, isOwnOnly }).catch((error: unknown) => {
+    answer(request, response, { ...sources, scraped, isOwnOnly }).catch((error: unknown) => {
       if (!response.headersSent) send(response, 500, "text/plain", `${(error as Error).message}\n`);
     });
   });
@@ -68,9 +70,8 @@ export async function serveMetrics(at: Endpoint | undefined, sources: MetricsSou
   }
 }
 
-interface Answers {
+interface Answers extends Pick<MetricsSources, "ready" | "isNode"> {
   scraped(): Promise<ReturnType<typeof metricsText>>;
-  readonly ready: () => Promise<ReadyView>;
   /** It listens for this host only. */
   readonly isOwnOnly: boolean;
 }
@@ -84,7 +85,10 @@ async function answer(request: IncomingMessage, response: ServerResponse, answer
     const { type, text } = await answers.scraped();
     return send(response, 200, type, text);
   }
-  if (path === "/ready") {
+  // The router's pod shares the machine's ports, so kubelet's probe reaches the machine's own router if one runs.
+  if (path === "/ready/node" && !answers.isNode)
+    return send(response, 503, "text/plain", "this port belongs to a router that does not run as a Kubernetes node\n");
+  if (path === "/ready" || path === "/ready/node") {
     const ready = await answers.ready();
     return send(response, ready.ready ? 200 : 503, "application/json", `${JSON.stringify(ready)}\n`);
   }

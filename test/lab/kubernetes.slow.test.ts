@@ -83,7 +83,7 @@ test("pods are kept away while packets do not pass, and those that run can be st
   await rename("weave-tap", "away");
   for (const host of ["h2", "h3"]) await isUnavailable(host).toBe("True");
   // As kubelet does.
-  expect(await lab.sh("h3", "curl -sS http://127.0.0.1:6782/ready")).toContain('"ready":false');
+  expect(await lab.sh("h3", "curl -sS http://127.0.0.1:6782/ready/node")).toContain('"ready":false');
   await soon(() => ["h2", "h3"].map(networkFileOf).map(existsSync)).toEqual([true, false]);
   await rename("away", "weave-tap");
   await soon(() => existsSync(networkFileOf("h3"))).toBe(true);
@@ -132,6 +132,8 @@ test("the controller's host is cut off: its successor dismisses that admin, and 
 
 test("beside another pod network the agent enrols its node and installs the plugins, but no configuration", async () => {
   await lab.lab("kill", "h1");
+  // A node keeps its role, so this one starts afresh.
+  await lab.sh("h1", "weave reset --force");
   await rm(`${lab.folder}/h1`, { recursive: true });
   await cluster.ask("PATCH", "/api/v1/nodes/h1/status", { metadata: { annotations: { "weave/router-key": "" } } });
   await startRouter("h1", "secondary");

@@ -61,7 +61,8 @@ spec:
             - { name: control, containerPort: {{ $port }}, hostPort: {{ $port }}, protocol: TCP }
             - { name: metrics, containerPort: {{ $metricsPort }}, hostPort: {{ $metricsPort }}, protocol: TCP }
           readinessProbe:
-            httpGet: { host: 127.0.0.1, port: {{ $metricsPort }}, path: /ready }
+            # Not /ready, which a router that the machine itself runs would answer too.
+            httpGet: { host: 127.0.0.1, port: {{ $metricsPort }}, path: /ready/node }
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2

@@ -1,0 +1,51 @@
+/**
+ * A host keeps the role of its first launch (decision 0145). The role decides whose policies the router enforces, so a launch in
+ * another role would end the policies in force, and would give a cluster the rights of the host's key.
+ */
+import { apiError } from "../api/error.ts";
+import type { RunPaths } from "../api/paths.ts";
+import { placeFile } from "../host/place-file.ts";
+import { readText } from "../host/text-file.ts";
+import type { RouterConfig } from "./config/config.ts";
+import { type Role, roles, storedRole } from "./state-dir.ts";
+
+type RoleConfig = Pick<RouterConfig, "kubernetes" | "stateDirectory">;
+
+export function roleOf({ kubernetes }: Pick<RouterConfig, "kubernetes">): Role {
+  return kubernetes ?? "host";
+}
+
+/**
+ * Changes nothing, and may run beside another router.
+ * @throws STATE_OTHER_ROLE if the state directory or the running containers belong to another role; STATE_CORRUPT, STATE_UNUSABLE
+ */
+export function assertSameRole(config: RoleConfig, paths: RunPaths): void {
+  const wanted = roleOf(config);
+  const ofState = storedRole(config.stateDirectory);
+  if (ofState !== undefined && ofState !== wanted) throw otherRole(ofState, wanted, config.stateDirectory);
+  // Containers stay attached when their router ends, also if its state is deleted or is in another directory.
+  const ofNetwork = roles.find((role) => role === readText(paths.role)?.trim());
+  if (ofNetwork !== undefined && ofNetwork !== wanted) throw otherRole(ofNetwork, wanted, paths.directory);
+}
+
+/** Records the role for as long as the host's network exists: until `weave reset` or a reboot. */
+export function recordRole(config: RoleConfig, paths: RunPaths): void {
+  placeFile(paths.role, 0o644, `${roleOf(config)}\n`);
+}
+
+/** `directory`: where the router found the other role. */
+function otherRole(found: Role, wanted: Role, directory: string): Error {
+  const refusal = (text: string) => apiError("STATE_OTHER_ROLE", text, { role: found, wanted, directory });
+  if (found === "host")
+    return refusal(
+      `cannot run as a Kubernetes node: ${directory} belongs to a host of a mesh, whose containers would lose the mesh's policies. Use another machine as the node, or take this machine and its containers out of the mesh: run \`weave reset\` on the machine itself`,
+    );
+  const reinstall = "remove weave from the cluster, delete the node's state directory, and reboot the machine";
+  if (wanted === "host")
+    return refusal(
+      `cannot run without --kubernetes: ${directory} belongs to a Kubernetes node, whose pods would no longer follow the cluster's policies. Run commands in the router's pod. To use the machine as a host instead, ${reinstall}`,
+    );
+  return refusal(
+    `cannot run with --kubernetes ${wanted}: ${directory} belongs to a node that was installed as ${found}, and other policies would apply to its pods. Restore the chart's value \`secondary\`. To change the role instead, ${reinstall}`,
+  );
+}
