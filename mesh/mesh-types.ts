@@ -21,6 +21,15 @@ import type { Millis } from "../base/time.ts";
 /** A dial failed at a proxy or a front. Only the user can fix `tunnel-refused`. */
 export type TunnelCode = "tunnel-failed" | "tunnel-refused";
 
+/** Why the shell ended a TLS handshake: the proof in the ClientHello was wrong, or the dialer broke a rule of the handshake. */
+export type HandshakeRefusal = Extract<RefusalCode, "wrong-password" | "malformed">;
+
+/**
+ * What the mesh knows about the peer of a TCP connection. `member-address`: a member was connected at the peer's address, so the
+ * handshake does not wait behind those of strangers. `authenticated`: the peer is a member, so the limits of handshakes end.
+ */
+export type Trust = "stranger" | "member-address" | "authenticated";
+
 /** The result of a connection's TLS handshake. */
 export interface SecureChannel {
   /** The peer's Ed25519 key, 32 bytes. */
@@ -48,7 +57,12 @@ export type TransportInput =
   | { readonly kind: "forwarded"; readonly connection: ConnectionId; readonly client: string | undefined }
   | { readonly kind: "secured"; readonly connection: ConnectionId; readonly channel: SecureChannel }
   | { readonly kind: "bytes"; readonly connection: ConnectionId; readonly bytes: Uint8Array }
-  | { readonly kind: "closed"; readonly connection: ConnectionId; readonly reason: string }
+  | {
+      readonly kind: "closed";
+      readonly connection: ConnectionId;
+      readonly reason: string;
+      readonly refusal?: HandshakeRefusal;
+    }
   /** How many bytes the kernel has not taken yet. */
   | { readonly kind: "backlog"; readonly connection: ConnectionId; readonly bytes: number }
   | { readonly kind: "resolved"; readonly target: string; readonly endpoints: readonly DialTarget[] };
@@ -102,6 +116,7 @@ export type MeshOutput =
   | { readonly kind: "dial"; readonly connection: ConnectionId; readonly endpoint: DialTarget }
   | { readonly kind: "resolve"; readonly target: string }
   | { readonly kind: "write"; readonly connection: ConnectionId; readonly bytes: Uint8Array }
+  | { readonly kind: "trust"; readonly connection: ConnectionId; readonly trust: Trust }
   /** Close after all written bytes are flushed, or after 1 s. */
   | { readonly kind: "close"; readonly connection: ConnectionId }
   /** `endpoint`: the remote end of the control connection. */

@@ -276,7 +276,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     // The neighbours of the last launch must get through a flood, too. The link of a tunnel is no address.
     for (const peer of this.#known.own.linkedPeers) {
       const seen = parseHostPort(this.#known.own.remoteOf(peer) ?? "", this.#options.port);
-      if (seen) this.#neighbours.expectMemberAt(seen.host);
+      if (seen) this.#neighbours.expectMemberAt(peer, seen.host);
     }
     this.#targets.start(now, this.#options.targets);
   }

@@ -8,9 +8,11 @@ import { realCrypto } from "../crypto/primitives.ts";
 import { defaultHandshakeLimits, HandshakeLimit } from "./connections/handshake-limit.ts";
 import type { TransportInput } from "./mesh-types.ts";
 import { TcpTransport } from "./tcp.ts";
-import { contextOptionsOf } from "./tls.ts";
+import { routerOptions } from "./testing/hostile-tls.ts";
 
 const identitySeed = new Uint8Array(32).fill(1);
+const secret = new Uint8Array(32).fill(3);
+const tls = { crypto: realCrypto, identitySeed, secrets: () => [secret] };
 const clientSeed = new Uint8Array(32).fill(2);
 
 const opened: { stop(): Promise<void> }[] = [];
@@ -21,15 +23,18 @@ afterEach(async () => {
   for (const transport of opened.splice(0)) await transport.stop();
 });
 
+/** Trusts each peer that finishes TLS. tls-guard/guard.test.ts tests the limits before that. */
 async function transport(
   onInput: (input: TransportInput, transport: TcpTransport) => void,
   acceptedMax = 100,
 ): Promise<{ inputs: TransportInput[]; tcp: TcpTransport }> {
   const inputs: TransportInput[] = [];
   const tcp: TcpTransport = new TcpTransport(
-    { identitySeed, host: "127.0.0.1", port: 0, defaultPort: 6783, acceptedMax },
+    { ...tls, host: "127.0.0.1", port: 0, defaultPort: 6783, acceptedMax },
     (input) => {
       inputs.push(input);
+      if (input.kind === "secured")
+        tcp.execute({ kind: "trust", connection: input.connection, trust: "authenticated" });
       onInput(input, tcp);
     },
   );
@@ -47,10 +52,9 @@ function bytesOf(inputs: readonly TransportInput[]): string {
 /** A client of Node's, by default with a host's certificate and settings. */
 function client(port: number, options: ConnectionOptions = {}): TLSSocket {
   const socket = connectTls({
-    ...contextOptionsOf(clientSeed),
+    ...routerOptions(clientSeed, secret),
     host: "127.0.0.1",
     port,
-    rejectUnauthorized: false,
     ...options,
   });
   sockets.push(socket);
@@ -297,7 +301,7 @@ describe("the transport", () => {
   it("refuses a port that is taken, with a code", async () => {
     const { tcp } = await transport(() => {});
     const second = new TcpTransport(
-      { identitySeed, host: "127.0.0.1", port: tcp.port, defaultPort: 1, acceptedMax: 1 },
+      { ...tls, host: "127.0.0.1", port: tcp.port, defaultPort: 1, acceptedMax: 1 },
       () => {},
     );
     await expect(second.listen()).rejects.toMatchObject({ code: "MESH_LISTEN_FAILED" });

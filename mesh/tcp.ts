@@ -1,9 +1,10 @@
 /**
- * The sockets of control connections, with TLS (tls.ts). Executes the mesh's `dial`, `resolve`, `write` and `close`, and reports
- * each `TransportInput`.
+ * The sockets of control connections, with TLS (tls.ts). Executes the mesh's `dial`, `resolve`, `write`, `trust` and `close`,
+ * and reports each `TransportInput`.
  *
  * `accepted` and `dialed` are reported when TCP is open, before TLS costs anything. The mesh counts handshakes and limits their time
  * from then on, and may close the connection at once. `secured` follows, and only then are there bytes in either direction.
+ * The peer's bytes and their processor time are limited until the mesh says by `trust` that it has authenticated the peer.
  *
  * Connections that the mesh dials have odd numbers, accepted ones even numbers. After `close` nothing more is reported
  * of a connection. Its socket gets up to `lingerMs` to flush its output, and discards its input: closing a socket with
@@ -24,14 +25,14 @@ import { WeaveError } from "../base/error.ts";
 import { parseIp, unmapped } from "../base/ip.ts";
 import { bypasses, type HttpProxy } from "../base/proxy.ts";
 import { readProxyLine } from "./connections/fronts.ts";
-import type { ConnectionId, MeshOutput, TransportInput } from "./mesh-types.ts";
-import { channelOf, HostTls } from "./tls.ts";
+import type { ConnectionId, HandshakeRefusal, MeshOutput, TransportInput, Trust } from "./mesh-types.ts";
+import { channelOf, HostTls, type HostTlsOptions, type TlsEvents } from "./tls.ts";
+import type { GuardedStream } from "./tls-guard/guarded-stream.ts";
+import { defaultProcessorShare, HandshakeQueue, type ProcessorShare } from "./tls-guard/handshake-queue.ts";
 
-export type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "close" }>;
+export type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "trust" | "close" }>;
 
-export interface TcpTransportOptions {
-  /** The 32 secret bytes of the host's key. */
-  readonly identitySeed: Uint8Array;
+export interface TcpTransportOptions extends HostTlsOptions {
   /** The address to listen on; undefined for all, IPv4 and IPv6. */
   readonly host: string | undefined;
   /** 0 lets the kernel choose; see `port`. */
@@ -45,6 +46,10 @@ export interface TcpTransportOptions {
   readonly proxy?: HttpProxy | undefined;
   /** Whether the host's addresses may have changed since the last call; absent: always. */
   readonly mayHaveMoved?: () => boolean;
+  /** For each of the two queues of handshakes; absent: `defaultProcessorShare`. */
+  readonly processorShare?: ProcessorShare;
+  /** Called whenever handshakes must wait because their queue has used its share. */
+  readonly onHandshakesDelayed?: (queue: "strangers" | "members") => void;
 }
 
 export const defaultAcceptedMax = 1_536;
@@ -61,11 +66,16 @@ const lookupBeforeProxyMs = 3_000;
 const checkAddressesEachMs = 250;
 
 interface Held {
-  /** The TCP socket, and later the TLS socket on it. */
-  socket: Socket;
-  isSecured: boolean;
-  /** Why the socket closed. */
-  reason: string;
+  /** The TCP socket, or the TLS socket to an `https://` proxy. */
+  readonly socket: Socket;
+  /** The queue in which the steps of the handshake wait. */
+  queue: HandshakeQueue;
+  /** Between `socket` and OpenSSL, from the start of the handshake. */
+  stream?: GuardedStream;
+  /** Above `stream`, from the end of the handshake. */
+  secured?: TLSSocket;
+  /** The first error. */
+  failure?: { readonly reason: string; readonly refusal?: HandshakeRefusal };
   /** All bytes that the mesh wrote. */
   written: number;
   isMeasuringBacklog: boolean;
@@ -78,6 +88,9 @@ export class TcpTransport {
   readonly #held = new Map<ConnectionId, Held>();
   readonly #openingTunnels = new Map<ConnectionId, AbortController>();
   readonly #tls: HostTls;
+  readonly #strangerQueue: HandshakeQueue;
+  /** For our own dials and for the addresses of members, so that strangers cannot delay them. */
+  readonly #memberQueue: HandshakeQueue;
   readonly #servers: Server[] = [];
   #nextAccepted: ConnectionId = 2;
   #dropped = 0;
@@ -87,7 +100,10 @@ export class TcpTransport {
   constructor(options: TcpTransportOptions, onInput: (input: TransportInput) => void) {
     this.#options = options;
     this.#onInput = onInput;
-    this.#tls = new HostTls(options.identitySeed);
+    this.#tls = new HostTls(options);
+    const share = options.processorShare ?? defaultProcessorShare;
+    this.#strangerQueue = new HandshakeQueue(share, () => options.onHandshakesDelayed?.("strangers"));
+    this.#memberQueue = new HandshakeQueue(share, () => options.onHandshakesDelayed?.("members"));
   }
 
   /** The port that we listen on. */
@@ -120,6 +136,9 @@ export class TcpTransport {
         return;
       case "write":
         this.#write(output.connection, output.bytes);
+        return;
+      case "trust":
+        this.#trust(output.connection, output.trust);
         return;
       case "close":
         this.#close(output.connection);
@@ -193,7 +212,7 @@ export class TcpTransport {
     }
     const connection = this.#nextAccepted;
     this.#nextAccepted += 2;
-    const held = this.#hold(connection, socket);
+    const held = this.#hold(connection, socket, this.#strangerQueue);
     socket.once("readable", () => void this.#firstBytes(connection, held));
     this.#onInput({ kind: "accepted", connection, remote, local });
   }
@@ -211,7 +230,7 @@ export class TcpTransport {
     if (!this.#held.has(connection)) return;
     // TLS would not notice an end that the socket has read already.
     if (socket.readableEnded || socket.destroyed) socket.destroy();
-    else this.#tls.accept(socket, (secured) => this.#secured(connection, this.#watchErrors(held, secured)));
+    else held.stream = this.#tls.accept(socket, held.queue, this.#tlsEventsOf(connection, held));
   }
 
   #dial(connection: ConnectionId, endpoint: Endpoint): void {
@@ -221,7 +240,7 @@ export class TcpTransport {
       if (this.#held.delete(connection))
         this.#onInput({ kind: "dial-failed", connection, reason: error.code ?? error.message });
     };
-    const held = this.#hold(connection, socket);
+    const held = this.#hold(connection, socket, this.#memberQueue);
     socket.once("error", failed);
     socket.once("connect", () => {
       socket.off("error", failed);
@@ -236,7 +255,8 @@ export class TcpTransport {
     const { openTunnel, TunnelError } = await import("./tunnel.ts");
     await openTunnel(target, target.proxied && this.#options.proxy, opening.signal).then(
       (socket) => {
-        if (this.#openingTunnels.delete(connection)) this.#dialed(connection, this.#hold(connection, socket), target);
+        if (this.#openingTunnels.delete(connection))
+          this.#dialed(connection, this.#hold(connection, socket, this.#memberQueue), target);
       },
       (error: Error) => {
         opening.abort();
@@ -254,43 +274,54 @@ export class TcpTransport {
     const remote = endpointOf(socket.remoteAddress, socket.remotePort) ?? endpoint;
     this.#onInput({ kind: "dialed", connection, remote, local });
     if (!this.#held.has(connection)) return;
-    const secured = this.#watchErrors(held, this.#tls.connect(socket, endpoint.host));
-    secured.once("secureConnect", () => this.#secured(connection, secured));
+    held.stream = this.#tls.connect(socket, endpoint.host, held.queue, this.#tlsEventsOf(connection, held));
   }
 
-  #hold(connection: ConnectionId, socket: Socket): Held {
-    const reason = "closed by the other end";
-    const held = { socket, isSecured: false, reason, written: 0, isMeasuringBacklog: false, backlogReported: 0 };
+  #hold(connection: ConnectionId, socket: Socket, queue: HandshakeQueue): Held {
+    const held: Held = { socket, queue, written: 0, isMeasuringBacklog: false, backlogReported: 0 };
     this.#held.set(connection, held);
-    this.#watchErrors(held, socket);
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      held.failure ??= { reason: error.code ?? error.message };
+      socket.destroy();
+    });
     // A TLS socket closes the socket below it. Its error may follow within the same turn.
     socket.once("close", () =>
       setImmediate(() => {
-        if (this.#held.delete(connection)) this.#onInput({ kind: "closed", connection, reason: held.reason });
+        const failure = held.failure ?? { reason: "closed by the other end" };
+        if (this.#held.delete(connection)) this.#onInput({ kind: "closed", connection, ...failure });
       }),
     );
     return held;
   }
 
-  /** Node leaves a socket open after some errors of TLS, such as a record that was altered. */
-  #watchErrors<Watched extends Socket>(held: Held, socket: Watched): Watched {
-    return socket.on("error", (error: NodeJS.ErrnoException) => {
-      const code = error.code ?? error.message;
-      held.reason = !held.isSecured && code.startsWith("ERR_SSL_") ? notARouter(code) : code;
-      socket.destroy();
-    });
+  #trust(connection: ConnectionId, trust: Trust): void {
+    const held = this.#held.get(connection);
+    if (!held) return;
+    if (trust === "authenticated") held.stream?.passAll();
+    else {
+      held.queue = trust === "member-address" ? this.#memberQueue : this.#strangerQueue;
+      held.stream?.useQueue(held.queue);
+    }
+  }
+
+  #tlsEventsOf(connection: ConnectionId, held: Held): TlsEvents {
+    return {
+      secured: (socket) => this.#secured(connection, socket),
+      failed: (reason, refusal) => {
+        held.failure ??= { reason, ...(refusal && { refusal }) };
+      },
+    };
   }
 
   #secured(connection: ConnectionId, socket: TLSSocket): void {
     const held = this.#held.get(connection);
     const channel = channelOf(socket);
     if (!held || !channel) {
-      if (held) held.reason = "the peer has no certificate with an Ed25519 key";
+      if (held) held.failure ??= { reason: "the peer has no certificate with an Ed25519 key" };
       socket.destroy();
       return;
     }
-    held.socket = socket;
-    held.isSecured = true;
+    held.secured = socket;
     readWholeWrites(socket, (bytes) => {
       if (this.#held.has(connection)) this.#onInput({ kind: "bytes", connection, bytes });
     });
@@ -319,10 +350,10 @@ export class TcpTransport {
 
   #write(connection: ConnectionId, bytes: Uint8Array): void {
     const held = this.#held.get(connection);
-    if (!held?.isSecured) return;
-    held.socket.write(bytes);
+    if (!held?.secured) return;
+    held.secured.write(bytes);
     held.written += bytes.length;
-    if (held.socket.writableLength >= backlogReportedFrom) void this.#measureBacklog(connection, held);
+    if (held.secured.writableLength >= backlogReportedFrom) void this.#measureBacklog(connection, held);
   }
 
   /**
@@ -335,7 +366,7 @@ export class TcpTransport {
     const before = held.written;
     for (let turn = 0; turn < 3; turn++) await nextTurn();
     held.isMeasuringBacklog = false;
-    const [waiting, newer] = [held.socket.writableLength, held.written - before];
+    const [waiting, newer] = [held.secured?.writableLength ?? 0, held.written - before];
     this.#reportBacklog(connection, waiting > newer ? waiting : 0);
     if (newer > 0 && waiting >= backlogReportedFrom && this.#held.has(connection))
       void this.#measureBacklog(connection, held);
@@ -358,7 +389,7 @@ export class TcpTransport {
     const held = this.#held.get(connection);
     if (!held) return;
     this.#held.delete(connection);
-    const { socket } = held;
+    const { socket, stream, secured } = held;
     if (held.written === 0 || socket.destroyed) {
       socket.destroy();
       return;
@@ -370,8 +401,8 @@ export class TcpTransport {
       received += chunk.length;
       if (received > lingerBytesMax) socket.destroy();
     });
-    socket.end();
-    socket.resume();
+    stream?.discardAll();
+    secured?.end();
   }
 }
 
@@ -390,11 +421,6 @@ function readWholeWrites(socket: TLSSocket, onBytes: (bytes: Uint8Array) => void
     if (record.length !== tlsRecordBytesMax) flush();
     else if (records.length === 1) setImmediate(flush);
   });
-}
-
-/** `code`: OpenSSL's, for a handshake that failed. */
-function notARouter(code: string): string {
-  return `the answer is not from a router, but perhaps from a web server or a proxy that inspects TLS (${code})`;
 }
 
 function endpointOf(host: string | undefined, port: number | undefined): Endpoint | undefined {

@@ -1,9 +1,11 @@
 /**
  * TLS on the sockets of control connections: version 1.3, mutual, with the hosts' Ed25519 keys and the hybrid group X25519MLKEM768
- * only (decision 0104). A certificate only carries its host's key. Names, dates and issuers are not checked: the handshake proves
- * that the peer has the key, and the mesh decides what that key may do.
+ * only (decision 0104). A certificate only carries its host's key: the handshake proves that the peer has the key, and the mesh
+ * decides what that key may do.
+ *
+ * OpenSSL never reads a socket itself. It reads a `GuardedStream`, which limits what a peer can make it do (tls-guard/).
  */
-import { constants, createPrivateKey, createPublicKey, type KeyObject, sign, X509Certificate } from "node:crypto";
+import { constants, createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import {
   connect,
@@ -14,43 +16,155 @@ import {
   type Server,
   type TLSSocket,
 } from "node:tls";
-import type { SecureChannel } from "./mesh-types.ts";
+import type { Crypto } from "../crypto/crypto.ts";
+import type { HandshakeRefusal, SecureChannel } from "./mesh-types.ts";
+import { certificateOf } from "./tls-guard/certificate.ts";
+import { alpnNamesOf } from "./tls-guard/client-hello.ts";
+import { GuardedStream } from "./tls-guard/guarded-stream.ts";
+import { cipherSuite } from "./tls-guard/handshake-keys.ts";
+import type { HandshakeQueue } from "./tls-guard/handshake-queue.ts";
+import { checkHelloProof, helloNonceBytes, helloProofOf } from "./tls-guard/hello-proof.ts";
 
 const exporterLabel = "EXPORTER-weave-control";
 const exporterBytes = 32;
 
+/** The fatal alerts for a ClientHello that OpenSSL does not get (RFC 8446, section 6). */
+const alerts = {
+  /** handshake_failure */
+  absent: Uint8Array.of(21, 3, 3, 0, 2, 2, 40),
+  /** unknown_psk_identity. Web filters send access_denied, but no other program sends this alert to a client without a PSK. */
+  wrong: Uint8Array.of(21, 3, 3, 0, 2, 2, 115),
+} as const;
+const wrongProofError = "ERR_SSL_TLSV1_ALERT_UNKNOWN_PSK_IDENTITY";
+
+export interface HostTlsOptions {
+  readonly crypto: Crypto;
+  /** The 32 secret bytes of the host's key. */
+  readonly identitySeed: Uint8Array;
+  /** The mesh's secrets, at most two. Called for each handshake. */
+  readonly secrets: () => readonly Uint8Array[];
+}
+
+export interface TlsEvents {
+  /** The handshake has finished. */
+  secured(socket: TLSSocket): void;
+  /** The connection failed, and its socket closes next. `refusal`: the reason concerns the user, and not only this attempt. */
+  failed(reason: string, refusal?: HandshakeRefusal): void;
+}
+
 export class HostTls {
+  readonly #options: HostTlsOptions;
   readonly #context: SecureContext;
   readonly #server: Server;
-  /** The callbacks of unfinished handshakes, by the endpoints of their sockets. */
-  readonly #accepting = new Map<string, (secured: TLSSocket) => void>();
+  /** The accepted connection whose bytes OpenSSL is reading. The server's events do not name the stream that they concern. */
+  #reading: { readonly stream: GuardedStream; readonly events: TlsEvents } | undefined;
 
-  /** `identitySeed`: the 32 secret bytes of the host's key. */
-  constructor(identitySeed: Uint8Array) {
-    const options = contextOptionsOf(identitySeed);
-    this.#context = createSecureContext(options);
-    this.#server = createServer({ ...options, requestCert: true, rejectUnauthorized: false });
-    this.#server.on("secureConnection", (secured) => this.#accepting.get(endpointsOf(secured))?.(secured));
+  constructor(options: HostTlsOptions) {
+    const contextOptions = contextOptionsOf(options.crypto, options.identitySeed);
+    this.#options = options;
+    this.#context = createSecureContext(contextOptions);
+    this.#server = createServer({ ...contextOptions, requestCert: true, rejectUnauthorized: false });
+    this.#server.on("keylog", (line) => takeSecret(this.#reading?.stream, line, "CLIENT"));
     this.#server.on("tlsClientError", (_, secured) => secured.destroy());
-  }
-
-  /** Starts the handshake on a dialled socket. `host`: the name or address that was dialled. The result emits `secureConnect`. */
-  connect(socket: Socket, host: string): TLSSocket {
-    return connect({ socket, ...serverNameOf(host), secureContext: this.#context, rejectUnauthorized: false });
-  }
-
-  /** Answers the handshake on an accepted socket. If it fails, the socket closes. */
-  accept(socket: Socket, onSecured: (secured: TLSSocket) => void): void {
-    const endpoints = endpointsOf(socket);
-    this.#accepting.set(endpoints, onSecured);
-    socket.once("close", () => {
-      if (this.#accepting.get(endpoints) === onSecured) this.#accepting.delete(endpoints);
+    this.#server.on("secureConnection", (secured) => {
+      const events = this.#reading?.events;
+      // Node leaves a socket open after some errors of TLS, such as a record that was altered.
+      secured.on("error", (error) => {
+        events?.failed(codeOf(error));
+        secured.destroy();
+      });
+      events?.secured(secured);
     });
-    this.#server.emit("connection", socket);
+  }
+
+  /** Starts the handshake on a dialled socket. `host`: the name or address that was dialled. */
+  connect(socket: Socket, host: string, queue: HandshakeQueue, events: TlsEvents): GuardedStream {
+    const { crypto, secrets } = this.#options;
+    const stream = new GuardedStream(socket, queue, {
+      admitHello: () => true,
+      refused: (reason) => {
+        events.failed(notARouter(reason));
+        destroyAfterDelivery(socket);
+      },
+      delivering: (deliver) => deliver(),
+    });
+    const secured = connect({
+      socket: stream,
+      ...serverNameOf(host),
+      ALPNProtocols: [helloProofOf(crypto, secrets(), randomBytes(helloNonceBytes))],
+      secureContext: this.#context,
+      rejectUnauthorized: false,
+    });
+    let isSecured = false;
+    secured.on("keylog", (line) => takeSecret(stream, line, "SERVER"));
+    secured.on("error", (error) => {
+      const code = codeOf(error);
+      if (isSecured || !code.startsWith("ERR_SSL_")) events.failed(code);
+      else if (code === wrongProofError) events.failed("the peer refuses this host's proof", "wrong-password");
+      else events.failed(notARouter(code));
+      secured.destroy();
+    });
+    secured.once("secureConnect", () => {
+      isSecured = true;
+      events.secured(secured);
+    });
+    return stream;
+  }
+
+  /** Answers the handshake on an accepted socket. OpenSSL learns of the connection only after a ClientHello with the right proof. */
+  accept(socket: Socket, queue: HandshakeQueue, events: TlsEvents): GuardedStream {
+    const { crypto, secrets } = this.#options;
+    let hasProof = false;
+    const stream: GuardedStream = new GuardedStream(socket, queue, {
+      admitHello: (message) => {
+        const verdict = checkHelloProof(crypto, secrets(), alpnNamesOf(message) ?? []);
+        hasProof = verdict === "right";
+        if (verdict === "right") this.#server.emit("connection", stream);
+        else socket.write(alerts[verdict], () => socket.destroy());
+        if (verdict === "wrong") events.failed("the proof in the ClientHello is wrong", "wrong-password");
+        return hasProof;
+      },
+      refused: (reason) => {
+        // Scanners visit each public port all day, so only clients with the proof are worth a warning.
+        events.failed(`the peer's TLS is refused: ${reason}`, hasProof ? "malformed" : undefined);
+        destroyAfterDelivery(socket);
+      },
+      delivering: (deliver) => {
+        // Before the hello only an alert can arrive.
+        if (!hasProof) {
+          socket.destroy();
+          return;
+        }
+        this.#reading = { stream, events };
+        deliver();
+        this.#reading = undefined;
+      },
+    });
+    return stream;
   }
 }
 
-/** Reads a finished handshake. Undefined if the peer proved no Ed25519 key: Node lets a client without a certificate pass. */
+/** Gives the peer's handshake traffic secret to the stream's filter. `line` has the format of SSLKEYLOGFILE (RFC 9850). */
+function takeSecret(stream: GuardedStream | undefined, line: Buffer, peerRole: "CLIENT" | "SERVER"): void {
+  const [label, , secret = ""] = line.toString().trim().split(" ");
+  if (label === `${peerRole}_HANDSHAKE_TRAFFIC_SECRET`) stream?.useSecret(Buffer.from(secret, "hex"));
+}
+
+/** The records before a refused one may hold a frame, which the mesh must get first. */
+function destroyAfterDelivery(socket: Socket): void {
+  setImmediate(() => socket.destroy());
+}
+
+function codeOf(error: NodeJS.ErrnoException): string {
+  return error.code ?? error.message;
+}
+
+/** `detail`: OpenSSL's code, or the filter's reason. */
+function notARouter(detail: string): string {
+  return `the answer is not from a router, but perhaps from a web server or a proxy that inspects TLS (${detail})`;
+}
+
+/** Reads a finished handshake. Returns undefined if the peer proved no Ed25519 key. */
 export function channelOf(secured: TLSSocket): SecureChannel | undefined {
   try {
     const key = secured.getPeerX509Certificate()?.publicKey;
@@ -69,12 +183,13 @@ export function serverNameOf(host: string): { readonly servername?: string } {
   return isIP(host) === 0 ? { servername: host.replace(/\.$/, "") } : {};
 }
 
-export function contextOptionsOf(identitySeed: Uint8Array): SecureContextOptions {
+export function contextOptionsOf(crypto: Crypto, identitySeed: Uint8Array): SecureContextOptions {
   const key = createPrivateKey({ key: Buffer.from(identitySeed), format: "raw-private", asymmetricKeyType: "ed25519" });
   return {
     key: key.export({ type: "pkcs8", format: "pem" }),
-    cert: certificateOf(key),
+    cert: new X509Certificate(certificateOf(crypto, identitySeed)).toString(),
     minVersion: "TLSv1.3",
+    ciphers: cipherSuite,
     ecdhCurve: "X25519MLKEM768",
     sigalgs: "ed25519",
     // Without this Node loads the public CAs, which takes megabytes.
@@ -82,42 +197,4 @@ export function contextOptionsOf(identitySeed: Uint8Array): SecureContextOptions
     // A ticket would resume a member's session without its private key. OpenSSL now sends only ids of sessions, which Node does not keep.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
-}
-
-function endpointsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
-  return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
-}
-
-/** A self-signed certificate of X.509 version 1, as PEM. Any stranger can read it, so only the key differs between hosts. */
-function certificateOf(key: KeyObject): string {
-  const sequence = (...parts: readonly Buffer[]) => der(tags.sequence, ...parts);
-  const ed25519 = sequence(der(tags.objectId, Buffer.of(43, 101, 112)));
-  const commonName = der(tags.objectId, Buffer.of(85, 4, 3));
-  const name = sequence(der(tags.set, sequence(commonName, der(tags.utf8, Buffer.from("weave")))));
-  const validity = sequence(
-    der(tags.utcTime, Buffer.from("700101000000Z")),
-    der(tags.generalizedTime, Buffer.from("99991231235959Z")),
-  );
-  const publicKey = createPublicKey(key).export({ type: "spki", format: "der" });
-  const body = sequence(der(tags.integer, Buffer.of(1)), ed25519, name, validity, name, publicKey);
-  const signature = der(tags.bits, Buffer.of(0), sign(null, body, key));
-  return new X509Certificate(sequence(body, ed25519, signature)).toString();
-}
-
-const tags = {
-  integer: 0x02,
-  bits: 0x03,
-  objectId: 0x06,
-  utf8: 0x0c,
-  utcTime: 0x17,
-  generalizedTime: 0x18,
-  sequence: 0x30,
-  set: 0x31,
-} as const;
-
-/** A DER value of less than 256 bytes. */
-function der(tag: number, ...parts: readonly Buffer[]): Buffer {
-  const content = Buffer.concat(parts);
-  const length = content.length < 128 ? [content.length] : [0x81, content.length];
-  return Buffer.concat([Buffer.of(tag, ...length), content]);
 }

@@ -35,7 +35,7 @@ export interface RouterOptions
   readonly membership: Pick<MembersOptions, "found" | "join" | "password" | "unixMs">;
 }
 
-type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "close" }>;
+type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "trust" | "close" }>;
 
 export type RouterRequest =
   | IpamRequest

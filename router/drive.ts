@@ -21,7 +21,7 @@ import type { RouterInput, RouterOutput, RouterRequest } from "./core-types.ts";
 type Output = Exclude<RouterOutput, { readonly kind: "persist" | "reply" }>;
 type Listener<Kind> = (output: Extract<Output, { readonly kind: Kind }>) => void;
 
-export const transportKinds = ["dial", "resolve", "write", "close"] as const;
+export const transportKinds = ["dial", "resolve", "write", "trust", "close"] as const;
 
 export interface DriveDeps {
   /** Monotonic milliseconds. */

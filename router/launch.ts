@@ -13,7 +13,7 @@ import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import { assertUnanswered } from "../api/server/http.ts";
 import { parseTarget } from "../base/dial-target.ts";
-import type { EventOutput } from "../base/machine.ts";
+import { type EventOutput, event } from "../base/machine.ts";
 import { SqliteStore } from "../base/store.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
@@ -30,6 +30,7 @@ import { assertRequirements } from "../host/preflight.ts";
 import { sparingly } from "../host/serialize.ts";
 import { underlayDevices } from "../host/underlay-devices.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
+import type { HostTlsOptions } from "../mesh/tls.ts";
 import { requestOf } from "./allocations.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
@@ -113,7 +114,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   assertRoutingChosen(config, ipam.status());
 
   const clock = systemClock;
-  const report = (event: EventOutput) => log.event(clock.now(), event);
+  const report = (output: EventOutput) => log.event(clock.now(), output);
   const kernel = kernelOf();
   kernel.start(report);
   const endpoints = new EndpointTable(rowFilesIn(paths.endpoints));
@@ -145,7 +146,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const request = requestOf(driver, disk, () => list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []));
 
   const addressesKnown = Promise.withResolvers<void>();
-  const transport = transportOf(driver, config, state.identitySeed, addressesKnown.promise);
+  const tls = { crypto: realCrypto, identitySeed: state.identitySeed, secrets: () => members.secrets() };
+  const transport = transportOf(driver, config, tls, addressesKnown.promise, report);
   const path = packetPathOf({ ...parts, core, driver, request, list, report, settings, network, endpoints, devices });
   const meshContext = meshContextOf(core, { request, feed: (input) => driver.feed(input) }, config);
   const proxy = config.proxy && proxyAddressesFeature(config.proxy.server.host);
@@ -306,13 +308,14 @@ const tellTimeEveryMs = 5_000;
 function transportOf(
   driver: Drive<unknown>,
   { port, tlsPort, proxy }: RouterConfig,
-  identitySeed: Uint8Array,
+  tls: HostTlsOptions,
   addressesKnown: Promise<void>,
+  report: (event: EventOutput) => void,
 ): TcpTransport {
   const addresses = watchKernel();
   const mayHaveMoved = () => addresses.take().host;
   const options = {
-    identitySeed,
+    ...tls,
     host: undefined,
     port,
     tlsPort,
@@ -320,6 +323,7 @@ function transportOf(
     acceptedMax: defaultAcceptedMax,
     mayHaveMoved,
     proxy,
+    onHandshakesDelayed: (queue: string) => report(event("warn", "handshakes-delayed", { queue })),
   };
   const transport = new TcpTransport(options, (input) => {
     const reason = input.kind === "dialed" ? dialRefusal(input.local.host) : undefined;

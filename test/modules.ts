@@ -55,6 +55,10 @@ export const modules: Readonly<Record<string, Module>> = {
     shells: {
       "tcp.ts": ["node:net", "node:dns/promises", "node:os", "node:timers/promises", "node:tls"],
       "tls.ts": ["node:crypto", "node:net", "node:tls"],
+      "tls-guard/guarded-stream.ts": ["node:net", "node:stream"],
+      "tls-guard/handshake-keys.ts": ["node:crypto"],
+      "tls-guard/handshake-queue.ts": ["node:process"],
+      "tls-guard/record-filter.ts": [],
       "tunnel.ts": ["node:events", "node:http", "node:net", "node:querystring", "node:tls"],
     },
     packages: [protobuf, "valibot"],

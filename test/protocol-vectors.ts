@@ -22,7 +22,11 @@ import { newGenesis } from "../ipam-crdt/genesis.ts";
 import { encodeContent } from "../ipam-crdt/record.ts";
 import { OwnLaunch } from "../mesh/connections/launch-proof.ts";
 import { type Role, secretProofOf } from "../mesh/connections/secret-proof.ts";
+import { handshakeSecretOf } from "../mesh/members/member-records.ts";
+import { passwordKeyOf } from "../mesh/members/password.ts";
 import { signRecord as signPeerRecord } from "../mesh/peer-record.ts";
+import { certificateOf } from "../mesh/tls-guard/certificate.ts";
+import { helloProofOf } from "../mesh/tls-guard/hello-proof.ts";
 import { encodeControl } from "../mesh/wire.ts";
 
 /** ML-KEM draws its own randomness. So the ciphertext is fixed here: 1088 bytes of 03, in which each key finds a secret. */
@@ -51,6 +55,7 @@ export function protocolVectors(): Vectors {
     password: { text: "correct horse", stretched: toHex(password) },
     "first identity": partsOf(one),
     "second identity": partsOf(two),
+    tls: tls(),
     handshake: handshake(),
     session: session(),
     probe: probe(),
@@ -64,6 +69,16 @@ export function protocolVectors(): Vectors {
 
 function partsOf({ seed, publicKey, id }: Identity) {
   return { seed: toHex(seed), "public key": toHex(publicKey), id };
+}
+
+/** The nonce is all 04. The first secret is that of the password, and the second that of the second identity as a recovery key. */
+function tls() {
+  const secrets = [passwordKeyOf(crypto, password).key, two.key].map((key) => handshakeSecretOf(crypto, key));
+  return {
+    "protocol name, as text": helloProofOf(crypto, secrets.slice(0, 1), bytes(16, 4)),
+    "protocol name for two secrets, as text": helloProofOf(crypto, secrets, bytes(16, 4)),
+    "certificate of the first identity": toHex(certificateOf(crypto, one.seed)),
+  };
 }
 
 /** The exporter of TLS is all 05. The second identity is in its third incarnation, and its boot nonce is all 02. */

@@ -22,7 +22,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
 import { type RefusalCode, refusalCodeOf, refusalMeanings } from "../../crypto/refusal.ts";
-import type { ConnectionId, SecureChannel, TunnelCode } from "../mesh-types.ts";
+import type { ConnectionId, HandshakeRefusal, SecureChannel, TunnelCode } from "../mesh-types.ts";
 import {
   type Control,
   decodeControl,
@@ -273,6 +273,12 @@ export class Connection {
     if (this.tunnel && this.state === "handshaking" && !this.#channel)
       this.close(now, "tunnel-failed", `no router answers at ${this.address}: ${reason}`);
     else this.#end(now, { code, message: printable(reason, reasonBytesMax), byRemote: false });
+  }
+
+  /** The shell ended the TLS handshake, and the socket is gone. A dialer learns of `wrong-password` from the listener's alert. */
+  handshakeRefused(now: Millis, code: HandshakeRefusal, reason: string): void {
+    const message = code === "wrong-password" ? refusalMeanings[code] : reason;
+    this.#end(now, { code, message, byRemote: this.outbound });
   }
 
   send(control: Exclude<Control, { kind: "unknown" }>): void {

@@ -2,10 +2,12 @@
  * A front such as nginx or HAProxy forwards all clients from one address, and names each client in a first line (PROXY protocol,
  * version 1). The line decides only which limit a handshake counts against, and which address is shown (decision 0090).
  */
+
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Ip, isLoopback, type Prefix, parseIp, prefixContains, unmapped } from "../../base/ip.ts";
+import { MemberAddresses } from "./member-addresses.ts";
 
 const lineBytesMax = 107;
-const provenMax = 64;
 const privateNetworks = ["10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"] as Prefix[];
 
 /** `bytes`: the first of a connection. Fronts send the line in one piece. No TLS record begins like it. */
@@ -20,7 +22,11 @@ export function readProxyLine(
 
 /** The addresses whose line is believed. A stranger on the internet must not get a new limit with each invented client. */
 export class Fronts {
-  readonly #proven = new Set<string>();
+  readonly #proven: MemberAddresses;
+
+  constructor(isMember: (peer: PeerKey) => boolean) {
+    this.#proven = new MemberAddresses(isMember);
+  }
 
   /** `local`: the address of this host that it dialled. */
   has(host: string, local: string | undefined): boolean {
@@ -28,8 +34,8 @@ export class Fronts {
     return isNear || this.#proven.has(host);
   }
 
-  /** A neighbour connected through it. */
-  add(host: string): void {
-    if (this.#proven.size < provenMax) this.#proven.add(host);
+  /** The member connected through the front at `host`. */
+  add(peer: PeerKey, host: string): void {
+    this.#proven.add(peer, host);
   }
 }

@@ -5,11 +5,14 @@
  * `sourcesMax` numbers.
  *
  * A few addresses can use up the total. So sources from which members have connected have a total of their own (`HandshakeSlots`).
+ * These limits count connections. The shell limits their processor time (tls-guard/handshake-queue.ts).
  */
 
+import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, masked, parseIp, prefixOf } from "../../base/ip.ts";
-import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
+import type { Trust } from "../mesh-types.ts";
+import { MemberAddresses } from "./member-addresses.ts";
 
 export interface HandshakeLimits {
   readonly perSourceBurst: number;
@@ -104,16 +107,21 @@ export class HandshakeLimit {
 export class HandshakeSlots {
   readonly #ofMembers = new HandshakeLimit(defaultHandshakeLimits);
   readonly #ofStrangers = new HandshakeLimit(defaultHandshakeLimits);
-  /** The latest last. */
-  readonly #memberSources = new Map<string, true>();
+  readonly #memberSources: MemberAddresses;
 
-  limitFor(host: string): HandshakeLimit {
-    return this.#memberSources.has(sourceOf(host)) ? this.#ofMembers : this.#ofStrangers;
+  constructor(isMember: (peer: PeerKey) => boolean) {
+    this.#memberSources = new MemberAddresses(isMember);
   }
 
-  /** A member was connected at this address. */
-  addMember(host: string): void {
-    setLatest(this.#memberSources, sourceOf(host), true, sourcesMax);
+  limitFor(host: string): { readonly limit: HandshakeLimit; readonly trust: Trust } {
+    return this.#memberSources.has(sourceOf(host))
+      ? { limit: this.#ofMembers, trust: "member-address" }
+      : { limit: this.#ofStrangers, trust: "stranger" };
+  }
+
+  /** The member was connected at this address. */
+  addMember(peer: PeerKey, host: string): void {
+    this.#memberSources.add(peer, sourceOf(host));
   }
 }
 

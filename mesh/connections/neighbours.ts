@@ -9,7 +9,7 @@ import type { DialTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { ConnectionId, MeshOutput, TransportInput } from "../mesh-types.ts";
+import type { ConnectionId, MeshMembers, MeshOutput, TransportInput } from "../mesh-types.ts";
 import {
   Connection,
   type ConnectionDeps,
@@ -30,6 +30,7 @@ const roundTripMsMax: Millis = 15_000;
 
 export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"> {
   readonly random: Random;
+  readonly members: Pick<MeshMembers, "isMember">;
   readonly admission: PeerAdmission;
   launch(): OwnLaunch;
   /** For the shell, gossip or the datapath; nothing in the mesh depends on it. */
@@ -68,13 +69,13 @@ export class Neighbours {
   readonly #connections = new Map<ConnectionId, Connection>();
   readonly #active = new Map<PeerKey, Connection>();
   readonly #duplicates: DuplicateConnections;
-  readonly #directSlots = new HandshakeSlots();
+  readonly #directSlots = new HandshakeSlots((peer) => this.#deps.members.isMember(peer));
   /** For the clients of fronts. They are separate, so that invented clients cannot lock out hosts that connect directly. */
-  readonly #forwardedSlots = new HandshakeSlots();
+  readonly #forwardedSlots = new HandshakeSlots((peer) => this.#deps.members.isMember(peer));
   readonly #rollCall = new RollCall();
   /** Accepted, and not yet authenticated; with the limit and the source that count it. */
   readonly #halfOpen = new Map<ConnectionId, { readonly limit: HandshakeLimit; readonly host: string }>();
-  readonly #fronts = new Fronts();
+  readonly #fronts = new Fronts((peer) => this.#deps.members.isMember(peer));
   #lastId: ConnectionId = -1;
   #ownAddresses: readonly string[] = [];
   /** Unix time minus monotonic time, for comparison with the neighbours' clocks: an invitation expires by its issuer's. */
@@ -134,8 +135,8 @@ export class Neighbours {
   }
 
   /** A member was connected at this address, so its handshakes do not compete with those of strangers. */
-  expectMemberAt(host: string): void {
-    this.#directSlots.addMember(host);
+  expectMemberAt(peer: PeerKey, host: string): void {
+    this.#directSlots.addMember(peer, host);
   }
 
   accepted(now: Millis, id: ConnectionId, remote: Endpoint, local: Endpoint): void {
@@ -182,8 +183,11 @@ export class Neighbours {
         connection.received(now, input.bytes);
         break;
       case "dial-failed":
+        connection.socketClosed(now, input.reason, input.code);
+        break;
       case "closed":
-        connection.socketClosed(now, input.reason, "code" in input ? input.code : undefined);
+        if (input.refusal) connection.handshakeRefused(now, input.refusal, input.reason);
+        else connection.socketClosed(now, input.reason);
         break;
       case "backlog":
         connection.backlog(now, input.bytes);
@@ -289,11 +293,15 @@ export class Neighbours {
   }
 
   #admit(now: Millis, id: ConnectionId, slots: HandshakeSlots, host: string): boolean {
-    const limit = slots.limitFor(host);
+    const { limit, trust } = slots.limitFor(host);
     const admitted = limit.admit(now, host);
-    if (admitted === "admitted") this.#halfOpen.set(id, { limit, host });
-    else this.#deps.count(`admission ${admitted}`);
-    return admitted === "admitted";
+    if (admitted !== "admitted") {
+      this.#deps.count(`admission ${admitted}`);
+      return false;
+    }
+    this.#halfOpen.set(id, { limit, host });
+    this.#deps.output({ kind: "trust", connection: id, trust });
+    return true;
   }
 
   #newId(): ConnectionId {
@@ -372,6 +380,7 @@ export class Neighbours {
   #judge(now: Millis, connection: Connection): void {
     if (!judge(now, this.#deps.admission, connection, this.#deps.whyRefuse)) return;
     this.#finishHalfOpen(connection);
+    if (connection.isTcp) this.#deps.output({ kind: "trust", connection: connection.id, trust: "authenticated" });
     this.#duplicates.authenticated(now, connection, this.#othersOf(connection));
     this.#wakeBy(this.#duplicates.wakeAt());
   }
@@ -387,10 +396,10 @@ export class Neighbours {
     const peer = connection.remote?.key;
     if (peer === undefined || connection.state !== "authenticated") return;
     connection.becomeActive(now);
-    this.expectMemberAt(connection.remoteEndpoint.host);
+    this.expectMemberAt(peer, connection.remoteEndpoint.host);
     if (connection.forwardedFor !== undefined) {
-      this.#fronts.add(connection.remoteEndpoint.host);
-      this.#forwardedSlots.addMember(connection.forwardedFor);
+      this.#fronts.add(peer, connection.remoteEndpoint.host);
+      this.#forwardedSlots.addMember(peer, connection.forwardedFor);
     }
     const before = this.#active.get(peer);
     this.#active.set(peer, connection);

@@ -167,6 +167,7 @@ export class ToyHost {
       case "lacking":
         for (const peer of this.neighbours) this.#exchange(peer);
         return;
+      case "trust":
       case "credentials":
       case "neighbour-backlog":
       case "neighbour-overdue":

@@ -81,6 +81,11 @@ export class Member {
     return new Member(random, members.secrets()[0], identity, members.credentials());
   }
 
+  /** The mesh's secret. */
+  get secret(): Uint8Array {
+    return this.#secret;
+  }
+
   get identity(): Identity {
     return this.#identity;
   }

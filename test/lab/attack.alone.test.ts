@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import type { ReportView } from "../../api/report.ts";
 import type { DatapathView } from "../../api/status.ts";
+import { passwordFile } from "../../weave-cli/lab/host-process.ts";
 import { meshLab } from "./mesh-lab.ts";
 import { pingAllPairs, stopPings } from "./ping-stream.ts";
 import { isFull } from "./steps.ts";
@@ -42,7 +43,7 @@ test("strangers at the control port do not disturb the mesh, and cost no memory"
   const before = await report();
   const residentBefore = await residentOf(before.status);
 
-  const tcp = JSON.parse(await lab.ok("h3", execPath, program, victim));
+  const tcp = JSON.parse(await lab.ok("h3", execPath, program, victim, passwordFile(lab.name)));
   expect(tcp.connected).toBeGreaterThan(10_000);
   await sleep(afterwardsMs);
 

@@ -7,13 +7,14 @@
  *   fuzz ADDRESS PASSWORD_FILE SECONDS   sends invalid messages on all channels, and prints how much
  */
 import { readFileSync } from "node:fs";
-import { connect } from "node:net";
 import { argv } from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "node:tls";
 import { utf8Encode } from "../../base/bytes.ts";
 import { realCrypto, stretchPassword, systemRandom } from "../../crypto/primitives.ts";
 import { passwordKeyOf } from "../../mesh/members/password.ts";
-import { channelOf, HostTls } from "../../mesh/tls.ts";
+import { routerOptions } from "../../mesh/testing/hostile-tls.ts";
+import { channelOf } from "../../mesh/tls.ts";
 import { Member } from "../fuzz/member.ts";
 import { nestedName, nestedValue } from "./nested-value.ts";
 
@@ -26,7 +27,7 @@ let sent = 0;
 /** One connection, from dial to its end. */
 async function visit(): Promise<void> {
   const member = Member.withPassword(systemRandom, password);
-  const socket = new HostTls(member.identity.seed).connect(connect(6_783, host), host);
+  const socket = connect(6_783, host, routerOptions(member.identity.seed, member.secret));
   const write = (frames: readonly Uint8Array[]) => frames.map((bytes) => socket.write(bytes)).every(Boolean);
   const closed = new Promise((resolve) => socket.on("close", resolve));
   socket.on("error", () => {});

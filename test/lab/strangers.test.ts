@@ -9,13 +9,17 @@ import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import type { ReportView } from "../../api/report.ts";
 import type { StatusView } from "../../api/status.ts";
 import { SqliteStore } from "../../base/store.ts";
-import { systemRandom } from "../../crypto/primitives.ts";
+import { realCrypto, systemRandom } from "../../crypto/primitives.ts";
 import { refusalMeanings } from "../../crypto/refusal.ts";
 import type { RecordEntry } from "../../features/containers/record-entry.ts";
 import { flowTables } from "../../features/flows/flow-rules.ts";
 import { decodeRecords } from "../../gossip/signed-record.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { run } from "../../host/run.ts";
+import { parseToken } from "../../mesh/members/invitation.ts";
+import { handshakeSecretOf } from "../../mesh/members/member-records.ts";
+import { proofOptions } from "../../mesh/testing/hostile-tls.ts";
+import { contextOptionsOf } from "../../mesh/tls.ts";
 import { storeIn } from "../../router/state-dir.ts";
 import { passwordFile } from "../../weave-cli/lab/host-process.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
@@ -32,9 +36,7 @@ describe("a default mesh", () => {
   describe("a TLS client that we did not write, without a token", () => {
     /** Its arguments are options for `tls.connect`, and bytes to send, in hex. It prints what it has learned when the connection ends. */
     const client = `
-  const { readFileSync } = require("node:fs");
   const [options, bytes] = [JSON.parse(process.argv[1]), Buffer.from(process.argv[2], "hex")];
-  for (const file of ["key", "cert"]) options[file] &&= readFileSync(options[file]);
   const seen = { received: "" };
   const socket = require("node:tls").connect({ host: "10.99.0.1", port: 6783, rejectUnauthorized: false, ...options }, () => {
     const certificate = socket.getPeerX509Certificate();
@@ -53,9 +55,20 @@ describe("a default mesh", () => {
     const visit = async (options: object, hex = "") =>
       JSON.parse(await lab.ok("h2", execPath, "-e", client, JSON.stringify(options), hex));
 
-    test("without a certificate sees TLS 1.3, the hybrid group and the host's key, and gets no byte", async () => {
+    /** An eavesdropper can copy such a proof from a member's ClientHello. */
+    async function copiedProof() {
+      const { recoveryKey } = parseToken(await stepsOn(lab).invite("h1"))!;
+      return proofOptions(handshakeSecretOf(realCrypto, recoveryKey));
+    }
+
+    test("gets only an alert", async () => {
+      for (const options of [{}, proofOptions(new Uint8Array(32))])
+        expect(await visit(options)).toEqual({ received: "", error: expect.stringMatching(/^ERR_SSL_.*ALERT/) });
+    });
+
+    test("with a copied proof but no certificate sees TLS 1.3, the hybrid group and the host's key, and gets no byte", async () => {
       const { router } = await lab.client("h1").call("GET /v1/status");
-      expect(await visit({})).toMatchObject({
+      expect(await visit(await copiedProof())).toMatchObject({
         protocol: "TLSv1.3",
         group: "X25519MLKEM768",
         key: router.key,
@@ -64,17 +77,19 @@ describe("a default mesh", () => {
       });
     });
 
-    test("without the hybrid group gets no connection", async () => {
+    test("with a copied proof but without the hybrid group gets no connection", async () => {
+      const proof = await copiedProof();
       for (const options of [{ ecdhCurve: "X25519:P-256" }, { maxVersion: "TLSv1.2" }])
-        expect(await visit(options)).toEqual({ received: "", error: expect.stringMatching(/^ERR_SSL_.*ALERT/) });
+        expect(await visit({ ...proof, ...options })).toEqual({
+          received: "",
+          error: expect.stringMatching(/^ERR_SSL_.*ALERT/),
+        });
     });
 
-    test("with a key of its own learns only why it is refused", async () => {
-      const files = { key: "/var/log/weave/stranger.key", cert: "/var/log/weave/stranger.pem" };
-      const request = `openssl req -x509 -newkey ed25519 -nodes -subj /CN=stranger -keyout ${files.key} -out ${files.cert}`;
-      await lab.ok("h2", ...request.split(" "));
+    test("with a copied proof and a key of its own learns only why it is refused", async () => {
+      const { key, cert } = contextOptionsOf(realCrypto, systemRandom.bytes(32));
       const wrongProof = `000000285226080110011a20${"00".repeat(32)}`;
-      const { received } = await visit(files, wrongProof);
+      const { received } = await visit({ key, cert, ...(await copiedProof()) }, wrongProof);
       const reason = `wrong-password${refusalMeanings["wrong-password"]}`;
       // The rest is the frame's length, and the tags and lengths of three fields.
       expect(received.replace(/[^ -~]/g, "")).toContain(reason);

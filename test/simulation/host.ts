@@ -361,6 +361,7 @@ export class Host {
       case "fence-lifted":
         this.fenced = output.kind === "fenced";
         return;
+      case "trust":
       case "neighbour-up":
       case "neighbour-down":
       case "ring-known":

@@ -1,0 +1,85 @@
+/**
+ * Runs the steps of handshakes within a share of the processor's time (decision 0143). A step reads what one peer has sent, and
+ * includes the mesh's work on it. The queue runs one step in each turn of the event loop, so a DNS query waits for one step at most.
+ */
+import { cpuUsage } from "node:process";
+
+export interface ProcessorShare {
+  /** The long-term fraction of one processor, between 0 and 1. */
+  readonly fraction: number;
+  /** The processor time that steps may use without a pause, after the queue was idle. */
+  readonly burstMs: number;
+}
+
+export const defaultProcessorShare: ProcessorShare = { fraction: 0.15, burstMs: 500 };
+
+export interface Step {
+  /** The lowest number runs first. Older connections have lower numbers, so they finish before their deadline under overload. */
+  readonly order: number;
+  run(): void;
+}
+
+export class HandshakeQueue {
+  readonly #share: ProcessorShare;
+  readonly #onExhausted: () => void;
+  /** Each connection has one step at most, and the mesh limits the connections. */
+  readonly #waiting = new Set<Step>();
+  /** A token bucket of processor time. It is negative after a step that took more than was left. */
+  #creditMs: number;
+  #creditAt = performance.now();
+  #isScheduled = false;
+
+  /** `onExhausted` is called for each pause. */
+  constructor(share: ProcessorShare, onExhausted: () => void) {
+    this.#share = share;
+    this.#onExhausted = onExhausted;
+    this.#creditMs = share.burstMs;
+  }
+
+  /** Does nothing for a step that waits already. */
+  add(step: Step): void {
+    this.#waiting.add(step);
+    if (!this.#isScheduled) this.#schedule();
+  }
+
+  /** Returns whether the step was waiting. */
+  delete(step: Step): boolean {
+    return this.#waiting.delete(step);
+  }
+
+  #schedule(): void {
+    this.#isScheduled = this.#waiting.size > 0;
+    if (!this.#isScheduled) return;
+    const now = performance.now();
+    this.#creditMs = Math.min(this.#share.burstMs, this.#creditMs + this.#share.fraction * (now - this.#creditAt));
+    this.#creditAt = now;
+    if (this.#creditMs < 0) {
+      this.#onExhausted();
+      setTimeout(() => this.#schedule(), Math.ceil(-this.#creditMs / this.#share.fraction)).unref();
+      return;
+    }
+    let startMs = 0;
+    setImmediate(() => {
+      startMs = processorMs();
+      this.#takeOldest()?.run();
+    });
+    // Streams defer some of a step's work by `process.nextTick`. Node runs that work between the two callbacks.
+    setImmediate(() => {
+      this.#creditMs -= processorMs() - startMs;
+      this.#schedule();
+    });
+  }
+
+  #takeOldest(): Step | undefined {
+    let oldest: Step | undefined;
+    for (const step of this.#waiting) if (!oldest || step.order < oldest.order) oldest = step;
+    if (oldest) this.#waiting.delete(oldest);
+    return oldest;
+  }
+}
+
+/** Not wall time: a router that is suspended during a step must not pay for that time with a long pause. */
+function processorMs(): number {
+  const { user, system } = cpuUsage();
+  return (user + system) / 1_000;
+}

@@ -1,0 +1,43 @@
+/**
+ * The proof of the mesh's secret in a ClientHello. It travels as an ALPN protocol name, which proxies and SNI fronts pass on.
+ *
+ * Node fixes the name before OpenSSL makes the key share, so an eavesdropper can copy the proof into a ClientHello of its own.
+ * The proof therefore only opens TLS, and the peer proves the secret again inside (connections/secret-proof.ts).
+ */
+import { bytesEqual, concatBytes, fromHex, secretsEqual, toHex, utf8Encode } from "../../base/bytes.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
+
+/** A new nonce for each connection keeps an eavesdropper from seeing that two hosts are in one mesh. */
+export const helloNonceBytes = 16;
+const macBytes = 16;
+const prefix = "weave/";
+const prefixBytes = utf8Encode(prefix);
+
+/** `absent`: the client is not a router. `wrong`: the client is a router with another password or recovery key. */
+export type HelloVerdict = "right" | "wrong" | "absent";
+
+/** Returns the protocol name, with one MAC for each secret. A host has two secrets while the recovery key is replaced. */
+export function helloProofOf(crypto: Crypto, secrets: readonly Uint8Array[], nonce: Uint8Array): string {
+  return prefix + toHex(concatBytes(nonce, ...secrets.map((secret) => macOf(crypto, secret, nonce))));
+}
+
+/** Checks only the first name that has the prefix, so a ClientHello costs one key derivation for each of `secrets`. */
+export function checkHelloProof(
+  crypto: Crypto,
+  secrets: readonly Uint8Array[],
+  alpnNames: readonly Uint8Array[],
+): HelloVerdict {
+  const name = alpnNames.find((offered) => bytesEqual(offered.subarray(0, prefix.length), prefixBytes));
+  if (!name) return "absent";
+  const proof = fromHex(String.fromCharCode(...name.subarray(prefix.length)));
+  if (!proof) return "wrong";
+  const nonce = proof.subarray(0, helloNonceBytes);
+  const macs = proof.subarray(helloNonceBytes);
+  const shown = [macs.subarray(0, macBytes), macs.subarray(macBytes)];
+  const expected = secrets.map((secret) => macOf(crypto, secret, nonce));
+  return expected.some((mac) => shown.some((shownMac) => secretsEqual(shownMac, mac))) ? "right" : "wrong";
+}
+
+function macOf(crypto: Crypto, secret: Uint8Array, nonce: Uint8Array): Uint8Array {
+  return crypto.hkdf(secret, nonce, utf8Encode("weave control 1, proof in the ClientHello"), macBytes);
+}
