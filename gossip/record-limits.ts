@@ -95,6 +95,11 @@ export class RecordLimits<R extends Aged> {
     return { records: records.length, bytes };
   }
 
+  /** The newest first. */
+  recordsOf(name: string): readonly R[] {
+    return this.#groupOf(name).records;
+  }
+
   /** The group that loses records next; undefined while less than 99 % of the total is used. */
   crowding(): string | undefined {
     return this.#weight >= 0.99 * this.#total.bytes ? this.#largest()?.name : undefined;

@@ -5,8 +5,7 @@
  *
  * Convergence: which records a host keeps depends on the records that it was given, not on their order or repetition. A
  * record leaves only for newer ones: of the same key, or of another key that covers it; or because of a limit
- * (record-limits.ts). Anti-entropy repairs lost broadcasts (record-digest.ts). It also returns a covered record, if the record
- * that covered it was replaced by one that does not; until then the order matters.
+ * (record-limits.ts). Anti-entropy repairs lost broadcasts (record-digest.ts).
  *
  * Epochs and versions are at most the time since 1970, plus a day because clocks differ. So a higher one is always
  * valid a moment later, and no member can make a record that nothing replaces.
@@ -80,9 +79,10 @@ export interface RecordKind<T> {
 export interface Covering<T> {
   /** Only records of one group cover each other. Undefined: only a record with the same key replaces this one. */
   groupOf(record: SignedRecord<T>): string | undefined;
+  /** A record that replaces or covers `newer` must cover `older` too. Otherwise the order of arrival decides whether `older` stays. */
   covers(newer: SignedRecord<T>, older: SignedRecord<T>): boolean;
   /** The other keys whose records can cover this one. They are looked up before the signature is checked: be brief. */
-  coveringKeys(record: SignedRecord<T>): Iterable<string>;
+  coveringKeys(record: SignedRecord<T>, set: RecordSet<T>): Iterable<string>;
 }
 
 interface CoverGroup<T> {
@@ -187,6 +187,11 @@ export class RecordSet<T> {
   waitingRecords(isWanted: (record: SignedRecord<T>) => boolean): readonly SignedRecord<T>[] {
     const wanted = [...this.#waiting.values()].filter(isWanted);
     return wanted.filter((record) => isSigned(this.#deps.crypto, this.#domain, record));
+  }
+
+  /** The records in a limit's group, the newest first. The list changes with the set. */
+  inGroup(group: string): readonly SignedRecord<T>[] {
+    return this.#limits.recordsOf(group);
   }
 
   /** The number and size of the records in a limit's group. */
@@ -344,7 +349,7 @@ export class RecordSet<T> {
         return false;
     }
     const { covering } = this.#kind;
-    for (const key of covering?.coveringKeys(record) ?? [])
+    for (const key of covering?.coveringKeys(record, this) ?? [])
       for (const other of this.at(key))
         if (compareAge(other, record) > 0 && covering?.covers(other, record)) return false;
     if (this.#limits.hasRoom(record)) return true;

@@ -7,8 +7,9 @@
  *   decision     an admin is about to take the addresses of removed hosts (ring-admin.ts)
  *   seal         an admin's list of the tokens and decisions of dismissed admins that count (decision 0120)
  *
- * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the decision
- * before it, and the usage of peers that own nothing. So the ring grows with the mesh and not with its history.
+ * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the usage of
+ * peers that own nothing, and each older decision that removes no more than it does (decision 0147). So the ring grows with the
+ * mesh and not with its history.
  */
 import * as v from "valibot";
 import { type Cidr, type Ipv4, networkOf } from "../base/address.ts";
@@ -78,6 +79,8 @@ export type RingRecord = SignedRecord<RingContent>;
 const authorLimit = { records: tokensMax, bytes: 16_777_216 };
 const totalLimit = { records: 262_144, bytes: 268_435_456 };
 const adminsGroup = "admins";
+/** Several decisions stay only if their authors did not know each other's. The limit bounds the work for each usage record. */
+const decisionsLimit = { group: "decisions", records: 64, bytes: totalLimit.bytes };
 
 export function ringKind(genesis: Genesis, authority: Authority): RecordKind<RingContent> {
   return {
@@ -87,14 +90,9 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
     rivalsMax: 8,
     covering: {
       groupOf: ({ value }) => (isTransfer(value) ? "tokens" : "hosts"),
-      covers: ({ epoch, value: newer }, { epoch: before, author, value: older }) => {
-        if (newer.kind === "token") return isTransfer(older) && covers(rangeOf(newer.prefix), rangeOf(older.prefix));
-        return (
-          newer.kind === "decision" && older.kind === "usage" && before < (newer.owners.get(ownerId(author)) ?? epoch)
-        );
-      },
-      *coveringKeys({ author, value }) {
-        if (value.kind === "usage") yield "decision";
+      covers: removes,
+      *coveringKeys({ author, value }, set) {
+        if (value.kind === "usage" || value.kind === "decision") yield* new Set(decisionsIn(set).map(({ key }) => key));
         if (!isTransfer(value)) return;
         const longest = value.prefix.prefixLength - (value.kind === "token" ? 1 : 0);
         for (let prefixLength = 0; prefixLength <= longest; prefixLength++) {
@@ -104,13 +102,41 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
       },
     },
     // The gifts of a dismissed admin are limited as those of any member.
-    limit: ({ author, value }) =>
-      needsAdmin(value) || value.kind === "seal"
-        ? { ...totalLimit, group: adminsGroup }
-        : { ...authorLimit, group: author },
-    total: { ...totalLimit, isProtected: (group) => group === adminsGroup || authority.isAdmin(group as PeerKey) },
+    limit: ({ author, value }) => {
+      if (value.kind === "decision") return decisionsLimit;
+      const isOfAdmins = value.kind === "token" || value.kind === "seal";
+      return isOfAdmins ? { ...totalLimit, group: adminsGroup } : { ...authorLimit, group: author };
+    },
+    total: {
+      ...totalLimit,
+      isProtected: (group) =>
+        [adminsGroup, decisionsLimit.group].includes(group) || authority.isAdmin(group as PeerKey),
+    },
     isRateLimited: (author) => !authority.isAdmin(author),
   };
+}
+
+/** Whether `newer` removes `older`, a record with another key. The relation is transitive, so the order of arrival does not matter. */
+function removes(newer: RingRecord, older: RingRecord): boolean {
+  const { value } = older;
+  if (newer.value.kind === "token")
+    return isTransfer(value) && covers(rangeOf(newer.value.prefix), rangeOf(value.prefix));
+  if (newer.value.kind !== "decision") return false;
+  if (value.kind === "usage") return older.epoch < firstValidEpoch(newer, ownerId(older.author));
+  if (value.kind !== "decision") return false;
+  // Of a host that it does not list, the newer decision removes more anyway.
+  return [...newer.value.owners.keys()].every((id) => firstValidEpoch(newer, id) >= firstValidEpoch(older, id));
+}
+
+/** The decision removes the usage records of this owner (see `ownerId`) whose epoch is lower than the result. */
+export function firstValidEpoch({ epoch, value }: RingRecord, id: string): number {
+  const listed = value.kind === "decision" ? value.owners.get(id) : undefined;
+  return Math.min(listed ?? epoch, epoch);
+}
+
+/** The newest first. */
+export function decisionsIn(set: RecordSet<RingContent>): readonly RingRecord[] {
+  return set.inGroup(decisionsLimit.group);
 }
 
 /** A new seal can change an answer to false, so call `reviewAuthors` after one. */
@@ -145,8 +171,8 @@ export function isTransfer(value: RingContent): value is Token | Gift {
   return value.kind === "token" || value.kind === "gift";
 }
 
-/** The key of a record in the record set. */
-export function keyOf(author: PeerKey, content: RingContent): string {
+/** The key of a record in the record set. Only that of a decision depends on the record's `epoch`. */
+export function keyOf(author: PeerKey, content: RingContent, epoch = 0): string {
   switch (content.kind) {
     case "token":
       return `token/${content.prefix.address}/${content.prefix.prefixLength}`;
@@ -156,7 +182,7 @@ export function keyOf(author: PeerKey, content: RingContent): string {
     case "seal":
       return `${content.kind}/${author}`;
     case "decision":
-      return "decision";
+      return `decision/${epoch}`;
   }
 }
 
@@ -181,7 +207,7 @@ function read(
   if (isTransfer(value) && !covers(genesis.range, rangeOf(value.prefix))) return failed("token-outside-range");
   if (value.kind === "gift" && version % versionStep !== 0) return failed("gift-version");
   if (value.kind === "decision" && (epoch < 1 || version !== 1)) return failed("decision-number");
-  return ok({ key: keyOf(author, value), value });
+  return ok({ key: keyOf(author, value, epoch), value });
 }
 
 export function encodeContent(content: RingContent): Uint8Array {

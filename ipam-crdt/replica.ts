@@ -173,7 +173,7 @@ export class Replica {
     const known = this.ring?.records.at(`usage/${this.identity.key}`)[0];
     if (known && bytesEqual(known.content, encodeContent(usage))) return;
     // A seal may have removed the decision under which we wrote last.
-    this.write(usage, { epoch: Math.max(this.ring?.decision.number ?? 0, known?.epoch ?? 0) });
+    this.write(usage, { epoch: Math.max(this.ring?.epoch ?? 0, known?.epoch ?? 0) });
   }
 
   /**

@@ -1,9 +1,11 @@
 /** The ring and its admins: the founder, gifts with and without an admin, and ejected hosts. */
 import { expect, test } from "vitest";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
+import { envelopeBytes } from "../gossip/signed-record.ts";
 import { sizeOf } from "./range.ts";
-import { addressIn, allocated, eject, ownedBy, small, started, takeOver } from "./testing/started-world.ts";
-import { World } from "./testing/world.ts";
+import { decodeContent } from "./record.ts";
+import { addressIn, allocated, divided, eject, ownedBy, small, started, takeOver } from "./testing/started-world.ts";
+import { World, type WorldNode } from "./testing/world.ts";
 import { encodeMessage } from "./wire.ts";
 
 /** All running hosts agree, each address has one owner, and no container has the address of another. */
@@ -50,6 +52,25 @@ test("two admins that take an ejected host's addresses at the same time give non
     expect(ownedBy(world, ejected.index)).toBe(0);
     checkWhole(world);
   }
+});
+
+test("the decisions of two separated admins both stay, until the next decision replaces them", () => {
+  const world = divided(6, small, { admins: 2 });
+  const decisionsOn = ({ disk }: WorldNode) =>
+    disk.keys("ring/").filter((key) => decodeContent(disk.get(key)!.subarray(envelopeBytes))?.kind === "decision");
+  const lose = (admin: number, lost: number) => {
+    world.crash(world.node(lost));
+    takeOver(world, admin, lost);
+  };
+  world.partition([0, 1, 0, 0, 0, 0]);
+  for (const lost of [2, 3]) lose(0, lost);
+  world.roles.ejected.clear();
+  for (const lost of [4, 5]) lose(1, lost);
+  world.partition([0, 0, 0, 0, 0, 0]);
+  world.runFor(10_000);
+  expect(decisionsOn(world.node(0)).length).toBeGreaterThan(1);
+  lose(0, 1);
+  expect(decisionsOn(world.node(0))).toHaveLength(1);
 });
 
 /**

@@ -19,6 +19,8 @@ import { type Claim, compareAge, type Ownership } from "./ownership.ts";
 import { alignedBlocks, overlapping, rangeOf, sizeOf } from "./range.ts";
 import {
   type Decision,
+  decisionsIn,
+  firstValidEpoch,
   isSealed,
   isTransfer,
   needsAdmin,
@@ -131,13 +133,13 @@ export class RingAdmin {
     const number = this.#decision;
     this.#decidesAt = now + settleMs + this.#outbox.roundTripMs;
     if (number === undefined) {
-      const next = 1 + claims.reduce((newest, { epoch }) => Math.max(newest, epoch), ring.decision.number);
+      const next = 1 + claims.reduce((newest, { epoch }) => Math.max(newest, epoch), ring.epoch);
       const written = this.#replica.write(this.#nextDecision(ring), { epoch: next, version: 1 });
       if (written.length > 0) this.#decision = next;
       return;
     }
     this.#decision = undefined;
-    const newest = ring.records.at("decision");
+    const newest = decisionsIn(ring.records).filter(({ epoch }) => epoch === ring.epoch);
     const isOurs = newest.every(({ epoch, author }) => epoch === number && author >= identity.key);
     // Another admin takes addresses now, perhaps these.
     if (!isOurs) this.#decidesAt = now + 2 * (settleMs + this.#outbox.roundTripMs);
@@ -149,9 +151,9 @@ export class RingAdmin {
     const claimants = ring.ownership.claims.flatMap(({ owners }) => owners);
     const known = claimants.filter((key) => ring.usageOf(key) !== undefined || this.#present.has(key));
     const ids = [...new Set([this.#replica.identity.key, ...known])].slice(0, ownersMax).map(ownerId);
-    const { number, value } = ring.decision;
+    // The new decision removes all usage records that the known decisions remove, and so replaces these decisions.
     // Records that a new owner wrote since the last decision stay valid, because it knew that decision.
-    const since = (id: string) => (value ? (value.owners.get(id) ?? number) : 0);
+    const since = (id: string) => Math.max(0, ...decisionsIn(ring.records).map((older) => firstValidEpoch(older, id)));
     return { kind: "decision", owners: new Map(ids.map((id) => [id, since(id)])) };
   }
 

@@ -7,13 +7,13 @@ import { describe, expect, it, test } from "vitest";
 import { formatIpv4 } from "../base/address.ts";
 import { toHex } from "../base/bytes.ts";
 import { ipv6Of } from "../base/ipv6.ts";
-import { seededRandom } from "../base/random.ts";
+import { seededRandom, shuffled } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import { newGenesis } from "./genesis.ts";
 import { contains, rangeOf } from "./range.ts";
-import { ownerId, type RingContent, type RingRecord } from "./record.ts";
+import { decisionsIn, ownerId, type RingContent, type RingRecord } from "./record.ts";
 import { Ring } from "./ring.ts";
 import { allAdmins } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
@@ -42,9 +42,9 @@ const content: fc.Arbitrary<RingContent> = fc.oneof(
     borrowed: [],
     blocks: [{ start: range.address, usedLow, usedHigh: 0 }],
   })),
-  fc.subarray(keys, { minLength: 1 }).map((owners) => ({
+  fc.array(fc.tuple(fc.constantFrom(...keys), fc.nat(5))).map((owners) => ({
     kind: "decision" as const,
-    owners: new Map(owners.map((key) => [ownerId(key), 1])),
+    owners: new Map(owners.map(([key, since]) => [ownerId(key), since])),
   })),
 );
 const record = fc
@@ -54,6 +54,10 @@ const record = fc
     return ringOf([], author).write(what, order).added;
   });
 const records = fc.array(record, { maxLength: 14 }).map((lists) => lists.flat());
+/** Few random lists have a usage record and several decisions that disagree about it. */
+const withoutTokens = fc
+  .array(record, { minLength: 20, maxLength: 30 })
+  .map((lists) => lists.flat().filter(({ value }) => value.kind !== "token"));
 
 function ringOf(given: readonly RingRecord[], self = 0): Ring {
   const identity = identities[self] as (typeof identities)[number];
@@ -74,32 +78,52 @@ test("addresses outside the range have no owner, also within the mesh's IPv6 pre
     expect(owns(address), address).toEqual(keys.map(() => undefined));
 });
 
-test("a usage record that only a replaced decision removed is accepted again", () => {
-  const decision = (author: number, epoch: number, owners: readonly number[]) => {
-    const listed = new Map(owners.map((at) => [ownerId(keys[at] as (typeof keys)[number]), 0]));
-    return ringOf([], author).write({ kind: "decision", owners: listed }, { epoch, version: 1 }).added;
-  };
-  const usage = ringOf([], 2).write({ kind: "usage", blocks: [], floating: [], borrowed: [] }).added;
-  const [without, withIt] = [decision(0, 1, [0]), decision(1, 3, [1, 2])];
-  const [lost, kept] = [ringOf([...usage, ...without, ...withIt]), ringOf([...usage, ...withIt, ...without])];
-  lost.merge(encodeRecords([...kept.records.records()]));
-  expect(lost.usages().size).toBe(1);
-  expect(shown(lost)).toBe(shown(kept));
+/** `owners`: by the index of each listed host, the first epoch whose usage records stay. */
+function decision(author: number, epoch: number, owners: Readonly<Record<number, number>>): readonly RingRecord[] {
+  const listed = new Map(Object.entries(owners).map(([at, since]) => [ownerId(keys[Number(at)]!), since]));
+  return ringOf([], author).write({ kind: "decision", owners: listed }, { epoch, version: 1 }).added;
+}
+
+const usageOfHost2 = (epoch: number) =>
+  ringOf([], 2).write({ kind: "usage", blocks: [], floating: [], borrowed: [] }, { epoch }).added;
+
+test("a decision removes a usage record also if a newer decision, which did not know it, arrives first", () => {
+  const [removing, keeping] = [decision(0, 1, { 0: 0 }), decision(1, 3, { 1: 0, 2: 0 })];
+  expect(ringOf([...usageOfHost2(0), ...keeping]).usages().size).toBe(1);
+  for (const decisions of [removing.concat(keeping), keeping.concat(removing)]) {
+    expect(ringOf([...usageOfHost2(0), ...decisions]).usages().size).toBe(0);
+    expect(ringOf([...decisions, ...usageOfHost2(0)]).usages().size).toBe(0);
+    expect(ringOf([...decisions, ...usageOfHost2(1)]).usages().size).toBe(1);
+  }
+});
+
+test("a decision replaces an older one only if it removes all usage records that the older one removes", () => {
+  const numbersAfter = (newer: readonly RingRecord[]) =>
+    decisionsIn(ringOf([...decision(0, 2, { 0: 1 }), ...newer]).records).map(({ epoch }) => epoch);
+  expect(numbersAfter(decision(1, 3, { 0: 1, 1: 2 }))).toEqual([3]);
+  expect(numbersAfter(decision(1, 3, { 0: 0, 1: 2 }))).toEqual([3, 2]);
+  expect(numbersAfter(decision(1, 3, { 0: 1, 1: 1 }))).toEqual([3, 2]);
+});
+
+test("a ring keeps only the 64 newest of many decisions that do not replace each other", () => {
+  const numbers = Array.from({ length: 100 }, (_, at) => at + 1);
+  const given = numbers.flatMap((epoch) => {
+    const owners = new Map([[epoch.toString(16).padStart(16, "0"), 0]]);
+    return ringOf([]).write({ kind: "decision", owners }, { epoch, version: 1 }).added;
+  });
+  for (const order of [given, given.toReversed()])
+    expect(decisionsIn(ringOf(order).records).map(({ epoch }) => epoch)).toEqual(numbers.slice(-64).toReversed());
 });
 
 describe("the ring", () => {
   it("is the same whatever the order, the repeats and the parts in which records come", () => {
     fc.assert(
-      fc.property(records, fc.infiniteStream(fc.nat()), (given, random) => {
-        // A decision does not remove the records that a replaced one removed, so hosts need exchanges to agree.
-        const lasting = given
-          .filter(({ value }) => value.kind !== "decision")
-          .concat(given.filter(({ value }) => value.kind === "decision").slice(0, 1));
-        const mixed = [...lasting, ...lasting.slice(0, 3)].toSorted(() => ((random.next().value as number) % 2) - 0.5);
-        const half = ringOf(mixed.slice(mixed.length >> 1));
-        const whole = ringOf(lasting);
+      fc.property(fc.oneof(records, withoutTokens), fc.nat(), (given, seed) => {
+        const mixed = shuffled(seededRandom(seed), [...given, ...given.slice(0, 3)]);
+        const halves = [mixed.slice(0, mixed.length >> 1), mixed.slice(mixed.length >> 1)];
+        const whole = ringOf(given);
         expect(shown(ringOf(mixed))).toBe(shown(whole));
-        expect(shown(ringOf([...half.records.records(), ...mixed]))).toBe(shown(whole));
+        expect(shown(ringOf(halves.flatMap((half) => [...ringOf(half).records.records()])))).toBe(shown(whole));
         expect(ringOf(mixed).ownership).toEqual(whole.ownership);
       }),
       { numRuns: 300 },

@@ -10,7 +10,7 @@ import { type AddressUsers, addressUsersOf } from "./address-users.ts";
 import type { Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
 import { type Ownership, ownershipOf } from "./ownership.ts";
-import { type Decision, encodeContent, isTransfer, keyOf, type RingContent, ringKind, type Usage } from "./record.ts";
+import { decisionsIn, encodeContent, isTransfer, keyOf, type RingContent, ringKind, type Usage } from "./record.ts";
 
 export type RecordOrder = { readonly epoch?: number; readonly version?: number };
 
@@ -39,7 +39,8 @@ export class Ring {
 
   /** Signs and adds a record. */
   write(content: RingContent, order: RecordOrder = {}): RecordChanges<RingContent> {
-    return this.#noticed(this.records.write(keyOf(this.#identity.key, content), encodeContent(content), order));
+    const key = keyOf(this.#identity.key, content, order.epoch);
+    return this.#noticed(this.records.write(key, encodeContent(content), order));
   }
 
   #noticed(changes: RecordChanges<RingContent>): RecordChanges<RingContent> {
@@ -74,10 +75,9 @@ export class Ring {
     return this.#addressUsers;
   }
 
-  /** The newest decision; its number is 0 before the first. */
-  get decision(): { readonly number: number; readonly value: Decision | undefined } {
-    const [record] = this.records.at("decision");
-    return { number: record?.epoch ?? 0, value: record?.value.kind === "decision" ? record.value : undefined };
+  /** The number of the newest decision; 0 before the first. */
+  get epoch(): number {
+    return decisionsIn(this.records)[0]?.epoch ?? 0;
   }
 
   usageOf(peer: PeerKey): Usage | undefined {

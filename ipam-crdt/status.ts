@@ -65,7 +65,7 @@ export function statusOf(parts: StatusParts): IpamStatus {
     tokens: replica.ownership?.claims.length ?? 0,
     records: set?.records ?? 0,
     merges: replica.merges,
-    epoch: replica.ring?.decision.number ?? 0,
+    epoch: replica.ring?.epoch ?? 0,
   };
 }
 

@@ -61,8 +61,8 @@ export const mutants: readonly Mutant[] = [
     story: "a full range",
     violation: "both own",
     file: "ipam-crdt/ring.ts",
-    find: "return this.#noticed(this.records.write(keyOf(this.#identity.key, content), encodeContent(content), order));",
-    replace: "return this.records.write(keyOf(this.#identity.key, content), encodeContent(content), order);",
+    find: "return this.#noticed(this.records.write(key, encodeContent(content), order));",
+    replace: "return this.records.write(key, encodeContent(content), order);",
   },
   {
     name: "an allocation is not written to the store",

@@ -16,7 +16,9 @@ import { keepEndingExcuses } from "./healing.ts";
 import { checkHomes } from "./homes-checker.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { MembersChecker } from "./members-checker.ts";
+import { checkMerges } from "./merge-checker.ts";
 import { runPromises } from "./promises.ts";
+import { RecordSamples } from "./record-samples.ts";
 import { checkSettled } from "./settled-checkers.ts";
 import { SharedValuesChecker } from "./shared-values-checker.ts";
 import { strike } from "./strike.ts";
@@ -106,16 +108,20 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
     world.heal();
     keepEndingExcuses(world);
   });
+  const samples = new RecordSamples();
   time.afterEach = () => {
     if (scenario.features) runPromises();
     world.ownership.check();
-    if (time.ran % checkEvery === 0) checkAlways(world);
+    if (time.ran % checkEvery !== 0) return;
+    checkAlways(world);
+    samples.take(world.runningHosts);
   };
   const members = new MembersChecker(world, world.operator);
   time.runUntil(scenario.settledAt);
   world.awaitFences(scenario.settledAt - scenario.healAt);
   members.checkSettled();
   checkSettled(world);
+  checkMerges(world, samples);
   values.check();
   const withFeatures = (check: typeof checkFeatures) => {
     if (scenario.features && world.violations.length === 0) check(world, sites);
