@@ -13,7 +13,7 @@ export const countedSeconds = 120;
 export async function measureAtRest(way: Way, ground: Ground, signal: AbortSignal): Promise<Reading> {
   await sleep(1_000 * settleSeconds, undefined, { signal });
   const before = cpuSecondsOf(way.processes);
-  const restTraffic = await megabytesPerDay(ground.places[0].host, signal);
+  const restTraffic = await megabytesPerDay(ground.places[0].host, [underlayLink, thirdLink], countedSeconds, signal);
   if (way.processes.length === 0) return { restTraffic };
   return {
     restTraffic,
@@ -23,17 +23,22 @@ export async function measureAtRest(way: Way, ground: Ground, signal: AbortSigna
   };
 }
 
-/** Counts TCP and UDP on both links of a host: sent and received, with IP headers. */
-async function megabytesPerDay(netns: string, signal: AbortSignal): Promise<number> {
-  const count = `{ ${underlayLink}, ${thirdLink} } meta l4proto { tcp, udp } counter`;
+/** Counts TCP and UDP on these interfaces for `seconds`: sent and received, with IP headers. */
+export async function megabytesPerDay(
+  netns: string,
+  links: readonly string[],
+  seconds: number,
+  signal: AbortSignal,
+): Promise<number> {
+  const count = `{ ${links.join(", ")} } meta l4proto { tcp, udp } counter`;
   const input = `table inet bench {
     chain in { type filter hook prerouting priority -1000; iifname ${count}; }
     chain out { type filter hook postrouting priority 1000; oifname ${count}; }
   }`;
   await run("nft", ["-f", "-"], { netns, input });
-  await sleep(1_000 * countedSeconds, undefined, { signal });
+  await sleep(1_000 * seconds, undefined, { signal });
   const { stdout } = await run("nft", ["list table inet bench"], { netns });
   await run("nft", ["delete table inet bench"], { netns });
   const bytes = [...stdout.matchAll(/bytes (\d+)/g)].reduce((sum, [, counted]) => sum + Number(counted), 0);
-  return ((bytes / 1e6) * 86_400) / countedSeconds;
+  return ((bytes / 1e6) * 86_400) / seconds;
 }

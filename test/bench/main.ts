@@ -7,9 +7,11 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
+import { figuresText, situations } from "./bad-link/situations.ts";
 import { containerMtu, underlayMtu } from "./ground.ts";
 import { installCommit, installPackaged } from "./install-commit.ts";
 import { type Figure, figures } from "./measure.ts";
+import { measurePolicy, policyText } from "./policy/report.ts";
 import { say } from "./progress.ts";
 import { reportText } from "./report.ts";
 import { playRounds } from "./rounds.ts";
@@ -26,6 +28,8 @@ interface Options {
   readonly rounds: number;
   readonly json?: string;
   readonly table?: true;
+  readonly badLink?: true | readonly string[];
+  readonly policy?: true;
   readonly serverOff?: true | readonly string[];
 }
 
@@ -52,6 +56,8 @@ const list = (entries: Readonly<Record<string, string>>) =>
   Object.entries(entries)
     .map(([name, what]) => `  ${name.padEnd(16)} ${what}`)
     .join("\n");
+const listNamed = (all: readonly { readonly name: string; readonly what: string }[]) =>
+  list(Object.fromEntries(all.map(({ name, what }) => [name, what])));
 
 const program = new Command("test/bench/run")
   .description("Measures ways from container to container side by side, in network namespaces of its own.")
@@ -75,11 +81,18 @@ const program = new Command("test/bench/run")
   .option("--rounds <n>", "each takes every row once, in another order", whole, 5)
   .option("--json <file>", "write all readings there too")
   .option(
+    "--bad-link [names]",
+    "instead: measure these situations on bad links, separated by commas; all of them take an hour",
+    someOf("situation", namesOf(situations)),
+  )
+  .option("--policy", "instead: measure what 1,000 network policies and 5,000 pods cost")
+  .option(
     "--server-off [names]",
     "instead: what two homes behind NATs can do without the public host, with weave, tailscale and nebula",
     someOf("network", namesOf(networks)),
   )
-  .addHelpText("after", `\nRows:\n${list(Object.fromEntries(rows.map(({ name, what }) => [name, what])))}`)
+  .addHelpText("after", `\nRows:\n${listNamed(rows)}`)
+  .addHelpText("after", `\nSituations of --bad-link:\n${listNamed(situations)}`)
   .addHelpText("after", `\nFigures:\n${list(figures)}`)
   .addHelpText(
     "after",
@@ -102,6 +115,8 @@ async function main(): Promise<number> {
   program.parse();
   const options = program.opts<Options>();
   const { figures: wanted, seconds, rounds } = options;
+  if (options.badLink !== undefined) return measureBadLinks(options);
+  if (options.policy === true) return measurePolicies(options);
   if (options.serverOff !== undefined) return measureWithoutServer(options);
   const chosen = await chooseRows(options);
   const signal = interruption();
@@ -132,6 +147,34 @@ async function chooseRows({ only, against, table }: Options): Promise<readonly R
 async function programOf(version: string): Promise<string> {
   const program = resolve(version, "weave");
   return existsSync(program) ? program : await installCommit(version);
+}
+
+/** Prints each situation as soon as it is measured, because all of them take an hour. */
+async function measureBadLinks(options: Options): Promise<number> {
+  const { badLink: wanted = true, rounds, seconds } = options;
+  const signal = interruption();
+  process.stdout.write(`${machineText}; ${rounds} rounds\n`);
+  const results = [];
+  for (const { name, what, measure } of situations.filter(({ name }) => wanted === true || wanted.includes(name))) {
+    say(`measuring ${name}`);
+    const taken = await measure({ rounds, seconds, signal }).catch((error: Error) => [
+      { name: error.message, value: null, readings: [] },
+    ]);
+    if (signal.aborted) return 130;
+    process.stdout.write(`\n${name}: ${what}\n${figuresText(taken)}\n`);
+    results.push({ name, figures: taken });
+  }
+  save(options, { rounds, seconds, results });
+  return Number(results.some((result) => result.figures.some(({ value }) => value === null)));
+}
+
+async function measurePolicies(options: Options): Promise<number> {
+  const { rounds } = options;
+  const report = await measurePolicy(rounds, interruption());
+  if (report === undefined) return 130;
+  process.stdout.write(`${machineText}; ${rounds} rounds\n\n${policyText(report)}\n`);
+  save(options, { rounds, ...report });
+  return 0;
 }
 
 async function measureWithoutServer(options: Options): Promise<number> {

@@ -1,11 +1,11 @@
 /** The figures of a row that is up, one after the other. A figure that a program could not take is left out. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { fieldsIn } from "../../base/fields.ts";
 import { anyStatus } from "../../host/run.ts";
 import type { Ground } from "./ground.ts";
 import { runPrioritized } from "./priority.ts";
 import { busySeconds, megabytesOf } from "./process-usage.ts";
+import { pingTimes, type Sums, sumsOf } from "./readings.ts";
 import type { Way } from "./row.ts";
 import { summaryOf } from "./statistics.ts";
 
@@ -84,15 +84,11 @@ async function kilopacketsReceived(way: Way, seconds: number): Promise<number | 
   return received && sent?.seconds ? received.bytes / sent.seconds / datagramBytes / 1_000 : undefined;
 }
 
-/** The end of iperf3's JSON (3.12). */
-type Sums = Partial<Record<"sum_received" | "sum_sent", Record<"bits_per_second" | "bytes" | "seconds", number>>>;
-
 /** Empty if it failed. */
 async function iperf({ from, address }: Way, seconds: number, words: readonly string[] = []): Promise<Sums> {
   const common = ["--client", address, "--json", `--time=${seconds}`, ...words];
   const options = { netns: from, timeoutMs: 1_000 * (seconds + 20), acceptStatus: anyStatus };
-  const { error, end = {} } = fieldsIn((await runPrioritized("iperf3", common, options)).stdout);
-  return error === undefined ? (end as Sums) : {};
+  return sumsOf((await runPrioritized("iperf3", common, options)).stdout);
 }
 
 /** The median, in milliseconds. */
@@ -100,7 +96,7 @@ async function roundTrip({ from, address }: Way, seconds: number): Promise<numbe
   const words = ["-n", `-c${Math.round(seconds * pingsPerSecond)}`, `-i${1 / pingsPerSecond}`, "-W1", address];
   const options = { netns: from, acceptStatus: anyStatus, timeoutMs: 1_000 * (2 * seconds + 20) };
   const { stdout } = await runPrioritized("ping", words, options);
-  return summaryOf(Array.from(stdout.matchAll(/ time=([0-9.]+) ms/g), ([, time]) => Number(time)))?.median;
+  return summaryOf(pingTimes(stdout))?.median;
 }
 
 /** Ends before the stream does: ping often takes longer than its interval. */

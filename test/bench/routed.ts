@@ -8,7 +8,7 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { run } from "../../host/run.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
-import { awaitLink, containerMtu, type Ground } from "./ground.ts";
+import { awaitLink, containerMtu, type Ground, type Host } from "./ground.ts";
 import { builtBy, goProgram } from "./programs.ts";
 import type { Row } from "./row.ts";
 
@@ -16,31 +16,41 @@ export const wireguard: Row = {
   name: "wireguard-go",
   what: "wireguard-go, ChaCha20-Poly1305",
   async start(ground) {
-    const module = "golang.zx2c4.com/wireguard@v0.0.0-20261024220952-b3bc704ef0ee";
-    const program = await goProgram({ variable: "WIREGUARD_GO", module, name: "wireguard" });
-    // The sockets of all namespaces are in one folder.
-    const link = (index: number) => `wgb${process.pid % 100_000}${index + 1}`;
-    const keys = ground.places.map(() => generateKeyPairSync("x25519").privateKey.export({ format: "jwk" }));
-    const hex = (key = "") => Buffer.from(key, "base64url").toString("hex");
-    const processes: number[] = [];
-    for (const [index, { host }] of ground.places.entries()) {
-      const [name, other] = [link(index), 1 - index];
-      const environment = { LOG_LEVEL: "error", WG_PROCESS_FOREGROUND: "1" };
-      processes.push(await ground.start(host, program, ["-f", name], environment));
-      await awaitLink(host, name);
-      await ipBatch(
-        [`address add 10.203.0.${index + 1}/24 dev ${name}`, `link set ${name} mtu ${containerMtu} up`],
-        host,
-      );
-      // WireGuard's configuration protocol, which `wg set` speaks too.
-      const own = `private_key=${hex(keys[index]?.d)}\nlisten_port=51820`;
-      const peer = `public_key=${hex(keys[other]?.x)}\nendpoint=${ground.places[other]?.address}:51820\nallowed_ip=0.0.0.0/0`;
-      const answer = await text(connect(`/var/run/wireguard/${name}.sock`).end(`set=1\n${own}\n${peer}\n\n`));
-      if (answer.trim() !== "errno=0") throw new Error(`wireguard-go refuses its settings: ${answer}`);
-    }
-    return routedWay(ground, link, processes);
+    return routedWay(ground, wireguardLink, await startWireguard(ground));
   },
 };
+
+/** Has the process id, because the control sockets of all namespaces are in one folder. */
+const wireguardLink = (index: number) => `wgb${process.pid % 100_000}${index + 1}`;
+/** A host's address inside the tunnel. */
+export const wireguardAddress = (index: number): string => `10.203.0.${index + 1}`;
+
+/** Joins two hosts by a tunnel of wireguard-go. Returns the ids of its processes. */
+export async function startWireguard(
+  ground: Pick<Ground, "start"> & { readonly places: readonly Host[] },
+): Promise<readonly number[]> {
+  const module = "golang.zx2c4.com/wireguard@v0.0.0-20261024220952-b3bc704ef0ee";
+  const program = await goProgram({ variable: "WIREGUARD_GO", module, name: "wireguard" });
+  const keys = ground.places.map(() => generateKeyPairSync("x25519").privateKey.export({ format: "jwk" }));
+  const hex = (key = "") => Buffer.from(key, "base64url").toString("hex");
+  const processes: number[] = [];
+  for (const [index, { host }] of ground.places.entries()) {
+    const [name, other] = [wireguardLink(index), 1 - index];
+    const environment = { LOG_LEVEL: "error", WG_PROCESS_FOREGROUND: "1" };
+    processes.push(await ground.start(host, program, ["-f", name], environment));
+    await awaitLink(host, name);
+    await ipBatch(
+      [`address add ${wireguardAddress(index)}/24 dev ${name}`, `link set ${name} mtu ${containerMtu} up`],
+      host,
+    );
+    // WireGuard's configuration protocol, which `wg set` speaks too.
+    const own = `private_key=${hex(keys[index]?.d)}\nlisten_port=51820`;
+    const peer = `public_key=${hex(keys[other]?.x)}\nendpoint=${ground.places[other]?.address}:51820\nallowed_ip=0.0.0.0/0`;
+    const answer = await text(connect(`/var/run/wireguard/${name}.sock`).end(`set=1\n${own}\n${peer}\n\n`));
+    if (answer.trim() !== "errno=0") throw new Error(`wireguard-go refuses its settings: ${answer}`);
+  }
+  return processes;
+}
 
 export const nebula: Row = {
   name: "nebula",

@@ -17,6 +17,12 @@ export function summaryOf(values: readonly number[]): Summary | undefined {
   return { median, min, max };
 }
 
+/** The value that the share `part` of `values` do not exceed, for example 0.99. Undefined for an empty list. */
+export function quantileOf(values: readonly number[], part: number): number | undefined {
+  const sorted = values.toSorted((a, b) => a - b);
+  return sorted[Math.min(sorted.length - 1, Math.floor(part * sorted.length))];
+}
+
 /** Rows of one round share the machine's mood, so the ratio is taken in each round, and the median is of those. */
 export function ratioOf(
   numerators: readonly (number | undefined)[],
