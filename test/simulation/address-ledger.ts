@@ -196,6 +196,12 @@ export class AddressLedger {
     }
   }
 
+  /** Hours have passed. A router that was off meanwhile may still keep these addresses in quarantine. */
+  endAllQuarantines(): void {
+    for (const address of this.#freedAt.keys()) this.#forgotten.add(address);
+    this.#freedAt.clear();
+  }
+
   /** The host lost everything that it held: it was replaced, or its space was taken over while it was gone. */
   forgetHost(host: number): void {
     for (const [address, holder] of this.heldAddresses()) {

@@ -3,8 +3,13 @@
  * and moves frames over the simulated underlay, one call a frame instead of packets. It is strict where the real
  * process is: a datagram counts only when both ends hold the two halves of one session, a path is in use only while the
  * peer answers, a relay forwards frames for other hosts. It outlives its router, as the real one does.
+ *
+ * It follows a peer to another endpoint (`peer-endpoints.ts`), punches holes, and falls back to the control connection. Only the
+ * heartbeats of that fallback pass through the routers; frames take it while the heartbeats are answered.
  */
+import type { Endpoint } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
+import { concatBytes, utf8Encode } from "../../base/bytes.ts";
 import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -19,13 +24,18 @@ import type {
 } from "../../datapath/process-messages.ts";
 import { processProtocol } from "../../datapath/process-messages.ts";
 import { nothingElse } from "../../datapath/testing/toy-process.ts";
+import { routerPort } from "./addressing.ts";
 import { datagramCopies } from "./link.ts";
-import { addressOf, type Network, routerPort } from "./network.ts";
+import type { Network } from "./network.ts";
+import { PeerEndpoints } from "./peer-endpoints.ts";
 
 const tickMs: Millis = 1000;
 /** Heartbeats in one tick; a path lives as long as one of them is answered in time. */
 const probesInTick = 3;
 const pathDeadMs: Millis = 1500;
+/** An echo over TCP takes time, so the fallback is given two ticks more. */
+const fallbackDeadMs: Millis = 3500;
+const observedMax = 4;
 const hopLimit = 16;
 const broadcastsRemembered = 64;
 
@@ -44,8 +54,11 @@ interface Path {
   /** When `alive` last changed. */
   changedAt: Millis;
   heardAt: Millis;
-  /** When a heartbeat of ours was last answered. */
+  /** When a heartbeat of ours was last answered by UDP. */
   answeredAt: Millis;
+  /** The last answer over the control connection, and the process that sent it. Undefined: the path is not the TCP fallback. */
+  fallback: { readonly answeredAt: Millis; readonly remote: DatapathTwin } | undefined;
+  endpoints: PeerEndpoints;
   wantedAt: Millis;
   probing: boolean;
 }
@@ -58,8 +71,23 @@ export interface Broadcast {
   readonly copies: { readonly from: DatapathTwin; readonly to: DatapathTwin }[];
 }
 
-/** Finds the process that listens at an underlay address. */
-export type TwinLookup = (address: string) => DatapathTwin | undefined;
+/** The fields by which a receiver finds its half of a session. */
+type Seal = Pick<SessionEntry, "remoteIndex" | "sendKey" | "suite">;
+
+/** The content of a datagram in the TCP fallback. */
+interface FallbackHeartbeat extends Seal {
+  readonly host: number;
+  readonly isEcho: boolean;
+}
+
+/** A datagram at the process that received it. */
+interface Received {
+  readonly remote: DatapathTwin;
+  readonly source: Endpoint;
+}
+
+/** Finds the process of a host. */
+export type TwinLookup = (host: number) => DatapathTwin;
 
 export class DatapathTwin {
   running = false;
@@ -138,6 +166,8 @@ export class DatapathTwin {
         for (const entry of message.set) {
           if (this.#peers.get(entry.shortId)?.key !== entry.key) this.#removePeer(entry.shortId);
           this.#peers.set(entry.shortId, entry);
+          const path = this.#paths.get(entry.shortId);
+          path?.endpoints.configure(entry.endpoint, path.alive && !path.fallback);
         }
         for (const peer of message.remove) this.#removePeer(peer);
         return;
@@ -165,8 +195,10 @@ export class DatapathTwin {
       case "keep-alive":
       case "measure-nat-timeout":
       case "probe-path":
-      case "tcp-fallback":
         break;
+      case "tcp-fallback":
+        this.#receiveByTcp(message.datagrams);
+        return;
       case "segment":
         this.#sendSegment(message.peer, message.payload);
         return;
@@ -189,7 +221,7 @@ export class DatapathTwin {
       this.#want(destination);
       return false;
     }
-    return this.#forward(destination, hopLimit);
+    return this.#forward(destination, hopLimit) !== undefined;
   }
 
   flood(id: number): Broadcast {
@@ -204,10 +236,15 @@ export class DatapathTwin {
     return this.running && [...this.#sessions.values()].some(({ entry }) => sender.#sendKeys.has(entry.receiveKey));
   }
 
-  /** Whether the direct path to the peer has been alive since this time. */
+  /** The networks to which the table confines the peer; undefined: all. */
+  networksOf(peer: number): PeerEntry["networks"] {
+    return this.#peers.get(peer)?.networks;
+  }
+
+  /** Whether the direct UDP path to the peer has been alive since this time. */
   isAnsweredSince(peer: number, at: Millis): boolean {
     const path = this.#paths.get(peer);
-    return this.#peers.has(peer) && path?.alive === true && path.changedAt <= at;
+    return this.#peers.has(peer) && path?.alive === true && !path.fallback && path.changedAt <= at;
   }
 
   /** Sizes, for the checkers. */
@@ -218,7 +255,7 @@ export class DatapathTwin {
   /** On the direct path alone. Unlike a frame it takes time, so segments overtake each other. */
   #sendSegment(peer: number, payload: string): void {
     const session = this.#sendingSession(peer);
-    const remote = this.#datagram(peer, session);
+    const remote = this.#datagram(this.#path(peer).endpoints.inUse, session)?.remote;
     const from = remote && session && remote.#sessions.get(session.entry.remoteIndex)?.entry.peer;
     if (!remote || !from) return;
     for (const delayMs of datagramCopies(this.#network.link(this.host, remote.host), this.#random))
@@ -227,20 +264,20 @@ export class DatapathTwin {
       });
   }
 
-  #forward(destination: number, hopsLeft: number): boolean {
-    if (destination === this.shortId) return true;
+  /** Returns the process of the destination, if the frame arrives there. */
+  #forward(destination: number, hopsLeft: number): DatapathTwin | undefined {
+    if (destination === this.shortId) return this;
     const entry = this.#peers.get(destination);
-    if (!entry || hopsLeft === 0) return false;
+    if (!entry || hopsLeft === 0) return undefined;
     const hop = entry.hops.find((candidate) => this.#usable(candidate));
-    const next = hop === undefined ? undefined : this.#datagram(hop);
-    if (!next) return false;
-    return next.#forward(destination, hopsLeft - 1);
+    const next = hop === undefined ? undefined : this.#frame(hop);
+    return next ? next.#forward(destination, hopsLeft - 1) : undefined;
   }
 
   #floodOn(broadcast: Broadcast): void {
     for (const hop of this.#floods.get(broadcast.source) ?? []) {
       if (!this.#usable(hop)) continue;
-      const next = this.#datagram(hop);
+      const next = this.#frame(hop);
       if (!next) continue;
       broadcast.copies.push({ from: this, to: next });
       if (next.#seen.includes(broadcast)) continue;
@@ -257,7 +294,7 @@ export class DatapathTwin {
 
   /** The hop has a session of ours and is not known to be dead; asks for a session where there is none. */
   #usable(hop: number): boolean {
-    if (!this.#peers.get(hop)?.endpoint) return false;
+    if (!this.#peers.has(hop) || !this.#path(hop).endpoints.inUse) return false;
     if (!this.#sendingSession(hop)) {
       this.#want(hop);
       return false;
@@ -266,37 +303,49 @@ export class DatapathTwin {
     return path.alive || !path.probing;
   }
 
-  /** One datagram straight to the peer: the process that took it, if it arrived and opened there. */
-  #datagram(peer: number, session = this.#sendingSession(peer)): DatapathTwin | undefined {
-    if (!session) return undefined;
-    const remote = this.#reach(this.#peers.get(peer)?.endpoint);
-    if (!remote) return undefined;
-    return remote.#open(session.entry) ? remote : undefined;
+  /** One frame straight to the peer: the process that took it, if it arrived and opened there. */
+  #frame(peer: number): DatapathTwin | undefined {
+    const [session, { fallback, endpoints }] = [this.#sendingSession(peer), this.#path(peer)];
+    if (!fallback) return this.#datagram(endpoints.inUse, session)?.remote;
+    const { remote } = fallback;
+    const passes = this.#router && remote.#router && !this.#network.link(this.host, remote.host).blocked;
+    return passes && session && remote.#open(session.entry) ? remote : undefined;
   }
 
-  /** Sends one datagram, and returns the process at which it arrives. */
-  #reach(endpoint: PeerEntry["endpoint"]): DatapathTwin | undefined {
-    const remote = endpoint?.port === routerPort ? this.#lookup(endpoint.host) : undefined;
-    if (!remote || !this.#network.carries(this.host, remote.host) || !remote.running || remote.asleep) return undefined;
+  /** One sealed datagram. Undefined: it did not arrive, or did not open. */
+  #datagram(to: Endpoint | undefined, session: Session | undefined): Received | undefined {
+    if (!to || !session) return undefined;
+    const received = this.#reach(to);
+    if (!received) return undefined;
+    const opened = received.remote.#open(session.entry);
+    if (!opened) return undefined;
+    received.remote.#path(opened.entry.peer).endpoints.learn(received.source);
+    return received;
+  }
+
+  /** Sends one datagram. Undefined: it arrives at no process. */
+  #reach(to: Endpoint): Received | undefined {
+    const arrival = this.#network.addressing.sendDatagram(this.#time.now, this.host, to);
+    const remote = arrival && this.#lookup(arrival.host);
+    if (!arrival || !remote?.running || remote.asleep) return undefined;
     const link = this.#network.link(this.host, remote.host);
-    return datagramCopies(link, this.#random).length > 0 ? remote : undefined;
+    return datagramCopies(link, this.#random).length > 0 ? { remote, source: arrival.source } : undefined;
   }
 
   #probe({ endpoint, datagram }: ProbeMessage): void {
-    const remote = this.#reach(endpoint);
-    const from = { host: addressOf(this.host), port: routerPort };
-    if (remote) remote.#report({ kind: "probe", endpoint: from, datagram });
+    const received = this.#reach(endpoint);
+    if (received) received.remote.#report({ kind: "probe", endpoint: received.source, datagram });
   }
 
-  /** Whether a datagram that came on the direct path opens. */
-  #open(sealed: SessionEntry): boolean {
+  /** The session that opens a datagram which came without a relay. */
+  #open(sealed: Seal): Session | undefined {
     const session = this.#otherHalfOf(sealed);
     if (session) this.#path(session.entry.peer).heardAt = this.#time.now;
-    return session !== undefined;
+    return session;
   }
 
   /** Our half of the session that a datagram was sealed with. The datagram confirms it. */
-  #otherHalfOf(sealed: SessionEntry): Session | undefined {
+  #otherHalfOf(sealed: Seal): Session | undefined {
     const session = this.#sessions.get(sealed.remoteIndex);
     if (!session || session.expiresAt <= this.#time.now || session.entry.receiveKey !== sealed.sendKey)
       return undefined;
@@ -336,6 +385,7 @@ export class DatapathTwin {
 
   #removePeer(peer: number): void {
     this.#peers.delete(peer);
+    this.#paths.delete(peer);
     for (const { entry } of this.#sessionsOfPeer.get(peer) ?? []) this.#uninstall(entry.localIndex);
   }
 
@@ -367,41 +417,103 @@ export class DatapathTwin {
   }
 
   #heartbeat(): void {
+    const { now } = this.#time;
     for (const [peer, entry] of this.#peers) {
       const path = this.#path(peer);
-      path.probing = entry.endpoint !== undefined && this.#sendingSession(peer) !== undefined;
-      if (!path.probing) continue;
-      if (!path.alive) this.#punch(entry);
-      for (let probe = 0; probe < probesInTick && path.answeredAt < this.#time.now; probe++) {
-        const session = this.#sendingSession(peer);
-        const remote = this.#datagram(peer, session);
-        if (remote && session && remote.#echo(this, session)) path.answeredAt = this.#time.now;
-      }
-      const alive = this.#time.now - path.answeredAt < (path.alive ? pathDeadMs : 1);
-      if (alive === path.alive) continue;
-      path.alive = alive;
-      path.changedAt = this.#time.now;
-      this.#report({ kind: "path", peer, alive });
+      const session = this.#sendingSession(peer);
+      path.probing = path.endpoints.inUse !== undefined && session !== undefined;
+      if (!path.probing || !session) continue;
+      if (!path.alive || path.fallback) this.#punch(entry, path, session);
+      this.#probeEndpoints(peer, path);
+      if (path.answeredAt === now || now - (path.fallback?.answeredAt ?? now) >= fallbackDeadMs)
+        path.fallback = undefined;
+      const isAnswered = now - path.answeredAt < (path.alive ? pathDeadMs : 1);
+      if (!isAnswered && this.#isLinked(peer)) this.#sendByTcp(session, false);
+      this.#setAlive(peer, path, isAnswered || path.fallback !== undefined);
     }
   }
 
-  /** A hole punch goes through a relay. It confirms the session, so that the peer sends too, which opens its NAT. */
-  #punch({ shortId, hops, endpoint }: PeerEntry): void {
-    const relay = hops.find((hop) => hop !== shortId && this.#path(hop).alive);
-    const next = relay === undefined ? undefined : this.#datagram(relay);
-    const [remote, sealed] = [endpoint && this.#lookup(endpoint.host), this.#sendingSession(shortId)];
-    if (next && remote && sealed && next.#forward(shortId, hopLimit)) remote.#otherHalfOf(sealed.entry);
+  #setAlive(peer: number, path: Path, alive: boolean): void {
+    if (alive === path.alive) return;
+    path.alive = alive;
+    path.changedAt = this.#time.now;
+    this.#report({ kind: "path", peer, alive });
   }
 
-  /** The answer to a heartbeat, on the session that it came on. */
-  #echo(requester: DatapathTwin, { entry }: Session): boolean {
-    return this.#datagram(requester.shortId, this.#sessions.get(entry.remoteIndex)) === requester;
+  #probeEndpoints(peer: number, path: Path): void {
+    const { endpoints } = path;
+    for (let probe = 0; probe < probesInTick; probe++) if (this.#isAnswered(peer, path, endpoints.inUse)) return;
+    const endpoint = endpoints.candidates.find((candidate) => this.#isAnswered(peer, path, candidate));
+    if (!endpoint) return;
+    endpoints.use(endpoint);
+    this.#report({ kind: "endpoint-changed", peer, endpoint });
+  }
+
+  /** Sends one heartbeat. Its echo goes to the heartbeat's source, on the session that the heartbeat came on. */
+  #isAnswered(peer: number, path: Path, endpoint: Endpoint | undefined): boolean {
+    const session = this.#sendingSession(peer);
+    const request = this.#datagram(endpoint, session);
+    if (!request || !session) return false;
+    const { remote, source } = request;
+    if (remote.#datagram(source, remote.#sessions.get(session.entry.remoteIndex))?.remote !== this) return false;
+    path.answeredAt = this.#time.now;
+    path.endpoints.observed = source;
+    return true;
+  }
+
+  /**
+   * A hole punch goes through a relay or the TCP fallback, and both ends list their endpoints. It also confirms the session, so
+   * that the peer sends too, which opens its NAT.
+   */
+  #punch({ shortId, hops }: PeerEntry, path: Path, session: Session): void {
+    const relay = hops.find((hop) => this.#path(hop).alive);
+    const next = relay === undefined ? undefined : this.#frame(relay);
+    const remote = next ? next.#forward(shortId, hopLimit) : undefined;
+    const otherHalf = remote ? remote.#otherHalfOf(session.entry) : undefined;
+    if (!remote || !otherHalf) return;
+    for (const endpoint of this.#ownEndpoints()) remote.#path(otherHalf.entry.peer).endpoints.learn(endpoint);
+    for (const endpoint of remote.#ownEndpoints()) path.endpoints.learn(endpoint);
+  }
+
+  /** The endpoint of our interface, and the first few at which peers see us. */
+  #ownEndpoints(): readonly Endpoint[] {
+    const direct = [...this.#paths.values()].filter(({ alive, fallback }) => alive && !fallback);
+    const observed = direct.flatMap(({ endpoints }) => endpoints.observed ?? []).slice(0, observedMax);
+    return [{ host: this.#network.addressing.ownAddress(this.host), port: routerPort }, ...observed];
+  }
+
+  /** As in native/peers.cc: our own floods go to the peers with which the router has a control connection. */
+  #isLinked(peer: number): boolean {
+    return this.#floods.get(this.shortId)?.includes(peer) ?? false;
+  }
+
+  /** Hands a heartbeat to the router, as a batch of one datagram. */
+  #sendByTcp({ entry: { peer, remoteIndex, sendKey, suite } }: Session, isEcho: boolean): void {
+    const heartbeat: FallbackHeartbeat = { host: this.host, isEcho, remoteIndex, sendKey, suite };
+    const bytes = utf8Encode(JSON.stringify(heartbeat));
+    this.#report({ kind: "tcp-fallback", peer, datagrams: concatBytes(Uint8Array.of(0, bytes.length), bytes) });
+  }
+
+  #receiveByTcp(batch: Uint8Array): void {
+    const heartbeat = JSON.parse(String.fromCharCode(...batch.subarray(2))) as FallbackHeartbeat;
+    const session = this.#open(heartbeat);
+    if (!session) return;
+    const { peer } = session.entry;
+    const path = this.#path(peer);
+    if (!heartbeat.isEcho) this.#sendByTcp(session, true);
+    else if (this.#time.now - path.answeredAt >= pathDeadMs) {
+      if (!path.fallback) this.#report({ kind: "endpoint-changed", peer });
+      path.fallback = { answeredAt: this.#time.now, remote: this.#lookup(heartbeat.host) };
+      this.#setAlive(peer, path, true);
+    }
   }
 
   #path(peer: number): Path {
     let path = this.#paths.get(peer);
     if (!path) {
-      path = { alive: false, changedAt: 0, heardAt: -never, answeredAt: -never, wantedAt: -never, probing: false };
+      const times = { changedAt: 0, heardAt: -never, answeredAt: -never, wantedAt: -never };
+      path = { ...times, alive: false, probing: false, fallback: undefined, endpoints: new PeerEndpoints() };
+      path.endpoints.configure(this.#peers.get(peer)?.endpoint, false);
       this.#paths.set(peer, path);
     }
     return path;
@@ -445,9 +557,11 @@ export class DatapathTwin {
       const hop = path.alive ? peer : 0;
       const counts = { framesOut: 0, bytesOut: 0, framesIn: 0, bytesIn: 0, relayed: 0 };
       const hasDied = !path.alive && path.answeredAt !== -never;
-      const isBehindNat = path.alive && this.#network.isBehindNat(this.host);
+      const isBehindNat = path.alive && this.#network.addressing.natOf(this.host) !== undefined;
       const state = path.alive ? "alive" : hasDied ? "dead" : "unknown";
-      peers.push({ peer, ...counts, ...nothingElse, hop, rttMicros: -1, heardMs, path: state, isBehindNat });
+      const isTcpFallback = path.fallback !== undefined;
+      const way = { hop, isBehindNat, isTcpFallback, endpoint: isTcpFallback ? undefined : path.endpoints.discovered };
+      peers.push({ peer, ...counts, ...nothingElse, ...way, rttMicros: -1, heardMs, path: state });
     }
     return { kind: "counters", totals: {}, peers, macs: 0 };
   }

@@ -2,10 +2,10 @@
 import { type Random, randomFraction, shuffled } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import { between, chance, pick, some } from "./draw.ts";
-import type { Fault, FaultKind, LinkFaultKind, Links } from "./faults.ts";
+import type { BasicFault, LinkFaultKind, Links } from "./faults.ts";
 import type { Affliction } from "./link.ts";
 
-export function drawFault(random: Random, kind: FaultKind, hosts: number, spare: number): Fault {
+export function drawFault(random: Random, kind: BasicFault["kind"], hosts: number, spare: number): BasicFault {
   const host = between(random, 0, hosts - 1);
   const [from = 0, to = 1] = some(random, hosts, 2);
   const forMs = drawDuration(random);
@@ -96,7 +96,7 @@ export function drawGroups(random: Random, hosts: number): readonly (readonly nu
 }
 
 /** Draws a host that is not another host's only target, so that the mesh can still be found if it does not come back. */
-function drawRemoval(random: Random, hosts: number): Fault {
+function drawRemoval(random: Random, hosts: number): BasicFault {
   const host = between(random, 2, hosts - 1);
   const by = between(random, 0, host - 1);
   const afterMs = between(random, 11_000, 14_000);

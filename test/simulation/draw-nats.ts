@@ -4,28 +4,34 @@
  */
 import { seededRandom } from "../../base/random.ts";
 import { between, chance, pick } from "./draw.ts";
+import type { FaultKind } from "./faults.ts";
 import type { LaunchOptions } from "./host-deps.ts";
+import type { NatKind } from "./nat.ts";
 import type { Scenario, Step } from "./scenario.ts";
 
 /** The share of scenarios with NATs, among those that have one of these sizes and no connection limit. */
-const share = 0.28;
+const share = 0.4;
 const sizes = { least: 3, most: 8 };
+const natKinds: readonly NatKind[] = ["cone", "restricted", "restricted", "port-restricted", "port-restricted"];
+/** These strike only homes. */
+const kindsOfHomes: readonly FaultKind[] = ["symmetric-nat", "new-ports", "shared-home"];
 
-/** Uses its own random stream, so that other scenarios do not change. */
-export function withNats(scenario: Scenario): Scenario {
+/** Uses its own random stream, so that other scenarios do not change. `wished`: the only kinds of fault to draw. */
+export function withNats(scenario: Scenario, wished: readonly FaultKind[] = []): Scenario {
   const hosts = scenario.launches.filter(({ spare }) => !spare).length;
   const random = seededRandom(Math.imul(scenario.seed, 0x7feb352d) ^ hosts);
-  const drawn = chance(random, share) && hosts <= sizes.most;
   const isLimited = scenario.launches.some(({ connectionLimit }) => connectionLimit > 0);
-  if (hosts < sizes.least || isLimited || !drawn) return scenario;
+  const isDrawn = chance(random, share) && hosts <= sizes.most && !isLimited;
+  if (hosts < sizes.least || !(isDrawn || wished.some((kind) => kindsOfHomes.includes(kind)))) return scenario;
   const all = Array.from({ length: hosts }, (_, index) => index);
   const publics = all.slice(0, hosts > sizes.least && chance(random, 0.3) ? 2 : 1);
   const homes = all.slice(publics.length);
   const launches = scenario.launches.map(
     (launch, index): LaunchOptions => ({
       ...launch,
+      connectionLimit: 0,
       targets: publics.flatMap((other) => (other === index ? [] : `h${other + 1}`)),
-      nat: homes.includes(index) ? pick(random, ["restricted", "restricted", "cone"] as const) : undefined,
+      nat: homes.includes(index) ? pick(random, natKinds) : undefined,
     }),
   );
   // Two homes stay, so that there is a pair to check.

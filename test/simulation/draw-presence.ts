@@ -4,7 +4,7 @@
  * late) are ignored.
  */
 import type { Millis } from "../../base/time.ts";
-import type { Fault } from "./faults.ts";
+import type { BasicFault } from "./faults.ts";
 import { syncedShare } from "./strike.ts";
 
 interface Interval {
@@ -27,13 +27,13 @@ export class Presence {
   }
 
   /** Whether the fault has an effect at `at`, and leaves the targets of other faults alone. */
-  hasRoom(fault: Fault, at: Millis): boolean {
+  hasRoom(fault: BasicFault, at: Millis): boolean {
     const clash = (wanted: readonly Placed[], taken: readonly (readonly Interval[])[]) =>
       wanted.some(({ host, from, to }) => taken[host]?.some((other) => from <= other.to && other.from <= to));
     return !clash(needs(fault, at), this.#down) && !clash(downtimes(fault, at), this.#needed);
   }
 
-  add(fault: Fault, at: Millis): void {
+  add(fault: BasicFault, at: Millis): void {
     for (const { host, from, to } of needs(fault, at)) this.#needed[host]?.push({ from, to });
     for (const { host, from, to } of downtimes(fault, at)) this.#down[host]?.push({ from, to });
   }
@@ -44,7 +44,7 @@ interface Placed extends Interval {
 }
 
 /** The hosts that must be up for the fault to strike, and when. */
-function needs(fault: Fault, at: Millis): readonly Placed[] {
+function needs(fault: BasicFault, at: Millis): readonly Placed[] {
   switch (fault.kind) {
     case "kill":
     case "kill-datapath":
@@ -78,7 +78,7 @@ function needs(fault: Fault, at: Millis): readonly Placed[] {
 }
 
 /** The hosts that the fault stops, from just after it begins. */
-function downtimes(fault: Fault, at: Millis): readonly Placed[] {
+function downtimes(fault: BasicFault, at: Millis): readonly Placed[] {
   const down = (host: number, after: Millis, forMs: Millis): Placed => ({
     host,
     from: at + after + instant,

@@ -15,7 +15,43 @@ export type Links =
 /** Kinds that degrade links. Each has the fields of `Affliction` that match its name. */
 export type LinkFaultKind = "delay" | "jitter" | "loss" | "reorder" | "duplicate" | "bandwidth";
 
-export type Fault =
+export type Fault = BasicFault | UnderlayFault | Outage | MemberFault;
+
+/** Changes of a host's place in the underlay. They outlast the healing, except for blocked UDP with an end. */
+export type UnderlayFault =
+  /** The router of the host's home is replaced by one that uses another port for each destination. */
+  | { readonly kind: "symmetric-nat"; readonly host: number }
+  /** The router of the host's home restarts: it forgets its connections, and uses other public ports from then on. */
+  | { readonly kind: "new-ports"; readonly host: number }
+  /** The host, or its home, gets another public address. */
+  | { readonly kind: "new-address"; readonly host: number }
+  /** The host moves behind the NAT of `housemate`. */
+  | { readonly kind: "shared-home"; readonly host: number; readonly housemate: number }
+  /** A firewall drops all UDP from and to the host. Without `forMs`: for good. */
+  | { readonly kind: "udp-blocked"; readonly host: number; readonly forMs?: Millis };
+
+/** These hosts are switched off, or cut off from the others, for so many hours (`outage.ts`). */
+export interface Outage {
+  readonly kind: "outage";
+  readonly hosts: readonly number[];
+  readonly isOff: boolean;
+  readonly hours: number;
+}
+
+/** Members with fewer rights, or with bad intentions. */
+export type MemberFault =
+  /** The host is confined to one network: by its token, if it has none yet. Without `forMs`: for good. */
+  | { readonly kind: "confine"; readonly host: number; readonly network: string; readonly forMs?: Millis }
+  /** A host that has no token yet becomes a node of the cluster, whose controller has it admitted and ejected. */
+  | { readonly kind: "cluster"; readonly host: number; readonly cluster: string }
+  /** Root on the host attacks the mesh, and above all `victim` (`hostile-member.ts`). */
+  | { readonly kind: "hostile"; readonly host: number; readonly victim: number; readonly attack: Attack };
+
+export const attacks = ["nonsense", "addresses", "membership", "values", "impersonation", "cluster-token"] as const;
+export type Attack = (typeof attacks)[number];
+
+/** Faults of links, processes, disks and clocks. Every scenario has some. */
+export type BasicFault =
   | { readonly kind: LinkFaultKind; readonly links: Links; readonly affliction: Affliction; readonly forMs: Millis }
   | { readonly kind: "cut"; readonly from: number; readonly to: number; readonly forMs: Millis }
   /** `to` receives nothing from `from`; undefined: no host does. */
@@ -75,7 +111,7 @@ export type Containers = "gone" | "found" | "hidden";
 
 export type FaultKind = Fault["kind"];
 
-export const faultKinds: readonly FaultKind[] = [
+export const basicKinds: readonly BasicFault["kind"][] = [
   "delay",
   "jitter",
   "loss",
@@ -99,6 +135,19 @@ export const faultKinds: readonly FaultKind[] = [
   "remove",
 ];
 
+export const underlayKinds: readonly UnderlayFault["kind"][] = [
+  "symmetric-nat",
+  "new-ports",
+  "new-address",
+  "shared-home",
+  "udp-blocked",
+];
+
+/** Each of these is drawn for a share of the scenarios. */
+export const occasionalKinds: readonly FaultKind[] = [...underlayKinds, "outage", "confine", "cluster", "hostile"];
+
+export const faultKinds: readonly FaultKind[] = [...basicKinds, ...occasionalKinds];
+
 /** The hosts that a fault names. */
 export function hostsOf(fault: Fault): readonly number[] {
   switch (fault.kind) {
@@ -115,6 +164,7 @@ export function hostsOf(fault: Fault): readonly number[] {
     case "one-way":
       return fault.to === undefined ? [fault.from] : [fault.from, fault.to];
     case "partition":
+    case "outage":
       return [];
     case "kill":
     case "torn-write":
@@ -125,7 +175,17 @@ export function hostsOf(fault: Fault): readonly number[] {
     case "suspend":
     case "slow-peer":
     case "snapshot":
+    case "symmetric-nat":
+    case "new-ports":
+    case "new-address":
+    case "udp-blocked":
+    case "confine":
+    case "cluster":
       return [fault.host];
+    case "shared-home":
+      return [fault.host, fault.housemate];
+    case "hostile":
+      return [fault.host, fault.victim];
     case "clone":
       return [fault.host, fault.onto];
     case "remove":

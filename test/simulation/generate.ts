@@ -1,7 +1,7 @@
 /**
  * Random scenarios: a seed decides how many hosts there are, which hosts they dial, which faults strike when, and what
  * users do. Each seed is given one pair of kinds of fault, one after another, and more kinds at random; so all pairs
- * meet, whichever seeds are played, and the rest is chance.
+ * meet, whichever seeds are played, and the rest is chance. `draw-occasional.ts` adds the kinds that only some scenarios have.
  */
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
@@ -11,10 +11,11 @@ import { between, chance, pick } from "./draw.ts";
 import { drawFault } from "./draw-fault.ts";
 import { withMembers } from "./draw-members.ts";
 import { withNats } from "./draw-nats.ts";
+import { withOccasionalFaults } from "./draw-occasional.ts";
 import { Presence } from "./draw-presence.ts";
 import { withTightRange } from "./draw-tight.ts";
 import { drawOperators, drawWork, drawWorkAround, drawWorkOfClone } from "./draw-work.ts";
-import { type Fault, type FaultKind, faultKinds } from "./faults.ts";
+import { type BasicFault, basicKinds, type FaultKind } from "./faults.ts";
 import { withFeatures } from "./features/draw.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import type { Scenario, Step } from "./scenario.ts";
@@ -22,6 +23,8 @@ import { syncedShare } from "./strike.ts";
 
 export const hostsMin = 2;
 export const hostsMax = 30;
+/** A server and two homes; or two admins and a member. */
+const hostsForAllKinds = 3;
 const launchWithinMs: Millis = 4_000;
 const faultsFromMs: Millis = 1_000;
 const healAtMs: Millis = 16_000;
@@ -47,20 +50,22 @@ const sizes: readonly (readonly [share: number, from: number, to: number])[] = [
   [1, 27, hostsMax],
 ];
 
+type BasicKind = BasicFault["kind"];
+
 /** Every two different kinds, once. */
-const pairsOfKinds = faultKinds.flatMap((kind, at) => faultKinds.slice(at + 1).map((other) => [kind, other] as const));
+const pairsOfKinds = basicKinds.flatMap((kind, at) => basicKinds.slice(at + 1).map((other) => [kind, other] as const));
 
 export interface Wished {
   readonly hosts?: number | undefined;
   readonly features?: boolean | undefined;
-  /** These kinds only, `wishedStrikes` times each. */
+  /** These kinds only, up to `wishedStrikes` times each. */
   readonly faults?: readonly FaultKind[] | undefined;
 }
 
 /** Draws a scenario; the same one for the same arguments. */
 export function generate(seed: number, { hosts, faults, features }: Wished = {}): Scenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ (hosts ?? 0));
-  const size = hosts ?? drawSize(random);
+  const size = hosts ?? Math.max(drawSize(random), (faults ?? []).every(isBasic) ? hostsMin : hostsForAllKinds);
   assert(size >= hostsMin, "a mesh has two hosts at least");
   const launches = drawLaunches(random, size, drawConnectionLimit(seed, size));
   const steps: Step[] = launches.map((_, launch) => ({ at: randomBelow(random, launchWithinMs), launch }));
@@ -69,7 +74,7 @@ export function generate(seed: number, { hosts, faults, features }: Wished = {})
     steps.map(({ at }) => at),
     healAtMs,
   );
-  const wished = faults?.flatMap((kind) => Array.from({ length: wishedStrikes }, () => kind));
+  const wished = faults?.filter(isBasic).flatMap((kind) => Array.from({ length: wishedStrikes }, () => kind));
   for (const kind of wished ?? drawKinds(random, seed, size)) {
     const { at, fault } = drawStrike(random, kind, size, size + spares.length, presence);
     presence.add(fault, at);
@@ -95,7 +100,11 @@ export function generate(seed: number, { hosts, faults, features }: Wished = {})
     settledAt: healAtMs + settleMs,
   };
   const scenario = features === true ? drawn : withTightRange(drawn);
-  return withFeatures(withNats(withMembers(scenario)), features);
+  return withOccasionalFaults(withFeatures(withNats(withMembers(scenario), faults), features), faults);
+}
+
+function isBasic(kind: FaultKind): kind is BasicKind {
+  return basicKinds.some((basic) => basic === kind);
 }
 
 function drawSize(random: Random): number {
@@ -108,9 +117,9 @@ function drawSize(random: Random): number {
 }
 
 /** The seed's pair, others, and some of them twice. */
-function drawKinds(random: Random, seed: number, hosts: number): readonly FaultKind[] {
-  const pair = pairsOfKinds[seed % pairsOfKinds.length] as readonly [FaultKind, FaultKind];
-  const others = shuffled(random, faultKinds).slice(0, between(random, furtherKinds.least, furtherKinds.most));
+function drawKinds(random: Random, seed: number, hosts: number): readonly BasicKind[] {
+  const pair = pairsOfKinds[seed % pairsOfKinds.length] as readonly [BasicKind, BasicKind];
+  const others = shuffled(random, basicKinds).slice(0, between(random, furtherKinds.least, furtherKinds.most));
   const kinds = [...new Set([...pair, ...others])].filter((kind) => mayStrike(kind, hosts));
   return kinds.flatMap((kind) => Array.from({ length: between(random, 1, strikesMax) }, () => kind));
 }
@@ -118,11 +127,11 @@ function drawKinds(random: Random, seed: number, hosts: number): readonly FaultK
 /** One that finds its host up, if a few draws find one. */
 function drawStrike(
   random: Random,
-  kind: FaultKind,
+  kind: BasicKind,
   hosts: number,
   spare: number,
   presence: Presence,
-): { readonly at: Millis; readonly fault: Fault } {
+): { readonly at: Millis; readonly fault: BasicFault } {
   for (let left = strikeDraws; ; left--) {
     const at = drawMoment(random, kind);
     const fault = drawFault(random, kind, hosts, spare);

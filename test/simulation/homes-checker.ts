@@ -1,12 +1,15 @@
 /**
  * No host is special: when a mesh with NATs has settled, every public host is switched off for good. The homes go on by their
- * direct paths, and find each other again after one has rebooted, and after all have.
+ * direct paths, and find each other again after one has rebooted, and after all have. Homes whose NATs or firewalls
+ * permit no direct path (`addressing.ts`) reach each other only through a third home.
  */
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
 import { pick } from "./draw.ts";
+import { underlayKinds } from "./faults.ts";
 import type { Host } from "./host.ts";
 import { checkAllocation, checkReach } from "./settled-checkers.ts";
+import { componentsOf } from "./topology-checker.ts";
 import type { World } from "./world.ts";
 
 /** From a loss or a launch until the homes are one mesh. */
@@ -21,17 +24,19 @@ export function checkHomes(world: World, checkMore: () => void): void {
   if (homes.length < 2) return;
   const random = world.random("homes");
   const run = (forMs: Millis) => world.time.runUntil(world.time.now + forMs);
-  const reboot = (hosts: readonly Host[]) => {
+  const reboot = (hosts: readonly Host[], downMs: Millis = pick(random, downtimesMs)) => {
     for (const host of hosts) host.powerCut(false);
-    run(pick(random, downtimesMs));
+    run(downMs);
     for (const host of hosts) host.start();
   };
+  const hasChanged = underlayKinds.some((kind) => world.faultCounts.has(kind));
   const acts: Readonly<Record<string, () => void>> = {
     "public-hosts-lost": () => {
       for (const host of world.hosts) if (!host.launch.nat) host.powerCut(false);
     },
     "home-rebooted": () => reboot([pick(random, homes)]),
-    "homes-rebooted": () => reboot(homes),
+    // An open mapping would hide that a host has stored an endpoint from before the change.
+    "homes-rebooted": () => reboot(homes, hasChanged ? downtimesMs.at(-1) : undefined),
   };
   for (const [name, act] of Object.entries(acts)) {
     if (world.violations.length > 0) return;
@@ -42,18 +47,19 @@ export function checkHomes(world: World, checkMore: () => void): void {
     checkReach(world);
     checkAllocation(world, name);
     checkNews(world, homes, name);
-    checkMore();
+    // The features' rules assume one mesh, because all hosts have ports on one LAN.
+    if ([...componentsOf(world).values()].every(({ length }) => length === homes.length)) checkMore();
   }
 }
 
-/** A value that a home shares reaches all others. */
+/** A value that a home shares reaches all homes that it can reach. A confined host may share no such value. */
 function checkNews(world: World, homes: readonly Host[], text: string): void {
   const nameOf = ({ identity }: Host) => `${identity.key}/${text}`;
   for (const home of homes)
     home.request({ kind: "share", name: nameOf(home), value: utf8Encode(text) }, () => undefined);
   world.time.runUntil(world.time.now + sharedWithinMs);
-  for (const home of homes)
-    for (const other of homes)
-      if (home.router?.values.get(nameOf(other)) === undefined)
+  for (const [home, component] of componentsOf(world))
+    for (const other of component)
+      if (!world.operator.confinements.of(other) && home.router?.values.get(nameOf(other)) === undefined)
         world.violate(`without the public hosts, a value of ${other.name} does not reach ${home.name}`);
 }

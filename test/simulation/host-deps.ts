@@ -44,6 +44,8 @@ export interface HostDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly trace: Trace;
+  /** The true date, in milliseconds since 1970. */
+  unixMs(): number;
   onEvent(event: EventOutput): void;
   /** The addresses of its containers. */
   heldAddresses(): readonly (readonly [Ipv4, { readonly container: string }])[];

@@ -13,15 +13,15 @@ import type { HostStatus } from "../../mesh/members/members-types.ts";
 import { createRouterCore, type RouterCore } from "../../router/core.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "../../router/core-types.ts";
 import { isWithinNetworks, validateValue } from "../../router/shared-values.ts";
+import { routerPort } from "./addressing.ts";
 import { Alarm } from "./alarm.ts";
 import { HostClock } from "./clock.ts";
 import type { DatapathTwin } from "./datapath-twin.ts";
 import { Disk, OutputGate } from "./durable.ts";
 import type { HostDeps, HostObserver, LaunchOptions } from "./host-deps.ts";
-import { membershipOptions, suitesOf, tellTimeEveryMs, unixStartMs } from "./host-options.ts";
+import { membershipOptions, suitesOf, tellTimeEveryMs } from "./host-options.ts";
 import { touchesMembers, touchesSpace } from "./host-outputs.ts";
 import { Inlet } from "./inlet.ts";
-import { routerPort } from "./network.ts";
 
 /** The largest uptime of a host when the run begins. */
 const uptimeMaxMs = 10_000_000;
@@ -93,7 +93,7 @@ export class Host {
 
   /** As `weave host ls` lists them. */
   get members(): readonly HostStatus[] {
-    this.#members ??= this.router?.status().members.hosts;
+    this.#members ??= this.router?.machines.members.status().hosts;
     return this.#members ?? [];
   }
 
@@ -128,7 +128,7 @@ export class Host {
       { crypto, random: seededRandom(random.uint32()), durable: disk, validateValue, isWithinNetworks },
       {
         ...launch,
-        ...membershipOptions(launch.membership, disk, unixStartMs + time.now),
+        ...membershipOptions(launch.membership, disk, this.#deps.unixMs()),
         name: this.name,
         suites: suitesOf(this.index),
         overlayMtu: undefined,
@@ -155,15 +155,25 @@ export class Host {
     this.#keepTellingTime(router);
     this.#inlet.take({ kind: "wake" });
     this.#inlet.take({ kind: "process-up" });
+    if (launch.nat) this.tellAddress();
     if (containersLive) this.#claimHeldAddresses();
     this.#deps.onRing();
   }
 
   #keepTellingTime(router: RouterCore): void {
     if (this.router !== router) return;
-    const { time } = this.#deps;
-    this.#inlet.take({ kind: "unix-time", unixMs: Math.floor(unixStartMs + time.now) });
-    time.after(tellTimeEveryMs, () => this.#keepTellingTime(router));
+    this.#tellTime();
+    this.#deps.time.after(tellTimeEveryMs, () => this.#keepTellingTime(router));
+  }
+
+  #tellTime(): void {
+    this.#inlet.take({ kind: "unix-time", unixMs: Math.floor(this.#deps.unixMs()) });
+  }
+
+  /** Tells the router the address of its interface. A public host that never moved is known by that address anyway. */
+  tellAddress(): void {
+    const addresses = [this.#deps.network.addressing.ownAddress(this.index)];
+    if (this.router) this.#inlet.take({ kind: "own-addresses", addresses });
   }
 
   /** Claims the addresses on containers' interfaces, as the shell does at launch. */
@@ -233,6 +243,12 @@ export class Host {
   jumpClock(ahead: Millis): void {
     this.#clock.jump(this.#deps.time.now, ahead);
     this.#alarm.reset();
+  }
+
+  /** Both of its clocks jump: call it after the true date has. */
+  skip(ms: Millis): void {
+    this.jumpClock(ms);
+    if (this.router) this.#tellTime();
   }
 
   /** All that ails it ends. */

@@ -26,7 +26,7 @@ export type Graph = ReadonlyMap<PeerKey, ReadonlySet<PeerKey>>;
 export function heard(world: World): Graph {
   const hears = (a: Host, b: Host) => {
     const { blocked, clogged } = world.network.link(a.index, b.index);
-    return !blocked && !clogged;
+    return !blocked && !clogged && world.network.addressing.mayConnect(a.index, b.index);
   };
   return new Map(
     world.runningHosts.map((host) => {

@@ -38,7 +38,8 @@ export class MembersChecker {
     const world = this.#world;
     // An admin begins to take the addresses of an ejected host only after their grace period.
     const taken = [...this.#operator.ejections].filter(([peer]) => world.takenOver.has(peer));
-    const graceMs = 1_000 * Math.max(0, ...taken.map(([, { releaseSeconds }]) => releaseSeconds));
+    const graceMs =
+      1_000 * Math.max(0, ...taken.map(([, { releaseSeconds, skippedMs }]) => releaseSeconds - skippedMs / 1_000));
     const end = world.time.now + graceMs + operatorDoneWithinMs;
     while (world.time.now < Math.min(end, this.#operator.busyAt + graceMs + settleMs))
       world.time.runUntil(world.time.now + 500);
@@ -86,7 +87,7 @@ export class MembersChecker {
 }
 
 /** The disk and the datapath process have all that the router decided. */
-function isIdle(host: Host): boolean {
+export function isIdle(host: Host): boolean {
   return host.running && !host.stopped && host.waitingInputs + host.waitingOutputs + host.disk.pendingBatches === 0;
 }
 

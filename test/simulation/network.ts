@@ -1,5 +1,5 @@
 /**
- * The underlay: hosts with one address each, links that are sound or sick in each direction, and TCP connections as a
+ * The underlay: hosts at their addresses (`addressing.ts`), links that are sound or sick in each direction, and TCP connections as a
  * router's shell sees them: ordered bytes that arrive late, in pieces cut anywhere, or not at all; refused, reset and
  * timed-out connections; a socket buffer that fills (`backlog`). Bytes that one moment wrote travel as one burst, so the
  * cost is an event a burst, not a write.
@@ -11,8 +11,8 @@ import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ConnectionId, SecureChannel, TransportInput } from "../../mesh/mesh-types.ts";
 import { ToyTls, tlsFlight, toyExporter } from "../../mesh/testing/toy-tls.ts";
+import { Addressing, routerPort } from "./addressing.ts";
 import { Link } from "./link.ts";
-import { Nat, type NatKind } from "./nat.ts";
 import { type Burst, Pipe } from "./pipe.ts";
 
 /** The process on a host: gets transport inputs while it runs. */
@@ -31,10 +31,10 @@ export interface Socket {
   open: boolean;
   /** Its end of stream or reset is on the way; the kernel sends it even after the process is gone. */
   finished: boolean;
+  /** Undefined: an address of the connection is gone, so that nothing arrives in either direction. */
   peer: Socket | undefined;
 }
 
-export const routerPort = 6783;
 const dialTimeoutMs: Millis = 10_000;
 const synRetryMs: Millis = 500;
 const retransmissionMs: Millis = 200;
@@ -42,10 +42,6 @@ const retransmissionsMax = 4;
 const socketBufferBytes = 256 * 1024;
 /** A byte stream is cut at a random place once in so many bursts. */
 const cutOneBurstIn = 16;
-
-export function addressOf(host: number): string {
-  return `10.9.${host >> 8}.${host & 255}`;
-}
 
 interface Machine {
   power: HostPower;
@@ -61,6 +57,7 @@ interface Machine {
 
 export class Network {
   bytesWritten = 0;
+  readonly addressing: Addressing;
   #connections = 0;
   readonly #time: EventQueue;
   readonly #random: Random;
@@ -68,14 +65,13 @@ export class Network {
   /** Made when first asked for, since a thousand hosts have a million; by place, as their delays. */
   readonly #links = new Map<number, Link>();
   readonly #delays: Uint8Array;
-  readonly #byAddress = new Map<string, number>();
-  readonly #nats = new Map<number, Nat>();
   /** Their first burst met a cut; by the link's place. */
   readonly #stalled = new Map<number, Set<Socket>>();
 
   constructor(time: EventQueue, random: Random, hosts: number) {
     this.#time = time;
     this.#random = random;
+    this.addressing = new Addressing(hosts);
     this.#delays = new Uint8Array(hosts * hosts);
     for (let host = 0; host < hosts; host++) {
       const asleep = false;
@@ -89,7 +85,6 @@ export class Network {
         nextAccepted: 2,
         nextPort: 32_768,
       });
-      this.#byAddress.set(addressOf(host), host);
       for (let to = 0; to < hosts; to++) this.#delays[host * hosts + to] = 1 + randomBelow(random, 20);
     }
   }
@@ -108,30 +103,26 @@ export class Network {
     return [...this.#links.values()].every(({ blocked, clogged }) => !blocked && !clogged);
   }
 
-  /** Puts the host behind a NAT. It keeps its address, which stands for the NAT's public one. */
-  setNat(host: number, kind: NatKind): void {
-    this.#nats.set(host, new Nat(kind));
-  }
-
-  isBehindNat(host: number): boolean {
-    return this.#nats.has(host);
-  }
-
-  /** Call it for each datagram that is sent. It opens the sender's NAT; returns whether the receiver's NAT lets it in. */
-  carries(from: number, to: number): boolean {
-    this.#nats.get(from)?.send(this.#time.now, to);
-    return this.#nats.get(to)?.letsIn(this.#time.now, from) ?? true;
-  }
-
-  hostAt(address: string): number | undefined {
-    return this.#byAddress.get(address);
-  }
-
-  /** `h1`, an address, either with a port; nothing for an unknown name. */
+  /** `h1` or an address, either with a port; nothing for an unknown name. Names follow their hosts, as with dynamic DNS. */
   resolve(target: string): readonly Endpoint[] {
     const [name = "", port = String(routerPort)] = target.split(":");
-    const host = /^h\d+$/.test(name) ? Number(name.slice(1)) - 1 : this.#byAddress.get(name);
-    return host === undefined || host >= this.#hosts.length ? [] : [{ host: addressOf(host), port: Number(port) }];
+    if (!/^h\d+$/.test(name)) return this.addressing.isPublicAddress(name) ? [{ host: name, port: Number(port) }] : [];
+    const host = Number(name.slice(1)) - 1;
+    return host < this.#hosts.length ? [{ host: this.addressing.publicAddress(host), port: Number(port) }] : [];
+  }
+
+  /** The host's connections to all but `spared` lose their address or their NAT mapping. Neither end is told. */
+  sever(host: number, spared: readonly number[]): void {
+    for (const socket of this.#machine(host).sockets.values()) {
+      if (!socket.peer || spared.includes(socket.peer.host)) continue;
+      socket.peer.peer = undefined;
+      socket.peer = undefined;
+    }
+  }
+
+  /** Whether the host's router still holds a connection that `sever` broke. */
+  holdsSevered(host: number): boolean {
+    return [...this.#machine(host).sockets.values()].some(({ peer }) => peer === undefined);
   }
 
   start(host: number, publicKey: Uint8Array, receiver: Receiver): void {
@@ -179,11 +170,12 @@ export class Network {
   }
 
   dial(from: number, connection: ConnectionId, endpoint: Endpoint): void {
-    const to = this.#byAddress.get(endpoint.host);
+    const to = this.addressing.listenerAt(from, endpoint.host);
     const fail = (reason: string, after: Millis) =>
       this.#tell(from, after, { kind: "dial-failed", connection, reason });
     if (to === undefined) {
-      fail("no route to host", dialTimeoutMs / 4);
+      if (this.addressing.isPublicAddress(endpoint.host)) fail("timed out", dialTimeoutMs);
+      else fail("no route to host", dialTimeoutMs / 4);
       return;
     }
     const there = this.link(from, to);
@@ -192,7 +184,8 @@ export class Network {
     const { receiver } = this.#machine(from);
     const giveUpAt = this.#time.now + there.delayMs + dialTimeoutMs;
     const arrive = () => {
-      const silent = there.blocked || back.blocked || machine.power === "off" || machine.asleep || this.#nats.has(to);
+      const hasMoved = this.addressing.listenerAt(from, endpoint.host) !== to;
+      const silent = there.blocked || back.blocked || machine.power === "off" || machine.asleep || hasMoved;
       if (silent) return fail("timed out", giveUpAt - this.#time.now);
       if (there.clogged || back.clogged) {
         if (this.#time.now >= giveUpAt) return fail("timed out", 0);
@@ -244,7 +237,8 @@ export class Network {
   #connect(from: number, connection: ConnectionId, to: number, remote: Endpoint): void {
     const dialler = this.#machine(from);
     const acceptor = this.#machine(to);
-    const local = { host: addressOf(from), port: dialler.nextPort++ };
+    const source = { host: this.addressing.sourceAddress(from, to), port: dialler.nextPort++ };
+    const local = { ...source, host: this.addressing.ownAddress(from) };
     const exporter = toyExporter(this.#connections++);
     const tls = new ToyTls(true, { publicKey: acceptor.publicKey, exporter });
     const farTls = new ToyTls(false, { publicKey: dialler.publicKey, exporter });
@@ -269,7 +263,7 @@ export class Network {
     near.peer = far;
     dialler.sockets.set(connection, near);
     acceptor.sockets.set(far.connection, far);
-    this.#tell(to, 0, { kind: "accepted", connection: far.connection, remote: local, local: remote });
+    this.#tell(to, 0, { kind: "accepted", connection: far.connection, remote: source, local: remote });
     far.outgoing.notBefore = this.#time.now + this.link(to, from).delayMs;
     near.outgoing.notBefore = far.outgoing.notBefore;
     this.#tell(from, this.link(to, from).delayMs, { kind: "dialed", connection, remote, local });

@@ -15,8 +15,11 @@ import { Replica } from "../../ipam-crdt/replica.ts";
 import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
 import { tokenSecretBytes } from "../../mesh/members/invitation.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
+import { noTerms } from "../../mesh/members/terms.ts";
 import type { RouterRequest } from "../../router/core-types.ts";
 import type { AddressLedger } from "./address-ledger.ts";
+import { Clusters } from "./clusters.ts";
+import { Confinements } from "./confinements.ts";
 import { pick } from "./draw.ts";
 import type { Excuses } from "./excuses.ts";
 import type { Host } from "./host.ts";
@@ -35,6 +38,7 @@ interface World {
   readonly abandoned: ReadonlySet<Host>;
   readonly faultCounts: ReadonlyMap<string, number>;
   readonly healed: boolean;
+  readonly skippedMs: Millis;
   host(index: number): Host;
   random(use: string): Random;
   wasRestored(host: Host): boolean;
@@ -52,20 +56,26 @@ interface Ejection {
   readonly host: Host;
   readonly releaseSeconds: number;
   /** At the ejection, by its own disk. */
-  readonly owned: readonly Range[];
+  owned: readonly Range[];
+  /** The time that outages have skipped since the ejection. */
+  skippedMs: Millis;
+  /** The part of it for which one router of `admin` ran and knew the ejection, so that it counts for the grace period. */
+  counted?: { readonly admin: Host; readonly launches: number; readonly ms: Millis };
   /** Where the operator gave the command. */
-  admin?: Host;
-  isUndone?: true;
+  admin?: Host | undefined;
+  isUndone?: boolean;
 }
 
 const reviewEveryMs: Millis = 2_000;
 /** A host that is refused for so long gets a new token. */
 const joinPatienceMs: Millis = 8_000;
-/** Longer than any run. */
+/** Longer than any run without an outage. */
 const hourSeconds = 3_600;
 
 export class Operator {
   readonly ejections: Map<PeerKey, Ejection> = new Map();
+  readonly confinements = new Confinements();
+  readonly clusters: Clusters;
   /** When the operator last had something to do. */
   busyAt: Millis = 0;
   readonly #world: World;
@@ -81,6 +91,12 @@ export class Operator {
     this.#world = world;
     this.#random = world.random("operator");
     this.#recoveryKey = identityOf(world.crypto, this.#random.bytes(32));
+    this.clusters = new Clusters({
+      crypto: world.crypto,
+      random: world.random("clusters"),
+      admins: () => this.#runningAdmins(),
+      command: (host, request) => this.#command(host, request),
+    });
     const founder = world.host(0);
     founder.launch = { ...founder.launch, membership: { found: this.#recoveryKey } };
     this.#admins.add(founder.identity.key);
@@ -96,19 +112,57 @@ export class Operator {
     this.#uninvited.add(host);
     const admin = this.#someAdmin();
     if (!admin) return;
+    if (this.clusters.of(host) !== undefined) {
+      this.#join(host, admin, new Uint8Array(0));
+      return;
+    }
     const secret = this.#random.bytes(tokenSecretBytes);
     const uses = pick(this.#random, [1, 100]);
-    this.#command(admin, { kind: "invite", secret, uses, seconds: hourSeconds }, () => {
-      if (!this.#uninvited.delete(host) || host.removed) return;
-      const join = { recoveryKey: this.#recoveryKey.key, secret, addresses: [admin.name] };
-      const targets = [...new Set([...host.launch.targets, ...join.addresses])];
-      host.launch = { ...host.launch, targets, membership: { join } };
-      if (host.running) host.kill();
-      host.start();
-      // As `weave invite --connect`: a new server cannot dial an admin behind a NAT.
-      if (admin.launch.nat && !host.launch.nat)
-        admin.request({ kind: "connect", targets: [host.name], replace: false }, () => undefined);
-    });
+    const terms = { ...noTerms, networks: this.confinements.networksForToken(host) };
+    this.#command(admin, { kind: "invite", secret, uses, seconds: hourSeconds, terms }, () =>
+      this.#join(host, admin, secret),
+    );
+  }
+
+  /** `secret`: empty for a node, which waits until its cluster vouches for it. */
+  #join(host: Host, admin: Host, secret: Uint8Array): void {
+    if (!this.#uninvited.delete(host) || host.removed) return;
+    const join = { recoveryKey: this.#recoveryKey.key, secret, addresses: [admin.name] };
+    const targets = [...new Set([...host.launch.targets, ...join.addresses])];
+    host.launch = { ...host.launch, targets, membership: { join } };
+    if (host.running) host.kill();
+    host.start();
+    // As `weave invite --connect`: a new server cannot dial an admin behind a NAT.
+    if (admin.launch.nat && !host.launch.nat)
+      admin.request({ kind: "connect", targets: [host.name], replace: false }, () => undefined);
+  }
+
+  /** Also if the ejection was taken back. */
+  wasEverEjected(peer: PeerKey): boolean {
+    return this.ejections.has(peer);
+  }
+
+  /** Call it before the clocks jump. After the grace period an ejected host loses its addresses, and the ejection is final. */
+  skip(ms: Millis): void {
+    for (const [peer, ejection] of this.ejections) {
+      const { host, admin, counted } = ejection;
+      if (this.#world.takenOver.has(peer)) continue;
+      const isSigner = (one: Host) =>
+        shownOn(one, peer)?.state === "ejected" && shownOn(one, peer)?.by === one.identity.key;
+      const signers = this.#world.hosts.filter(isSigner);
+      if (ejection.isUndone && signers.length === 0) continue;
+      ejection.skippedMs += ms;
+      if (admin && signers.includes(admin)) {
+        const before = counted?.admin === admin && counted.launches === admin.launches ? counted.ms : 0;
+        ejection.counted = { admin, launches: admin.launches, ms: before + ms };
+      }
+      if (ejection.skippedMs < 1_000 * ejection.releaseSeconds) continue;
+      ejection.isUndone = false;
+      ejection.owned = ownedOnDisk(this.#world, host, peer);
+      host.ejected = true;
+      this.#release(host);
+      for (const signer of signers) this.#excuseUnseen(signer, peer, { ...ejection, admin: undefined });
+    }
   }
 
   start(work: MembersWork): void {
@@ -142,14 +196,18 @@ export class Operator {
   }
 
   #eject(host: Host, releaseSeconds: number): void {
-    const { ledger, ownership, takenOver } = this.#world;
     const { key } = host.identity;
     const before = this.ejections.get(key);
     if (before && !before.isUndone) return;
-    this.ejections.set(key, { host, releaseSeconds, owned: ownedOnDisk(this.#world, host, key) });
+    this.ejections.set(key, { host, releaseSeconds, skippedMs: 0, owned: ownedOnDisk(this.#world, host, key) });
     host.ejected = true;
-    if (releaseSeconds > hourSeconds) return;
-    // Its containers are out of the mesh, and other hosts may assign their addresses.
+    if (releaseSeconds <= hourSeconds) this.#release(host);
+  }
+
+  /** The host's containers are out of the mesh, and other hosts may assign their addresses. */
+  #release(host: Host): void {
+    const { ledger, ownership, takenOver } = this.#world;
+    const { key } = host.identity;
     host.leaving = true;
     ledger.forgetHost(host.index);
     ledger.endQuarantines(host.index);
@@ -162,6 +220,9 @@ export class Operator {
     for (const admin of this.#runningAdmins()) this.#reviewTakeover(admin);
     for (const [peer, ejection] of this.ejections) this.#reviewEjection(peer, ejection);
     for (const host of this.#world.hosts) if (this.#uninvited.has(host) || this.#needsToken(host)) this.invite(host);
+    this.clusters.review();
+    for (const admin of this.#runningAdmins().slice(0, 1))
+      for (const request of this.confinements.commandsFor(admin)) this.#command(admin, request);
     this.#reviewRing();
   }
 
@@ -199,19 +260,37 @@ export class Operator {
       }
       return;
     }
+    const issuer =
+      ejection.releaseSeconds === 0 && this.#mayBeByCluster(ejection) && this.clusters.eject(ejection.host, peer);
+    if (issuer) {
+      if (issuer !== ejection.admin) this.#excuseUnseen(issuer, peer, ejection);
+      ejection.admin = issuer;
+      return;
+    }
     const admin = ejection.admin && this.#admins.has(ejection.admin.identity.key) ? ejection.admin : this.#someAdmin();
     if (!admin?.running) return;
-    if (admin !== ejection.admin && ejection.releaseSeconds < hourSeconds) this.#excuseUnseen(admin, peer, ejection);
+    if (admin !== ejection.admin && this.#world.takenOver.has(peer)) this.#excuseUnseen(admin, peer, ejection);
     ejection.admin = admin;
     if (shownOn(admin, peer)?.state !== "ejected")
       this.#command(admin, { kind: "eject", peer, name, releaseSeconds: ejection.releaseSeconds });
-    else if (this.#isPostponed(admin, peer)) this.#command(admin, { kind: "eject", peer, name, releaseSeconds: 0 });
+    else if (this.#isPostponed(admin, peer, ejection))
+      this.#command(admin, { kind: "eject", peer, name, releaseSeconds: 0 });
   }
 
-  /** The successor of a dismissed admin quarantines the addresses of ejected hosts for another day. */
-  #isPostponed(admin: Host, peer: PeerKey): boolean {
+  /** Only the admin that invited the cluster carries out its requests, and one ejection must not have two admins. */
+  #mayBeByCluster({ host, admin }: Ejection): boolean {
+    return admin === undefined || admin === this.clusters.tokenOf(this.clusters.of(host))?.issuer;
+  }
+
+  /**
+   * The successor of a dismissed admin quarantines the addresses of ejected hosts for another day. So does an admin that has not run for
+   * the whole grace period.
+   */
+  #isPostponed(admin: Host, peer: PeerKey, { releaseSeconds, counted }: Ejection): boolean {
     const { healed, takenOver } = this.#world;
-    if (!healed || this.#dismissed.size === 0 || !takenOver.has(peer)) return false;
+    const countedMs = counted?.admin === admin && counted.launches === admin.launches ? counted.ms : 0;
+    const hasRunEnough = releaseSeconds <= hourSeconds || countedMs >= 1_000 * releaseSeconds;
+    if (!healed || (this.#dismissed.size === 0 && hasRunEnough) || !takenOver.has(peer)) return false;
     return admin.ipam?.owners.some(({ key }) => key === peer) ?? false;
   }
 
@@ -224,16 +303,17 @@ export class Operator {
   }
 
   /**
-   * A token or an admission ends with an admin that is dismissed or restored before other hosts have its records. In a mesh
-   * where neither happened, the first token must work.
+   * A token or an admission ends with an admin that is dismissed or restored before other hosts have its records, and a
+   * token expires in an outage. In a mesh where none of this happened, the first token must work.
    */
   #needsToken(host: Host): boolean {
     const world = this.#world;
     const admins = this.#runningAdmins();
     const mayBeLost =
       this.#dismissed.size > 0 || world.hosts.some((one) => world.wasRestored(one)) || world.faultCounts.has("clone");
-    if (!mayBeLost || !world.healed || !host.running || host.ejected || admins.includes(host)) return false;
-    if (world.time.now - host.launchedAt < joinPatienceMs) return false;
+    if (!(mayBeLost || world.skippedMs > 0) || !world.healed || !host.running || host.ejected || admins.includes(host))
+      return false;
+    if (this.clusters.of(host) !== undefined || world.time.now - host.launchedAt < joinPatienceMs) return false;
     return admins.every((admin) => shownOn(admin, host.identity.key) === undefined);
   }
 

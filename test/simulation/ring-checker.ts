@@ -34,12 +34,13 @@ function checkTakeOvers(world: World): void {
   }
 }
 
-/** Each datapath process accepts an address from the host that owns it in its router's ring. */
+/** Each datapath process accepts an address from the host that owns it in its router's ring, unless its confinement forbids it. */
 function checkDatapaths(world: World): void {
   for (const { router, twin, name } of world.runningHosts)
     for (const { start, end, owner, isDisputed } of router?.ipamStatus().parts() ?? []) {
       const isRight = (address: number) => {
         const users = twin.usersOf(address);
+        if (!world.operator.confinements.permits(owner, address)) return !users.includes(owner);
         return users.includes(owner) && (isDisputed || users.length === 1);
       };
       if (!isRight(start) || !isRight(end - 1)) world.violate(`the datapath of ${name} has other owners than its ring`);
@@ -65,7 +66,8 @@ function checkShown(world: World): void {
     }
     if (ipam.isCautious && isEveryMemberRunning(world, host)) world.violate(`${name} stays cautious`);
     if (ipam.pending.length > 0) world.violate(`${name}: ${ipam.pending.length} requests wait for ever`);
-    if (ipam.quarantined.count > 0) world.violate(`${name}: a record is quarantined, but none was forged`);
+    if (ipam.quarantined.count > 0 && !world.faultCounts.has("hostile"))
+      world.violate(`${name}: a record is quarantined, but none was forged`);
     if (ipam.epoch !== model.epoch) world.violate(`${name} is in epoch ${ipam.epoch}, ${other.name} in ${model.epoch}`);
     if (meshOf(ipam) !== meshOf(model)) world.violate(`${name} and ${other.name} are of different meshes`);
     if (owners !== first.owners) world.violate(`${name} shows other owners than ${other.name}`);

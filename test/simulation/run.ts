@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { type FaultKind, faultKinds } from "./faults.ts";
+import { basicKinds, type FaultKind, faultKinds } from "./faults.ts";
 import { hostsMax, hostsMin } from "./generate.ts";
 import { playSeed, type SeedJob, type SeedReport, showScenario, shrunk } from "./seed-worker.ts";
 import { playSeeds } from "./seeds.ts";
@@ -17,10 +17,25 @@ cuts, one-way cuts, partitions, clogs, kills, power cuts with torn and lost writ
 and starved hosts, clones, restored snapshots, hosts that are gone for good. Also invitations,
 ejections, and admins that are lost or dismissed. Small scenarios also run the real features against a model of the
 kernel: networks, names, policies, routes and LAN ports. Some have homes behind NATs, which lose every public host.
+
+A share of the scenarios also has these kinds of fault:
+  symmetric-nat      a home gets a router that uses another port for each destination
+  new-ports          a home's router restarts, and uses other public ports from then on
+  new-address        a server or a home gets another public address
+  shared-home        a host moves behind the NAT of another host
+  udp-blocked        a firewall drops all UDP of a host, for a while or for good
+  outage             some hosts are off or cut off for 2 hours to 30 days
+  confine            a host is confined to one network, by its token or by a later command
+  cluster            hosts join as nodes of a Kubernetes cluster, which has them admitted and ejected
+  hostile            root on a member forges records and messages, and sends malformed ones
+
+Options:
   --seeds FROM..TO   which seeds to play, both ends included (default 1..20). An interrupt ends the run early
   --seed S           play one seed; with --log every event of every router is printed as it happens
   --hosts N          hosts in each scenario (default: ${hostsMin} to ${hostsMax}, drawn from the seed)
-  --faults KIND,...  these kinds of fault only, several times each (default: drawn from the seed)
+  --faults KIND,...  these kinds of fault only (default: drawn from the seed). The kinds above, and:
+                     ${basicKinds.slice(0, 11).join(", ")},
+                     ${basicKinds.slice(11).join(", ")}
   --[no-]features    run the features in all scenarios, or in none (default: drawn from the seed)
   --keep STEPS       with --seed: these steps of its scenario only, as a shrunk one names them
   --shrink           make each seed that fails as small as it gets, and print the command that replays it
@@ -33,6 +48,7 @@ examples:
   ./test/simulate --seeds 1..400
   ./test/simulate --seed 17 --shrink
   ./test/simulate --seeds 1..100 --features
+  ./test/simulate --seeds 1..50 --faults outage,symmetric-nat,kill
   ./test/simulate --hosts 5 --seed 17 --log
 `;
 

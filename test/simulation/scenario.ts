@@ -17,11 +17,14 @@ import { checkHomes } from "./homes-checker.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { MembersChecker } from "./members-checker.ts";
 import { checkMerges } from "./merge-checker.ts";
+import { awaitEndOfOutage } from "./outage.ts";
 import { runPromises } from "./promises.ts";
 import { RecordSamples } from "./record-samples.ts";
 import { checkSettled } from "./settled-checkers.ts";
 import { SharedValuesChecker } from "./shared-values-checker.ts";
 import { strike } from "./strike.ts";
+import { awaitSeveredConnections } from "./strike-underlay.ts";
+import { TermsChecker } from "./terms-checker.ts";
 import { type Work, Workload } from "./workload.ts";
 import { World } from "./world.ts";
 
@@ -100,7 +103,11 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
   assert(scenario.healAt < scenario.settledAt, "there is time to settle");
   const lan = new Lan(world);
   const sites = scenario.features ? world.hosts.map((host) => new Site(world, lan, host)) : [];
-  for (const step of scenario.steps) time.schedule(step.at, () => takeStep(world, workload, sites, step));
+  // A host's terms and its place in the underlay may be set at the moment of its launch.
+  const faultsFirst = scenario.steps.toSorted(
+    (a, b) => Number(b.at === 0 && "fault" in b) - Number(a.at === 0 && "fault" in a),
+  );
+  for (const step of faultsFirst) time.schedule(step.at, () => takeStep(world, workload, sites, step));
   workload.keepSending(scenario.settledAt);
   const values = new SharedValuesChecker(world);
   values.keepTelling(scenario.healAt + lastValuesMs);
@@ -117,11 +124,16 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
     samples.take(world.runningHosts);
   };
   const members = new MembersChecker(world, world.operator);
+  const terms = new TermsChecker(world);
+  const settleMs = scenario.settledAt - scenario.healAt;
   time.runUntil(scenario.settledAt);
-  world.awaitFences(scenario.settledAt - scenario.healAt);
+  awaitSeveredConnections(world, settleMs);
+  awaitEndOfOutage(world, settleMs);
+  world.awaitFences(settleMs);
   members.checkSettled();
   checkSettled(world);
   checkMerges(world, samples);
+  terms.checkSettled();
   values.check();
   const withFeatures = (check: typeof checkFeatures) => {
     if (scenario.features && world.violations.length === 0) check(world, sites);

@@ -140,7 +140,8 @@ export function checkAllocation(world: World, container: string): void {
   const waiting = new Set(world.runningHosts);
   for (const host of world.runningHosts) {
     const owner = { container, interface: "eth0" };
-    host.request({ kind: "allocate", owner, subnet: undefined }, (reply) => {
+    const subnet = world.operator.confinements.subnetOf(host);
+    host.request({ kind: "allocate", owner, subnet }, (reply) => {
       if (reply.ok && "addresses" in reply) {
         waiting.delete(host);
         for (const { address } of reply.addresses) world.give({ host: host.index, container }, address, false);
@@ -157,10 +158,13 @@ export function checkAllocation(world: World, container: string): void {
  * Few addresses are left for so many hosts, and some of them are quarantined although no container has them; or an ejected host
  * owns them for another day, or an abandoned one.
  */
-function isRightlyRefused(world: World, { launch, router }: Host, code: string): boolean {
-  const { ledger, hosts, runningHosts, time } = world;
-  if (code === "IPAM_NO_SPACE") return ledger.freeIn(time.now, launch.range) <= 2 * hosts.length;
+function isRightlyRefused(world: World, host: Host, code: string): boolean {
+  const { ledger, hosts, time, operator } = world;
+  const { launch, router } = host;
+  const reached = componentsOf(world).get(host) ?? [];
+  const subnet = operator.confinements.subnetOf(host) ?? launch.range;
+  if (code === "IPAM_NO_SPACE") return ledger.freeIn(time.now, subnet) <= 2 * hosts.length;
   const isQuarantined = ({ key }: { readonly key: PeerKey }) =>
-    !world.takenOver.has(key) && !runningHosts.some(({ identity }) => identity.key === key);
+    !world.takenOver.has(key) && !reached.some(({ identity }) => identity.key === key);
   return code === "IPAM_UNREACHABLE_OWNERS" && (router?.ipamStatus().owners.some(isQuarantined) ?? false);
 }

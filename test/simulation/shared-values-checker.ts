@@ -50,7 +50,10 @@ export class SharedValuesChecker {
     const text = isWithdrawn ? undefined : `${this.#told++}`;
     const value = text === undefined ? undefined : utf8Encode(text);
     host.request({ kind: "share", name, value }, (reply) => {
-      if (common === undefined && reply.ok && this.#world.healed) this.#last.set(key, shownAs(name, value));
+      // The values of a confined host leave as soon as hosts learn of the confinement, which may be later.
+      const mayLeave = this.#world.operator.confinements.isInForce(host);
+      if (common === undefined && reply.ok && this.#world.healed && !mayLeave)
+        this.#last.set(key, shownAs(name, value));
     });
   }
 

@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from "node:os";
 import { describe, expect, it } from "vitest";
-import { faultKinds } from "./faults.ts";
+import { basicKinds, faultKinds, occasionalKinds } from "./faults.ts";
 import { generate, hostsMax } from "./generate.ts";
 import { hostsOf } from "./scenario.ts";
 import { playSeed, type SeedJob, type SeedReport, shrunk } from "./seed-worker.ts";
@@ -55,8 +55,15 @@ describe("a simulated mesh keeps every rule", { timeout: 3_000_000 }, () => {
 
   // These reach corners that mixed scenarios seldom do.
   it.runIf(isFull)("under every two kinds of fault, struck often", async () => {
-    const pairs = faultKinds.flatMap((one, at) => faultKinds.slice(at).map((other) => [one, other]));
+    const pairs = basicKinds.flatMap((one, at) => basicKinds.slice(at).map((other) => [one, other]));
     await expectNoViolation(pairs.flatMap((faults) => jobsOf(2, { hosts: 3, faults })));
+  });
+
+  it.runIf(isFull)("under each occasional kind of fault together with every other kind", async () => {
+    const pairs = occasionalKinds.flatMap((kind, at) =>
+      [...basicKinds, ...occasionalKinds.slice(at)].map((other) => [kind, other]),
+    );
+    await expectNoViolation(jobsOf(pairs.length, { hosts: 3 }).map((job, at) => ({ ...job, faults: pairs[at] })));
   });
 
   it.runIf(isFull)(`with 6 to ${hostsMax} hosts`, async () => {

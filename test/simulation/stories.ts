@@ -1,7 +1,10 @@
 /** Short scenarios that together make each rule of the simulator work. The product passes them, and each mutant fails one. */
 import { defaultNetworkName as network } from "../../features/networks/network.ts";
 import { alike, attaches, scenarioOf, tinyRange } from "./by-hand.ts";
+import { confinedNetwork } from "./confinements.ts";
+import { attacks } from "./faults.ts";
 import { portNames } from "./features/machine.ts";
+import type { NatKind } from "./nat.ts";
 import type { Scenario, Step } from "./scenario.ts";
 
 const port = portNames[0] as string;
@@ -9,6 +12,16 @@ const destination = "192.168.1.0/24";
 const oneEach = (at: number, hosts: readonly number[]) => hosts.flatMap((host) => attaches(at, host, 1));
 const detaches = (at: number, host: number, count: number) =>
   Array.from({ length: count }, (_, i): Step => ({ at, work: { kind: "detach", host, container: `c${i}` } }));
+
+const withHomes = (nat: NatKind) => [{}, ...alike(2, { nat })];
+/** The addresses of h3 are quarantined for a day. Without UDP, only a dial can bring h2 back. */
+const afterEjection = (hours: number) =>
+  scenarioOf({ hosts: alike(3), healAt: 22_000 }, [
+    { at: 0, fault: { kind: "udp-blocked", host: 1 } },
+    ...oneEach(2_000, [0, 1, 2]),
+    { at: 4_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
+    { at: 6_000, fault: { kind: "outage", hosts: [1], isOff: false, hours } },
+  ]);
 
 export const stories = {
   "a partition, a crash and a lost host": scenarioOf({ hosts: alike(4), healAt: 20_000 }, [
@@ -50,6 +63,41 @@ export const stories = {
   "more hosts than connections": scenarioOf({ hosts: alike(8, { connectionLimit: 4 }), healAt: 10_000 }, []),
   "homes behind NATs": scenarioOf({ hosts: [{}, ...alike(2, { nat: "restricted" })], healAt: 30_000 }, [
     { at: 10_000, fault: { kind: "partition", groups: [[0], [1, 2]], forMs: 20_000 } },
+  ]),
+  "a symmetric NAT": scenarioOf({ hosts: withHomes("restricted"), healAt: 8_000 }, [
+    { at: 0, fault: { kind: "symmetric-nat", host: 1 } },
+  ]),
+  "a NAT that changes its ports": scenarioOf({ hosts: withHomes("port-restricted"), healAt: 16_000 }, [
+    { at: 15_000, fault: { kind: "new-ports", host: 1 } },
+  ]),
+  "two hosts in one home": scenarioOf({ hosts: withHomes("port-restricted"), healAt: 8_000 }, [
+    { at: 0, fault: { kind: "shared-home", host: 1, housemate: 2 } },
+  ]),
+  "a server with a new address": scenarioOf({ hosts: [{}, { nat: "restricted" }], healAt: 16_000 }, [
+    { at: 15_000, fault: { kind: "new-address", host: 0 } },
+  ]),
+  "blocked UDP": scenarioOf({ hosts: alike(2), healAt: 8_000 }, [{ at: 0, fault: { kind: "udp-blocked", host: 1 } }]),
+  "an outage of hours": afterEjection(9),
+  "an outage of days": afterEjection(40),
+  "confined hosts": scenarioOf({ hosts: alike(4), healAt: 12_000 }, [
+    { at: 0, fault: { kind: "confine", host: 2, network: confinedNetwork } },
+    ...oneEach(2_000, [0, 1, 3]),
+    { at: 4_000, fault: { kind: "confine", host: 3, network: confinedNetwork } },
+    { at: 8_000, fault: { kind: "hostile", host: 2, victim: 0, attack: "addresses" } },
+  ]),
+  "two clusters": scenarioOf({ hosts: alike(5), healAt: 20_000 }, [
+    ...["east", "east", "west"].map(
+      (cluster, i): Step => ({ at: 0, fault: { kind: "cluster", host: 2 + i, cluster } }),
+    ),
+    ...oneEach(12_000, [2, 3, 4]),
+    { at: 14_000, fault: { kind: "hostile", host: 2, victim: 4, attack: "cluster-token" } },
+    { at: 16_000, work: { kind: "eject", host: 3, releaseSeconds: 0 } },
+  ]),
+  "a hostile member": scenarioOf({ hosts: alike(3), healAt: 12_000 }, [
+    ...oneEach(2_000, [0, 1, 2]),
+    ...attacks.map(
+      (attack, i): Step => ({ at: 5_000 + 500 * i, fault: { kind: "hostile", host: 2, victim: 1, attack } }),
+    ),
   ]),
   features: scenarioOf({ hosts: alike(2), features: true, healAt: 16_000 }, [
     { at: 3_000, use: { kind: "create-network", host: 0, network: "red" } },

@@ -1,6 +1,9 @@
 /** Applies faults to a world, and schedules their ends. The healing ends all faults that are still active. */
 import type { Millis } from "../../base/time.ts";
 import type { Fault, LinkFaultKind, Links } from "./faults.ts";
+import { attack, mayAttack } from "./hostile-member.ts";
+import { outageMs, passHours } from "./outage.ts";
+import { strikeUnderlay } from "./strike-underlay.ts";
 import type { World } from "./world.ts";
 
 type FaultOf<Kind extends Fault["kind"]> = Extract<Fault, { readonly kind: Kind }>;
@@ -73,6 +76,25 @@ export function strike(world: World, fault: Fault): void {
     case "remove":
       remove(world, fault);
       return;
+    case "symmetric-nat":
+    case "new-ports":
+    case "new-address":
+    case "shared-home":
+    case "udp-blocked":
+      strikeUnderlay(world, fault);
+      return;
+    case "outage":
+      outage(world, fault);
+      return;
+    case "confine":
+      confine(world, fault);
+      return;
+    case "cluster":
+      world.operator.clusters.addNode(world.host(fault.host), fault.cluster);
+      return;
+    case "hostile":
+      attack(world, fault);
+      return;
   }
 }
 
@@ -100,6 +122,19 @@ function finds(world: World, fault: Fault): boolean {
       return world.host(fault.host).running && !world.host(fault.onto).running;
     case "kill-datapath":
       return world.host(fault.host).twin.running;
+    case "symmetric-nat":
+    case "new-ports":
+      return world.host(fault.host).launch.nat !== undefined;
+    case "shared-home":
+      return [fault.host, fault.housemate].every((index) => world.host(index).launch.nat !== undefined);
+    case "cluster":
+      return world.host(fault.host).launch.membership === undefined;
+    case "hostile":
+      return mayAttack(world, fault);
+    case "new-address":
+    case "udp-blocked":
+    case "outage":
+    case "confine":
     case "delay":
     case "jitter":
     case "loss":
@@ -200,6 +235,20 @@ function suspend(world: World, { host: index, whole, clockStands, forMs }: Fault
   world.time.after(forMs, () => {
     if (host.launches === launches) host.resume();
   });
+}
+
+function outage(world: World, { hosts, isOff, hours }: FaultOf<"outage">): void {
+  const others = world.hosts.flatMap(({ index }) => (hosts.includes(index) ? [] : index));
+  if (!isOff) cutFor(world, between([hosts, others]), outageMs);
+  for (const host of isOff ? hosts.map((index) => world.host(index)) : [])
+    if (host.running) endFor(world, host.index, outageMs, () => host.powerCut(false));
+  passHours(world, hours);
+}
+
+function confine(world: World, { host, network, forMs }: FaultOf<"confine">): void {
+  const { confinements } = world.operator;
+  confinements.set(world.host(host), network);
+  if (forMs !== undefined) world.time.after(forMs, () => confinements.set(world.host(host), undefined));
 }
 
 /** The copy runs for a while. */

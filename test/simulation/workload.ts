@@ -13,8 +13,8 @@ import type { World } from "./world.ts";
 
 export type Work =
   | MembersWork
-  /** A container is attached; the same one again must get the same address. */
-  | { readonly kind: "attach"; readonly host: number; readonly container: string }
+  /** A container is attached; the same one again must get the same address. Without `subnet`: in the default network. */
+  | { readonly kind: "attach"; readonly host: number; readonly container: string; readonly subnet?: Cidr }
   | { readonly kind: "detach"; readonly host: number; readonly container: string }
   | { readonly kind: "claim"; readonly host: number; readonly container: string; readonly address: Cidr }
   | { readonly kind: "connect"; readonly host: number; readonly target: string }
@@ -135,7 +135,7 @@ function requestOf(piece: ContainerWork): RouterRequest {
   const owner = { container: piece.container, interface: "eth0" };
   switch (piece.kind) {
     case "attach":
-      return { kind: "allocate", owner, subnet: undefined };
+      return { kind: "allocate", owner, subnet: piece.subnet };
     case "claim":
       return { kind: "claim", owner, address: piece.address };
     case "detach":

@@ -17,6 +17,7 @@ import { Excuses, singles } from "./excuses.ts";
 import type { Containers, FaultKind } from "./faults.ts";
 import { Host } from "./host.ts";
 import type { LaunchOptions } from "./host-deps.ts";
+import { unixStartMs } from "./host-options.ts";
 import { Network } from "./network.ts";
 import { Operator, ownedOnDisk } from "./operator.ts";
 import { OwnershipChecker } from "./ownership-checker.ts";
@@ -68,7 +69,11 @@ export class World {
   readonly faultCounts = new Map<string, number>();
   /** How often each event came, and each kind of command to a feature succeeded. */
   readonly eventCounts = new Map<string, number>();
+  /** Checkers that follow the routers' events. */
+  readonly eventListeners: ((host: Host, event: EventOutput) => void)[] = [];
   healed = false;
+  /** The time that all clocks have jumped over (`outage.ts`). Virtual time does not contain it. */
+  skippedMs: Millis = 0;
   /** When a control connection last came or went. */
   linksChangedAt: Millis = Number.NEGATIVE_INFINITY;
   /** When a link or host was last out of order by a fault's doing. */
@@ -88,12 +93,9 @@ export class World {
     this.crypto = options.crypto;
     this.#log = options.log;
     this.network = new Network(this.time, this.random("network"), launches.length);
-    const lookup = (address: string) => {
-      const index = this.network.hostAt(address);
-      return index === undefined ? undefined : this.hosts[index]?.twin;
-    };
+    const lookup = (index: number) => this.host(index).twin;
     this.hosts = launches.map((launch, index) => {
-      if (launch.nat) this.network.setNat(index, launch.nat);
+      if (launch.nat) this.network.addressing.setNat(index, launch.nat);
       const twin = new DatapathTwin(index, this.time, this.network, this.random(`twin ${index}`), lookup);
       const { time, network, trace } = this;
       const { crypto } = options;
@@ -112,6 +114,7 @@ export class World {
         onEvent,
         onRing,
         heldAddresses,
+        unixMs: () => unixStartMs + this.skippedMs + time.now,
       };
       const host: Host = new Host(index, deps, launch);
       return host;
@@ -337,6 +340,7 @@ export class World {
 
   onEvent(host: Host, event: EventOutput): void {
     this.count(event.name);
+    for (const listener of this.eventListeners) listener(host, event);
     if (event.name === "connection-up" || event.name === "connection-down") this.linksChangedAt = this.time.now;
     if (event.name === "store-outdated") this.#catchingUp.add(host);
     if ((event.name === "store-confirmed" || event.name === "store-unconfirmed") && this.#catchingUp.delete(host))

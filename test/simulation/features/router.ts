@@ -27,8 +27,8 @@ import type { RouterOutput } from "../../../router/core-types.ts";
 import type { Drive } from "../../../router/drive.ts";
 import { meshContextOf } from "../../../router/feature-context.ts";
 import { FeatureList } from "../../../router/feature-list.ts";
+import { routerPort } from "../addressing.ts";
 import type { Host } from "../host.ts";
-import { routerPort } from "../network.ts";
 import type { World } from "../world.ts";
 import type { Lan, Member } from "./lan.ts";
 import type { Machine } from "./machine.ts";
@@ -205,7 +205,7 @@ export class FeatureRouter {
         if (machine.bridges.size !== before) machine.announcements++;
       });
     return {
-      status: () => this.#core.status().datapath,
+      status: () => this.#core.machines.datapath.status(),
       send: () => {},
       acceptMtu: () => {},
       isRouted: () => false,

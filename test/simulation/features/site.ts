@@ -86,6 +86,8 @@ export class Site implements HostObserver {
     if (!router && work.kind === "stop-container") this.machine.removeContainer(work.container);
     if (work.kind === "unplug") this.#unplug(work.port, work.forMs);
     if (work.kind === "unplug" || !router?.isReady || this.host.leaving) return;
+    // A node runs pods, which get neither names nor labels from it.
+    if (work.kind === "start-container" && this.world.operator.clusters.of(this.host) !== undefined) return;
     const [busy, container] = [this.#busy, "container" in work ? work.container : undefined];
     if (container !== undefined && busy.has(container)) return;
     if (container !== undefined) busy.add(container);
