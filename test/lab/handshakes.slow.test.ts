@@ -29,6 +29,15 @@ resolver.setServers(["${linkLocalAddress}"]);
   }
 })();`;
 
+/** Prints how each of 20 ClientHellos without a proof ends: with an alert if the router had a slot for it, or else with a reset. */
+const slotProbe = `
+(async () => {
+  for (let count = 0; count < 20; count++) {
+    const socket = require("node:tls").connect(6783, "${underlayOf("h1")}");
+    console.log((await require("node:events").once(socket, "error"))[0].code);
+  }
+})();`;
+
 beforeAll(async () => {
   await weave("h1", "host", "rm", "h3");
   await weave("h3", "stop");
@@ -49,12 +58,13 @@ async function countersOfVictim(): Promise<Readonly<Record<string, number>>> {
 }
 
 test.each([
-  ["a stranger", () => "00".repeat(32), ["ended wrong-password"]],
-  ["an ejected host", meshSecret, ["ended malformed", "ended ejected"]],
-])("while %s attacks, every DNS query is answered, and a member reconnects", async (_, secretOf, outcomes) => {
+  ["a stranger sends costly handshakes", () => "00".repeat(32), "processor", ["ended wrong-password"]],
+  ["an ejected host sends costly handshakes", meshSecret, "processor", ["ended malformed", "ended ejected"]],
+  ["an ejected host holds all slots", meshSecret, "slots", ["admission half-open-limit"]],
+] as const)("while %s, every DNS query is answered, and a member reconnects", async (_, secretOf, aim, outcomes) => {
   const { seed } = JSON.parse(await readFile(`${stateOf("h3")}/identity.json`, "utf8"));
   const sources = [underlayOf("h3"), ...newAddresses];
-  const attack: Attack = { host: underlayOf("h1"), ports: [6_783, 443], sources, seed, secret: await secretOf() };
+  const attack: Attack = { host: underlayOf("h1"), ports: [6_783, 443], sources, seed, secret: await secretOf(), aim };
   const before = await countersOfVictim();
   const { pid } = (await statusOf("h1")).router;
   const queries = lab.start("h1c1", execPath, "-e", dnsClient);
@@ -64,6 +74,9 @@ test.each([
   onTestFinished(() => attacker.stop());
   await attacker.printed("1000 connections", 120_000);
 
+  // A router dials again and again, so it would also get one of the strangers' slots by chance.
+  const probed = await lab.ok("h2", execPath, "-e", slotProbe);
+  expect(probed.trim().split("\n")).toEqual(Array(20).fill(expect.stringContaining("ALERT_HANDSHAKE_FAILURE")));
   await restart("h2");
   await eventually(() => connectionOf("h2", "h1")).toMatchObject({
     outbound: true,
