@@ -50,7 +50,7 @@ function received(control: Buffer): void {
     console.info("accept");
     send(field(5, ""));
   }
-  if (close) console.info(`close ${readField(close, 1)}`);
+  if (close) console.info(`close ${readField(close, 1)?.toString()}`);
   if (gossip) {
     console.info("gossip");
     socket.destroy();

@@ -58,7 +58,7 @@ export function sessionOf(
 
 export function pairKeyOf(own: Host, peer: Host): Buffer {
   const secretOf = ({ seed }: Host) => hkdf(seed, "", "weave pair 1, secret", 32);
-  const salt = join(...[own.publicKey, peer.publicKey].sort(Buffer.compare));
+  const salt = join(...[own.publicKey, peer.publicKey].sort((a, b) => a.compare(b)));
   return hkdf(x25519(secretOf(own), publicOf(secretOf(peer))), salt, "weave pair 1, key", 32);
 }
 
