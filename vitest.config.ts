@@ -29,7 +29,7 @@ const unitSlow = [
 ];
 /** `./test/run --quick`: the tests of pure modules, and the simulator. They need neither root nor the native parts. */
 const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/**"] }).filter((file) => {
-  if (/^test\/(simulation|fuzz|policy)\//.test(file)) return file !== "test/policy/enforcement.test.ts";
+  if (/^test\/(simulation|members|fuzz|policy)\//.test(file)) return file !== "test/policy/enforcement.test.ts";
   const names = Object.keys(modules).filter((name) => file.startsWith(`${name}/`));
   const innermost = names.toSorted().at(-1) ?? "";
   return modules[innermost]?.shells !== undefined;

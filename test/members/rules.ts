@@ -1,0 +1,291 @@
+/** The invariants of a mesh whose network works again, whatever happened before. */
+import { shuffled } from "../../base/random.ts";
+import { authorOf, decodeRecords, encodeRecords, envelopeBytes } from "../../gossip/signed-record.ts";
+import { changesMax, decodeStatement, membersKindName } from "../../mesh/members/statement.ts";
+import { noTerms } from "../../mesh/members/terms.ts";
+import { pick } from "../simulation/draw.ts";
+import { History } from "./history.ts";
+import { SimHost } from "./sim-host.ts";
+import type { SimWorld } from "./sim-world.ts";
+import { networkNumbers, robots, type Ticket, usableWith } from "./tickets.ts";
+
+/** In each round all hosts meet. */
+const roundsMax = 12;
+const roundMs = 15_000;
+
+/** The rules that the history of a seed breaks. */
+export function playSeed(seed: number, log?: (line: string) => void): readonly string[] {
+  const history = new History(seed, log);
+  history.play();
+  return [...violations(history)];
+}
+
+function* violations(history: History): Generator<string> {
+  const { world } = history;
+  yield* ejectionsHold(world);
+  world.log("the network works again");
+  world.partition(1);
+  world.lossPercent = 0;
+  for (const host of world.hosts) {
+    host.clockOffMs = 0;
+    host.crashAfter = undefined;
+  }
+  yield* settle(history);
+  if (dismissStolen(history)) yield* settle(history);
+  yield* hostsAgree(history);
+  yield* promisesHold(history);
+  yield* confinementsHold(history);
+  yield* confiningWorks(history);
+  yield* attackersAreHarmless(history);
+  yield* ejectionsHold(world);
+  yield* ticketsHold(history);
+  yield* clustersWork(history);
+  yield* history.audit.violations;
+}
+
+/** Reads each disk without the product's rule: a host that stores an admin's ejection refuses that key. */
+function* ejectionsHold(world: SimWorld): Generator<string> {
+  for (const host of world.hosts) {
+    const stored = [...host.disk()].flatMap(([name, bytes]) => {
+      if (!name.startsWith(`${membersKindName}/`)) return [];
+      const statement = decodeStatement(bytes.subarray(envelopeBytes));
+      return statement.ok ? { author: authorOf(bytes), ...statement.value } : [];
+    });
+    const admins = new Set(stored.flatMap((one) => (one.kind === "admin" && !one.dismissed ? one.peer : [])));
+    for (const one of stored) {
+      if (one.kind !== "host" || !one.ejected || !admins.has(one.author) || admins.has(one.peer)) continue;
+      const ejected = world.hostOf(one.peer);
+      if (ejected && host.members.whyRefuse(one.peer, ejected.members.credentials()) !== "ejected")
+        yield `${host.name} knows that ${ejected.name} is ejected, and does not refuse it`;
+    }
+  }
+}
+
+/** Exchanges end within a bounded number of rounds. */
+function* settle(history: History): Generator<string> {
+  const { world } = history;
+  for (let round = 0; round < roundsMax; round++) {
+    const [delivered, before] = [world.delivered, world.hosts.map(digestOf)];
+    world.deliverAll();
+    const order = shuffled(world.random, world.hosts);
+    for (const [i, host] of order.entries()) for (const other of order.slice(i + 1)) world.meet(host, other);
+    world.pass(roundMs);
+    const isSame = world.hosts.every((host, i) => digestOf(host) === before[i]);
+    if (isSame && world.delivered === delivered && world.recordsInFlight === 0) return;
+  }
+  yield "exchanges do not end";
+}
+
+/** The same array while the host's records are the same. */
+function digestOf({ members }: SimHost): Uint8Array {
+  return members.channelState.digest();
+}
+
+/** False: no lost or stolen host is an admin. */
+function dismissStolen(history: History): boolean {
+  const stolen = history.world.hosts.filter((host) => !host.isHonest);
+  const on = history.admins()[0] ?? history.members()[0];
+  const dismiss = stolen.filter(({ key }) => on?.members.isAdmin(key));
+  if (on && dismiss.length > 0) history.recover(on, dismiss);
+  return dismiss.length > 0;
+}
+
+function* hostsAgree(history: History): Generator<string> {
+  const members = history.members();
+  const [first] = members;
+  if (!first) return;
+  if (!history.world.hosts.some(({ key }) => first.members.isAdmin(key))) yield "no admin is left";
+  const expected = answersOf(first);
+  for (const host of members) if (answersOf(host) !== expected) yield `${host.name} and ${first.name} do not agree`;
+  for (const host of members)
+    for (const other of members)
+      if (!host.members.isMember(other.key)) yield `${host.name} does not accept ${other.name}`;
+  if (answersOf(inAnotherOrder(history, first)) !== expected) yield "the order of records matters";
+  const [hosts, admins] = [
+    history.world.hosts.length + 1,
+    history.world.hosts.filter(({ key }) => first.members.wasAdmin(key)).length,
+  ];
+  if (recordsOf(first) > hosts * admins + 2 * admins) yield `${recordsOf(first)} records of ${hosts} hosts`;
+}
+
+function answersOf({ members }: SimHost): string {
+  const { hosts, invitations } = members.status();
+  const text = (entries: readonly object[]) => entries.map((entry) => JSON.stringify(entry)).toSorted();
+  return [...text(hosts), ...text(invitations)].join("\n") + members.channelState.digest().join();
+}
+
+function recordsOf(host: SimHost): number {
+  return [...host.disk().keys()].filter((name) => name.startsWith(`${membersKindName}/`)).length;
+}
+
+/** A host that is given the same records one by one, in random order. */
+function inAnotherOrder({ world, recoveryKey }: History, host: SimHost): SimHost {
+  const join = { recoveryKey: recoveryKey.key, secret: new Uint8Array(16), addresses: [] };
+  const copy = new SimHost(1_000, { join }, () => undefined);
+  copy.setTime(world.nowMs);
+  const payloads = [...host.members.channelState.diff(copy.members.channelState.digest())];
+  const records = payloads.flatMap((payload) => decodeRecords(payload) ?? []);
+  for (const bytes of shuffled(world.random, records))
+    copy.step(world.nowMs, { kind: "merge", payload: encodeRecords([{ bytes }]) });
+  copy.setTime(world.nowMs + roundMs);
+  copy.step(world.nowMs + roundMs, { kind: "wake" });
+  copy.setTime(world.nowMs);
+  return copy;
+}
+
+/** Whether the commands that the user gave on this admin must still hold. */
+function isInForce({ unreliable }: History, judge: SimHost, admin: SimHost): boolean {
+  return admin.isHonest && judge.members.isAdmin(admin.key) && !unreliable.has(admin);
+}
+
+/** Whether an admin or a cluster's token tried to eject the host. */
+function isAccused({ accused, audit }: History, host: SimHost): boolean {
+  return accused.has(host) || audit.ejectedNodes.has(host.key);
+}
+
+/** The members that a token for hosts admitted. A cluster's token may have admitted one of its joiners instead. */
+function admittedBy(history: History, judge: SimHost, { joiners }: Ticket): readonly SimHost[] {
+  const isCounted = (host: SimHost) => !isAccused(history, host) && !history.audit.admittedNodes.has(host.key);
+  return joiners.filter((host) => isCounted(host) && judge.members.isMember(host.key));
+}
+
+function* promisesHold(history: History): Generator<string> {
+  const { world, ejections, vouched, outcasts, pardoned, tickets } = history;
+  const [judge] = history.members();
+  if (!judge) return;
+  const counts = (admin: SimHost) => isInForce(history, judge, admin);
+  for (const [host, admin] of [...ejections.values()].filter((entry) => !history.forgotten.has(entry)))
+    if (counts(admin) && judge.members.isMember(host.key) && !judge.members.isAdmin(host.key))
+      yield `${host.name} is a member, although ${admin.name} ejected it`;
+  for (const host of world.hosts)
+    if (!isAccused(history, host) && judge.members.whyRefuse(host.key, new Uint8Array(0)) === "ejected")
+      yield `${host.name} is ejected, although no admin and no cluster wanted that`;
+  for (const [admin, members] of vouched)
+    for (const host of members)
+      if (counts(admin) && !isAccused(history, host) && host.isHonest && !judge.members.isMember(host.key))
+        yield `${host.name} was a member for ${admin.name}, and nobody ejected it`;
+  for (const [admin, hosts] of outcasts)
+    for (const host of hosts)
+      if (counts(admin) && !pardoned.has(host) && judge.members.isMember(host.key))
+        yield `${host.name} was ejected for ${admin.name}, and is back`;
+  for (const ticket of tickets) {
+    const admitted = admittedBy(history, judge, ticket);
+    if (!ticket.isExcused && admitted.length > ticket.uses)
+      yield `a token for ${ticket.uses} admitted ${admitted.map(({ name }) => name).join(" ")}`;
+  }
+}
+
+/** A host that a token or a command confined uses no other network, unless some command granted it that network. */
+function* confinementsHold(history: History): Generator<string> {
+  const { tickets, confinements, granted, tampered, pardoned, audit } = history;
+  const [judge] = history.members();
+  if (!judge) return;
+  const invitationOf = ({ key }: SimHost) => judge.members.status().hosts.find(({ peer }) => peer === key)?.invitation;
+  // An admin may eject and pardon a key that its token never admitted, and a cluster may vouch for it. The token's terms then do not apply.
+  const cameByToken = (host: SimHost, ticket: Ticket) =>
+    invitationOf(host) === ticket.key || !(pardoned.has(host) || audit.admittedNodes.has(host.key));
+  const promised = [
+    ...tickets.flatMap((ticket) =>
+      ticket.joiners.filter((host) => cameByToken(host, ticket)).map((host) => ({ host, ...ticket.terms })),
+    ),
+    ...confinements.filter(({ admin }) => isInForce(history, judge, admin)),
+  ];
+  for (const { host, networks } of promised) {
+    if (tampered.has(host) || judge.members.wasAdmin(host.key)) continue;
+    const allowed = new Set([...usableWith(networks), ...(granted.get(host) ?? [])]);
+    for (const network of networkNumbers)
+      if (!allowed.has(network) && judge.members.mayUseNetwork(host.key, network))
+        yield `${host.name} was confined, and may use the network ${network}`;
+  }
+}
+
+/** Whatever records the history has left, an admin can confine any ordinary host, or is told to run the command on other admins too. */
+function* confiningWorks(history: History): Generator<string> {
+  const { world, tampered } = history;
+  const [admins, members] = [history.admins(), history.members()];
+  const ordinary = world.hosts.filter(({ key }) => admins[0]?.members.isMember(key) && !admins[0].members.isAdmin(key));
+  if (ordinary.length === 0) return;
+  const host = ordinary.find((candidate) => tampered.has(candidate)) ?? pick(world.random, ordinary);
+  for (const admin of admins) {
+    const reply = history.confine(admin, host, [robots]);
+    yield* settle(history);
+    if (reply === "done") break;
+  }
+  for (const { name, members: view } of members) {
+    const usable = networkNumbers.filter((network) => view.mayUseNetwork(host.key, network));
+    if (usable.join() !== String(robots.number))
+      yield `${host.name} was just confined to ${robots.name}, and ${name} lets it use [${usable.join()}]`;
+  }
+}
+
+/** Whatever records the history has left, a new cluster can add a node and remove it. */
+function* clustersWork(history: History): Generator<string> {
+  const [admin] = history.admins();
+  if (!admin) return;
+  const ticket = history.inviteCluster(admin, "last");
+  const controller = ticket?.joiners[0];
+  if (!ticket || !controller) {
+    yield `${admin.name} cannot invite a cluster`;
+    return;
+  }
+  const node = history.launchNode();
+  yield* settle(history);
+  for (const ejects of [false, true]) {
+    history.vouch(controller, ticket, node, ejects);
+    history.world.deliverAll();
+    if (controller.members.clusterOf(node.key) !== (ejects ? undefined : "last"))
+      yield `a new cluster cannot ${ejects ? "eject" : "admit"} its node`;
+  }
+}
+
+/** Records of dismissed admins change nothing, whatever their version. */
+function* attackersAreHarmless(history: History): Generator<string> {
+  const { world, attacker } = history;
+  const members = history.members();
+  const [judge] = members;
+  const dismissed = world.hosts.filter(
+    ({ key, isStolen }) => isStolen && judge?.members.wasAdmin(key) && !judge.members.isAdmin(key),
+  );
+  if (!judge) return;
+  for (const { key, isStolen, name } of world.hosts)
+    if (isStolen && judge.members.isAdmin(key)) yield `${name} was dismissed, and is an admin`;
+  const before = judge.members.isMember(attacker.accomplice);
+  if (before && !history.isAccompliceKept) yield "the attacker's host is a member, and no successor listed it";
+  for (const from of dismissed) {
+    const termsOfAll = () => JSON.stringify(world.hosts.map(({ key }) => judge.members.termsOf(key)));
+    const termsBefore = termsOfAll();
+    const forged = { ejected: true, terms: { ...noTerms, cluster: "forged" }, revision: changesMax };
+    for (const host of members) {
+      const aboutAccomplice = attacker.statement(from, attacker.accomplice, { ejected: before });
+      for (const payload of [aboutAccomplice, attacker.statement(from, host.key, forged)])
+        host.step(world.nowMs, { kind: "merge", payload });
+    }
+    yield* settle(history);
+    if (termsOfAll() !== termsBefore) yield `${from.name} is dismissed, and changed the terms of a host`;
+    if (judge.members.isMember(attacker.accomplice) !== before) yield `${from.name} is dismissed, and has a say`;
+    for (const host of members)
+      if (!judge.members.isMember(host.key)) yield `${from.name} is dismissed, and ejected ${host.name}`;
+  }
+}
+
+/** Another host shows each token that must not be valid. */
+function* ticketsHold(history: History): Generator<string> {
+  const { world, tickets } = history;
+  const [judge] = history.members();
+  if (!judge) return;
+  for (const ticket of tickets.slice(0, 6)) {
+    const isUsed = admittedBy(history, judge, ticket).length >= ticket.uses;
+    if (!isUsed && !isCancelled(ticket, judge) && ticket.expiresMs >= world.nowMs) continue;
+    const joiner = history.join(ticket);
+    for (const member of new Set([judge, ...history.admins()])) world.meet(joiner, member);
+    world.deliverAll();
+    const isMember = judge.members.isMember(joiner.key) || joiner.members.isMember(joiner.key);
+    if (isMember && isUsed) yield `${joiner.name} came with a token that was used`;
+    if (isMember && isCancelled(ticket, judge)) yield `${joiner.name} came with a token that was cancelled`;
+    if (isMember && ticket.expiresMs < world.nowMs) yield `${joiner.name} came with a token that had expired`;
+  }
+}
+
+function isCancelled({ cancelledBy: by }: Ticket, judge: SimHost): boolean {
+  return by?.isHonest === true && judge.members.isMember(by.key);
+}
