@@ -19,9 +19,6 @@ import { Topology } from "../../mesh/topology.ts";
 import type { RecordSamples } from "./record-samples.ts";
 import type { World } from "./world.ts";
 
-/** Random orders for each run. Each order also tests one division into two parts. */
-const mergeOrders = 3;
-
 /** The key of no host, because a topology treats its own host's records differently. */
 const observer: PeerKey = peerKeyOf(new Uint8Array(32));
 
@@ -60,12 +57,14 @@ function isLawful<Entry, State>(
   entriesOf: (state: State) => readonly Entry[],
   shownAs: (state: State) => string,
 ): boolean {
+  // The first two orders exchange every pair of records.
+  const withRepeats = [...records, ...records.slice(0, records.length >> 2)];
+  const orders = [records, records.toReversed(), shuffled(random, withRepeats)];
   const outcomes = new Set<string>();
-  for (let order = 0; order < mergeOrders; order++) {
-    const drawn = shuffled(random, [...records, ...records.slice(0, records.length >> 2)]);
-    const half = drawn.length >> 1;
-    const [left, right] = [mergedFrom(drawn.slice(0, half)), mergedFrom(drawn.slice(half))];
-    outcomes.add(shownAs(mergedFrom(drawn)));
+  for (const order of orders) {
+    const half = order.length >> 1;
+    const [left, right] = [mergedFrom(order.slice(0, half)), mergedFrom(order.slice(half))];
+    outcomes.add(shownAs(mergedFrom(order)));
     outcomes.add(shownAs(mergedFrom([...entriesOf(left), ...entriesOf(right)])));
   }
   return outcomes.size === 1;

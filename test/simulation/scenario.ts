@@ -15,6 +15,7 @@ import type { FeatureWork } from "./features/work.ts";
 import { keepEndingExcuses } from "./healing.ts";
 import { checkHomes } from "./homes-checker.ts";
 import type { LaunchOptions } from "./host-deps.ts";
+import { isolated } from "./isolation.ts";
 import { MembersChecker } from "./members-checker.ts";
 import { checkMerges } from "./merge-checker.ts";
 import { awaitEndOfOutage } from "./outage.ts";
@@ -79,7 +80,8 @@ export function play(scenario: Scenario, deps: PlayDeps): Outcome {
   process.on("unhandledRejection", unhandled);
   try {
     const twice = (broadcast: string) => world.violate(`a router took broadcast ${broadcast} for news twice`);
-    tapped(twice, () => enact(world, workload, scenario));
+    const violate = (rule: string) => world.violate(rule);
+    tapped(twice, () => isolated(violate, () => enact(world, workload, scenario)));
   } catch (cause) {
     world.violate(cause instanceof Error ? (cause.stack ?? cause.message) : String(cause));
   }
@@ -132,6 +134,7 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
   world.awaitFences(settleMs);
   members.checkSettled();
   checkSettled(world);
+  samples.take(world.runningHosts);
   checkMerges(world, samples);
   terms.checkSettled();
   values.check();

@@ -1,6 +1,6 @@
 /** Short scenarios that together make each rule of the simulator work. The product passes them, and each mutant fails one. */
 import { defaultNetworkName as network } from "../../features/networks/network.ts";
-import { alike, attaches, scenarioOf, tinyRange } from "./by-hand.ts";
+import { alike, attaches, range, scenarioOf, tinyRange } from "./by-hand.ts";
 import { confinedNetwork } from "./confinements.ts";
 import { attacks } from "./faults.ts";
 import { portNames } from "./features/machine.ts";
@@ -8,6 +8,8 @@ import type { NatKind } from "./nat.ts";
 import type { Scenario, Step } from "./scenario.ts";
 
 const port = portNames[0] as string;
+const address = { ...range, address: range.address + 9 };
+const limited = { connectionLimit: 4 };
 const destination = "192.168.1.0/24";
 const oneEach = (at: number, hosts: readonly number[]) => hosts.flatMap((host) => attaches(at, host, 1));
 const detaches = (at: number, host: number, count: number) =>
@@ -60,7 +62,7 @@ export const stories = {
     { at: 7_000, fault: { kind: "kill", host: 1, forMs: 3_000 } },
     { at: 8_000, work: { kind: "eject", host: 3, releaseSeconds: 86_400 } },
   ]),
-  "more hosts than connections": scenarioOf({ hosts: alike(8, { connectionLimit: 4 }), healAt: 10_000 }, []),
+  "more hosts than connections": scenarioOf({ hosts: alike(8, limited), healAt: 10_000 }, []),
   "homes behind NATs": scenarioOf({ hosts: [{}, ...alike(2, { nat: "restricted" })], healAt: 30_000 }, [
     { at: 10_000, fault: { kind: "partition", groups: [[0], [1, 2]], forMs: 20_000 } },
   ]),
@@ -110,4 +112,35 @@ export const stories = {
     { at: 7_000, use: { kind: "stop-container", host: 1, container: "f2" } },
     { at: 8_000, use: { kind: "withdraw-policy", host: 0, policy: "first" } },
   ]),
+  "a LAN port without its router": scenarioOf({ hosts: alike(2), features: true, healAt: 30_000 }, [
+    { at: 3_000, use: { kind: "bridge", host: 0, port, network } },
+    { at: 8_000, use: { kind: "bridge", host: 1, port, network } },
+    { at: 12_000, fault: { kind: "kill", host: 0, forMs: 18_000 } },
+  ]),
+  "claims of addresses in use": scenarioOf({ hosts: alike(2), healAt: 8_000 }, [
+    { at: 2_000, work: { kind: "claim", host: 0, container: "c0", address } },
+    { at: 4_000, work: { kind: "claim", host: 1, container: "c0", address } },
+  ]),
+  "a restart while a member is away": scenarioOf({ hosts: alike(3), healAt: 14_000 }, [
+    { at: 3_000, fault: { kind: "kill", host: 2, forMs: 11_000 } },
+    { at: 4_000, fault: { kind: "kill", host: 1, forMs: 500 } },
+  ]),
+  // In the end h1 has used all addresses that it kept, and must get others back from a block that it gave away.
+  "a gift while the admin is down": scenarioOf({ hosts: alike(3, { range: tinyRange }), healAt: 40_000 }, [
+    ...attaches(2_000, 1, 1),
+    ...attaches(3_000, 0, 15),
+    { at: 4_000, fault: { kind: "kill", host: 0, forMs: 36_000 } },
+    ...attaches(12_000, 2, 1),
+  ]),
+  "hosts that dial each other": scenarioOf({ hosts: alike(3, { targets: ["h1", "h2", "h3"] }), healAt: 12_000 }, [
+    { at: 3_000, fault: { kind: "delay", links: { around: 1 }, affliction: { delayMs: 400 }, forMs: 9_000 } },
+    ...[4_000, 8_000].flatMap((at) =>
+      [0, 1, 2].map((host): Step => ({ at, fault: { kind: "kill", host, forMs: 500 } })),
+    ),
+  ]),
+  // The servers are at their limit when three homes return. They cannot dial a home that they need, so they must accept it.
+  "more homes than connections": scenarioOf(
+    { hosts: [...alike(3, limited), ...alike(7, { ...limited, nat: "restricted" })], healAt: 25_000 },
+    [3, 4, 5].map((host) => ({ at: 5_000, fault: { kind: "kill", host, forMs: 20_000 } })),
+  ),
 } satisfies Record<string, Scenario>;
