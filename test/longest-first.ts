@@ -21,6 +21,7 @@ const long = [
   "ipam-crdt/ipam.faults",
   "test/kube/node-keeper",
   "ipam-crdt/gifts.property",
+  "test/simulation/mixed-seeds",
   "test/simulation/large-mesh",
   "test/map/page",
   "test/simulation/mutants",

@@ -100,7 +100,7 @@ function seeds(count: number): readonly number[] {
 }
 
 describe("founding", () => {
-  it.each(seeds(isFull ? 100 : 3))("hosts with the same peers form one mesh (seed %i)", (seed) => {
+  it.each(seeds(isFull ? 1_000 : 3))("hosts with the same peers form one mesh (seed %i)", (seed) => {
     const names = seeds(isFull ? 20 : 5).map((number) => `h${number}`);
     const world = worldOf(
       seed,
@@ -193,7 +193,7 @@ it("a host becomes an admin only when a command needs it", () => {
 });
 
 /** In the full run more than the 256 places for admins. */
-const visitors = isFull ? 300 : 5;
+const visitors = isFull ? 1_000 : 5;
 
 it(`${visitors} hosts come and go, while the founder is gone`, { timeout: 1_800_000 }, () => {
   const world = worldOf(1, [[], ["h1"], ["h2"]]);

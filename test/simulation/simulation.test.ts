@@ -2,39 +2,12 @@
  * The whole mesh under virtual time, with faults from seeds. Each change plays small meshes, and the full run also large
  * ones. A seed that fails prints the command that plays it again, made small.
  */
-import { availableParallelism } from "node:os";
 import { describe, expect, it } from "vitest";
+import { expectNoViolation, isFull, jobsOf } from "./expect-seeds.ts";
 import { basicKinds, faultKinds, occasionalKinds } from "./faults.ts";
 import { generate, hostsMax } from "./generate.ts";
 import { hostsOf } from "./scenario.ts";
-import { playSeed, type SeedJob, type SeedReport, shrunk } from "./seed-worker.ts";
-import { playSeeds } from "./seeds.ts";
-import { Summary } from "./summary.ts";
-
-const isFull = process.env["WEAVE_TEST_FULL"] === "1";
-
-function jobsOf(count: number, wished: Partial<SeedJob> = {}): SeedJob[] {
-  return Array.from({ length: count }, (_, at) => ({ seed: at + 1, hosts: undefined, crypto: "stand-in", ...wished }));
-}
-
-async function expectNoViolation(jobs: readonly SeedJob[]): Promise<Summary> {
-  const summary = new Summary();
-  const failures: string[] = [];
-  let firstFailed: SeedJob | undefined;
-  const take = (report: SeedReport, job: SeedJob) => {
-    summary.add(report);
-    if (report.violations.length === 0) return;
-    firstFailed ??= job;
-    failures.push(`${report.violations.join("\n  ")}\nagain: ${report.replay}`);
-  };
-  // Other test files run beside this one, and each thread must first load and compile the product.
-  if (isFull) await playSeeds(jobs, availableParallelism(), take);
-  else for (const job of jobs) take(await playSeed(job), job);
-  if (firstFailed) failures.unshift(await shrunk(firstFailed));
-  expect(failures).toEqual([]);
-  expect(summary.seeds).toBe(jobs.length);
-  return summary;
-}
+import { playSeed, type SeedJob } from "./seed-worker.ts";
 
 describe("a simulated mesh keeps every rule", { timeout: 3_000_000 }, () => {
   it("with two to five hosts and all features", async () => {
@@ -56,7 +29,7 @@ describe("a simulated mesh keeps every rule", { timeout: 3_000_000 }, () => {
   // These reach corners that mixed scenarios seldom do.
   it.runIf(isFull)("under every two kinds of fault, struck often", async () => {
     const pairs = basicKinds.flatMap((one, at) => basicKinds.slice(at).map((other) => [one, other]));
-    await expectNoViolation(pairs.flatMap((faults) => jobsOf(2, { hosts: 3, faults })));
+    await expectNoViolation(pairs.flatMap((faults) => jobsOf(10, { hosts: 3, faults })));
   });
 
   it.runIf(isFull)("under each occasional kind of fault together with every other kind", async () => {
