@@ -57,15 +57,13 @@ export class Attacker {
     for (const to of world.hosts) if (to !== from) world.sendTo(from, to, pick(world.random, payloads));
   }
 
-  /** Sends every connected host requests about several victims, in the name of a token. */
-  sendRequests(): void {
-    const { world, tickets } = this.#history;
-    const from = this.#someStolenHost();
-    if (!from || tickets.length === 0) return;
-    const receivers = world.hosts.filter((to) => world.areConnected(from, to));
-    for (let left = 3; left > 0; left--) {
+  /** Sends requests in the name of tokens to all admins that `from` reaches. Any pod with the router's socket can do that. */
+  sendRequests(from: SimHost, count: number): void {
+    const { world, tickets, appointed } = this.#history;
+    if (tickets.length === 0) return;
+    for (let left = count; left > 0; left--) {
       const payload = encodeAdmissionRequest(this.#request());
-      for (const to of receivers) world.deliverRequest(from, to, payload);
+      for (const to of appointed) if (world.areConnected(from, to)) world.deliverRequest(from, to, payload);
     }
   }
 
@@ -98,7 +96,8 @@ export class Attacker {
   #request(): AdmissionRequest {
     const { world, tickets } = this.#history;
     const { random } = world;
-    const victim = pick(random, world.hosts);
+    const nodes = world.hosts.filter(({ key, members }) => members.clusterOf(key) !== undefined);
+    const victim = pick(random, nodes.length > 0 && chance(random, 0.5) ? nodes : world.hosts);
     if (world.seenRequests.length > 0 && chance(random, 0.4)) {
       const seen = pick(random, world.seenRequests);
       const changes = [{}, { ejects: !seen.ejects }, { peer: victim.key }, { invitation: pick(random, tickets).key }];

@@ -71,7 +71,7 @@ export class History {
     const founder = world.launch({ found: this.recoveryKey });
     this.appointed.add(founder);
     for (let i = randomBelow(random, 6); i >= 0; i--) this.#inviteHost(founder);
-    if (chance(random, 0.5)) this.inviteCluster(founder, pick(random, clusterNames));
+    for (const cluster of clusterNames) if (chance(random, 0.5)) this.inviteCluster(founder, cluster);
     for (const host of world.hosts) for (let i = 0; i < 2; i++) world.meet(host, founder);
     world.lossPercent = pick(random, [0, 10, 40]);
     world.repeatPercent = pick(random, [0, 20]);
@@ -170,7 +170,7 @@ export class History {
       () => members.length > 2 && chance(random, 0.3) && this.#steal(admin ?? host),
       () => this.attacker.sendRecords(),
       () => this.attacker.sendRecords(),
-      () => this.attacker.sendRequests(),
+      () => this.attacker.sendRequests(host, 3),
     ];
     // In a quarter of the steps hosts only meet.
     const act = chance(random, 0.75) && pick(random, acts);

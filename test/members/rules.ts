@@ -7,7 +7,7 @@ import { pick } from "../simulation/draw.ts";
 import { History } from "./history.ts";
 import { SimHost } from "./sim-host.ts";
 import type { SimWorld } from "./sim-world.ts";
-import { networkNumbers, robots, type Ticket, usableWith } from "./tickets.ts";
+import { grants, grantText, networkNumbers, type Ticket, usableWith } from "./tickets.ts";
 
 /** In each round all hosts meet. */
 const roundsMax = 12;
@@ -40,6 +40,7 @@ function* violations(history: History): Generator<string> {
   yield* ejectionsHold(world);
   yield* ticketsHold(history);
   yield* clustersWork(history);
+  for (const from of history.members().slice(-2)) history.attacker.sendRequests(from, 10);
   yield* history.audit.violations;
 }
 
@@ -199,22 +200,27 @@ function* confinementsHold(history: History): Generator<string> {
   }
 }
 
-/** Whatever records the history has left, an admin can confine any ordinary host, or is told to run the command on other admins too. */
+/**
+ * Whatever records the history has left, any admin can change the networks of an ordinary host. Only terms that a stolen admin
+ * signed may need the command on the other admins too.
+ */
 function* confiningWorks(history: History): Generator<string> {
   const { world, tampered } = history;
-  const [admins, members] = [history.admins(), history.members()];
+  const [admins, members] = [shuffled(world.random, history.admins()), history.members()];
   const ordinary = world.hosts.filter(({ key }) => admins[0]?.members.isMember(key) && !admins[0].members.isAdmin(key));
   if (ordinary.length === 0) return;
   const host = ordinary.find((candidate) => tampered.has(candidate)) ?? pick(world.random, ordinary);
+  const networks = pick(world.random, grants);
   for (const admin of admins) {
-    const reply = history.confine(admin, host, [robots]);
+    const reply = history.confine(admin, host, networks);
     yield* settle(history);
     if (reply === "done") break;
+    if (!tampered.has(host)) yield `${admin.name} cannot confine ${host.name}: ${reply}`;
   }
   for (const { name, members: view } of members) {
     const usable = networkNumbers.filter((network) => view.mayUseNetwork(host.key, network));
-    if (usable.join() !== String(robots.number))
-      yield `${host.name} was just confined to ${robots.name}, and ${name} lets it use [${usable.join()}]`;
+    if (usable.join() !== usableWith(networks).join())
+      yield `${host.name} was just granted ${grantText(networks)}, and ${name} lets it use [${usable.join()}]`;
   }
 }
 
