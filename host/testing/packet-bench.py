@@ -1,0 +1,177 @@
+"""The wire of packet-bench.ts. It runs in the namespace that has the far end of each of a host's links.
+
+packet-bench.py HOST_NAMESPACE LINKS_AS_JSON
+
+Each line of the input is a list of trials. A trial is a list of packets, with the fate that is expected of the last one. The answer is one
+line with the fates. With `stopsEarly` it ends at the first one that differs.
+"""
+import ctypes
+import itertools
+import json
+import os
+import select
+import socket
+import struct
+import sys
+
+TEXT = b"<probe!>"
+HOST_MAC = "02:00:00:00:00:01"
+PROTOCOLS = {"icmp": 1, "igmp": 2, "tcp": 6, "udp": 17, "icmpv6": 58}
+CLONE_NEWNET, NETLINK_NETFILTER, CONNTRACK_DELETE, ALL_ETHER_TYPES = 0x40000000, 12, 0x102, 3
+# More than the veth pairs that a packet and its answer cross.
+HOPS = 4
+identifications = itertools.cycle(range(1, 65536))
+
+
+def family_of(address):
+    return socket.AF_INET6 if ":" in address else socket.AF_INET
+
+
+def packed(address):
+    return socket.inet_pton(family_of(address), address)
+
+
+def checksum(data):
+    data += bytes(len(data) % 2)
+    return struct.pack("!H", -sum(struct.unpack(f"!{len(data) // 2}H", data)) % 0xFFFF or 0xFFFF)
+
+
+def protocol_of(packet):
+    name = packet.get("protocol", "udp")
+    return PROTOCOLS["icmpv6" if name == "icmp" and ":" in packet["source"] else name]
+
+
+def transport_of(packet):
+    protocol, ports = protocol_of(packet), (packet.get("sourcePort", 999), packet.get("port", 9))
+    if protocol == PROTOCOLS["udp"]:
+        data, checksum_at = struct.pack("!4H", *ports, 8 + len(TEXT), 0) + TEXT, 6
+    elif protocol == PROTOCOLS["tcp"]:
+        data, checksum_at = struct.pack("!HHIIBBHI", *ports, 1, 0, 0x50, 0x02, 999, 0) + TEXT, 16
+    else:
+        quoted = packet.get("quotes")
+        body = ip_packets(quoted)[0][: -len(TEXT)] if quoted else bytes(16)
+        # With a port, the checksum field has that value, and the next field makes it right.
+        data = struct.pack("!BxH4x", packet["type"], packet.get("port", 0)) + body + TEXT
+        checksum_at = 4 if "port" in packet else 2
+    has_pseudo_header = protocol not in (PROTOCOLS["icmp"], PROTOCOLS["igmp"])
+    pseudo_header = packed(packet["source"]) + packed(packet["target"]) + struct.pack("!HH", protocol, len(data))
+    total = checksum((pseudo_header if has_pseudo_header else b"") + data)
+    return data[:checksum_at] + total + data[checksum_at + 2 :]
+
+
+def ip_packets(packet):
+    """One packet, or its two fragments."""
+    data, protocol, addresses = transport_of(packet), protocol_of(packet), packed(packet["source"]) + packed(packet["target"])
+    if ":" in packet["source"]:
+        return [struct.pack("!IHBB", 0x60000000, len(data), protocol, 255) + addresses + data]
+    identification = next(identifications)
+
+    def ipv4(offset_and_flags, part):
+        header = struct.pack("!BBHHHBB", 0x45, 0, 20 + len(part), identification, offset_and_flags, 64, protocol)
+        return header + checksum(header + addresses) + addresses + part
+
+    return [ipv4(0x2000, data[:8]), ipv4(1, data[8:])] if packet.get("isFragmented") else [ipv4(0, data)]
+
+
+def send(packet):
+    link, family = packet["from"], family_of(packet["source"])
+    for data in ip_packets(packet):
+        if link == "host":
+            senders[family].setsockopt(socket.SOL_SOCKET, socket.SO_MARK, packet.get("mark", 0))
+            try:
+                senders[family].sendto(data, (packet["target"], 0))
+            except PermissionError:
+                pass  # A rule dropped it.
+            continue
+        hop = {"host": HOST_MAC, "all": "ff:ff:ff:ff:ff:ff", **macs}[packet.get("nextHop", "host")]
+        tag = b"\x81\x00\x00\x00" if packet.get("hasVlanTag") else b""
+        ether_type = b"\x86\xdd" if family == socket.AF_INET6 else b"\x08\x00"
+        wires[link].send(bytes.fromhex((hop + macs[link]).replace(":", "")) + tag + ether_type + data)
+    # The kernel queues frames for each processor in order, and this process stays on one. So each round trip waits for one more hop.
+    for _ in range(HOPS):
+        barrier.send(b".")
+        barrier.recv(1)
+
+
+def describe(place, data, packet):
+    """What an IP packet at this place says about the fate of `packet`, or None."""
+    if data[0] >> 4 == 6:
+        family, protocol, source, target, payload = socket.AF_INET6, data[6], data[8:24], data[24:40], data[40:]
+    else:
+        family, protocol, source, target, payload = socket.AF_INET, data[9], data[12:16], data[16:20], data[20:]
+        if data[6] & 0x20:
+            first_fragments.add(place)
+            return None
+        if data[7]:
+            return place if place in first_fragments else f"last fragment at {place}"
+    if protocol == PROTOCOLS["tcp"] and payload[13] & 0x04:
+        return "refused"
+    if protocol == PROTOCOLS["icmp"] and payload[:2] == b"\x03\x03":
+        return "refused"
+    if protocol != protocol_of(packet) or not payload.endswith(TEXT) or len(payload) != len(transport_of(packet)):
+        return None
+    source, target = socket.inet_ntop(family, source), socket.inet_ntop(family, target)
+    port = struct.unpack("!H", payload[2:4])[0] if protocol in (PROTOCOLS["tcp"], PROTOCOLS["udp"]) else packet.get("port", 9)
+    changes = [("from", source, packet["source"]), ("to", target, packet["target"]), ("port", port, packet.get("port", 9))]
+    return " ".join([place, *(f"{word} {now}" for word, now, before in changes if now != before)])
+
+
+def arrivals(packet):
+    found = set()
+    first_fragments.clear()
+    while ready := select.select(list(places), [], [], 0)[0]:
+        for one in ready:
+            data, address = one.recvfrom(2000)
+            if one.family == socket.AF_INET6:  # Without the IP header.
+                is_probe = one.proto == protocol_of(packet) and data.endswith(TEXT) and len(data) == len(transport_of(packet))
+                found.add("host" if is_probe else "refused" if one.proto == PROTOCOLS["tcp"] and data[13] & 0x04 else None)
+            elif one.family == socket.AF_INET:
+                found.add(describe("host", data, packet))
+            elif address[2] != socket.PACKET_OUTGOING and data[12:14] in (b"\x08\x00", b"\x86\xdd"):
+                found.add(describe(places[one], data[14:], packet))
+    # No program listens on the host, so its kernel refuses what the rules have let in.
+    is_delivered = any(one and one.startswith("host") for one in found)
+    return sorted(found - {None, "refused" if is_delivered else None})
+
+
+def tracked_connections():
+    return int(os.pread(connection_count, 20, 0))
+
+
+def fate_of(trial, shows_tracking):
+    if tracked_connections() > 0:
+        conntrack.send(struct.pack("=IHHII4x", 20, CONNTRACK_DELETE, 1, 0, 0))
+    for packet in trial["packets"]:
+        before = tracked_connections()
+        send(packet)
+        found = arrivals(packet)
+    is_tracked = shows_tracking and tracked_connections() > before
+    return ", ".join([*(found or ["dropped"]), *(["tracked"] if is_tracked else [])])
+
+
+os.sched_setaffinity(0, [sorted(os.sched_getaffinity(0))[os.getpid() % len(os.sched_getaffinity(0))]])
+macs, wires, first_fragments = json.loads(sys.argv[2]), {}, set()
+for name in macs:
+    wires[name] = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
+    wires[name].bind((name, ALL_ETHER_TYPES))
+barrier = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+barrier.bind(("127.0.0.1", 0))
+barrier.connect(barrier.getsockname())
+
+if ctypes.CDLL(None).setns(os.open(sys.argv[1], os.O_RDONLY), CLONE_NEWNET) != 0:
+    sys.exit(f"cannot enter {sys.argv[1]}")
+families = (socket.AF_INET, socket.AF_INET6)
+senders = {family: socket.socket(family, socket.SOCK_RAW, socket.IPPROTO_RAW) for family in families}
+# A raw socket gets each packet that has passed the hook `input`.
+receivers = [socket.socket(family, socket.SOCK_RAW, protocol) for family in families for protocol in PROTOCOLS.values()]
+places = {**{wire: name for name, wire in wires.items()}, **{receiver: "host" for receiver in receivers}}
+conntrack = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER)
+connection_count = os.open("/proc/sys/net/netfilter/nf_conntrack_count", os.O_RDONLY)
+
+for line in sys.stdin:
+    request, fates = json.loads(line), []
+    for trial in request["trials"]:
+        fates.append(fate_of(trial, request["showsTracking"]))
+        if request["stopsEarly"] and fates[-1] != trial["fate"]:
+            break
+    print(json.dumps(fates), flush=True)

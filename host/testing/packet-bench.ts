@@ -1,0 +1,204 @@
+/**
+ * Judges a host's rules by single packets in a real kernel (decision 0141). The host is a namespace whose links all end at one program
+ * (packet-bench.py), which sends a packet and reports where it comes out. A trial takes about a millisecond, and waits for no timer.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import type { TableSpec } from "../kernel/state.ts";
+import { writeTable } from "../kernel/tables.ts";
+import type { Rule } from "../nftables/rules.ts";
+import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
+
+export interface Packet {
+  /** The link by which it reaches the host, or `host` for the host's own. */
+  readonly from: string;
+  /** Whose MAC the frame is for: `host` (the default), `all`, or the machine at the end of a link. */
+  readonly nextHop?: string;
+  readonly source: string;
+  readonly target: string;
+  /** By default `udp`. `tcp` is a SYN, and `icmp` is of the source's family. */
+  readonly protocol?: "udp" | "tcp" | "icmp" | "igmp";
+  /** By default 999 and 9. In ICMP, `port` stands where UDP has it. */
+  readonly sourcePort?: number;
+  readonly port?: number;
+  /** Of ICMP and IGMP. */
+  readonly type?: number;
+  /** The packet that an ICMP error is about. */
+  readonly quotes?: Packet;
+  /** IPv4 only: it is sent as two fragments. */
+  readonly isFragmented?: boolean;
+  /** A tag with the id 0, which receivers ignore. */
+  readonly hasVlanTag?: boolean;
+  /** Of the host's own packet. */
+  readonly mark?: number;
+}
+
+/**
+ * Where a packet comes out, and what the host has changed in it: `eth0`, `host`, `weave-tap from 10.32.0.1 to 10.32.0.2 port 80`. Several
+ * places are sorted, with commas between them. `refused`: the host answers with an error or a reset. Otherwise `dropped`.
+ */
+type Fate = string;
+
+export interface Trial {
+  readonly name: string;
+  /** The last one is judged. Connection tracking is empty before the first. */
+  readonly packets: readonly Packet[];
+  readonly fate: Fate;
+}
+
+/** One field of a packet with another value. `after`: other earlier packets. */
+type Change = Partial<Packet> | { readonly after: readonly Packet[] };
+
+/** A packet with its fate, and its *neighbours*, which each differ from it in exactly one field. `after`: these packets come first. */
+export function trials(
+  name: string,
+  { after = [], ...packet }: Packet & { readonly after?: readonly Packet[] },
+  fate: Fate,
+  ...neighbours: readonly (readonly [Change, Fate])[]
+): readonly Trial[] {
+  const others = neighbours.map(([change, fate]) => {
+    if (Object.keys(change).length !== 1) throw new Error(`a neighbour of "${name}" must differ in exactly one field`);
+    const packets = "after" in change ? [...change.after, packet] : [...after, { ...packet, ...change }];
+    return { name: `${name}, but ${JSON.stringify(change)}`, packets, fate };
+  });
+  return [{ name, packets: [...after, packet], fate }, ...others];
+}
+
+/** The packet that answers `request`, as it reaches the host by a link. */
+export function replyTo({ source, target, sourcePort = 999, port = 9 }: Packet, from: string): Packet {
+  return { from, source: target, target: source, sourcePort: port, port: sourcePort };
+}
+
+export interface Link {
+  /** The bridge of which it is a port. */
+  readonly bridge?: string;
+  /** The addresses of the machines behind it. */
+  readonly machines?: readonly string[];
+}
+
+export interface Layout {
+  readonly links: Readonly<Record<string, Link>>;
+  /** The host's addresses, with prefix lengths, by link or bridge. */
+  readonly addresses: Readonly<Record<string, readonly string[]>>;
+  /** Shell commands that run last on the host. */
+  readonly script: string;
+  /** A fate ends with `tracked` if connection tracking has a new entry for the packet. */
+  readonly showsTracking?: boolean;
+}
+
+export interface PacketBench extends AsyncDisposable {
+  readonly host: ScratchNamespace;
+  /** The MAC of the machines behind a link. */
+  macOf(link: string): string;
+  /** Runs shell commands on the host. @throws if one fails */
+  sh(script: string): Promise<void>;
+  /** A line for each trial with another fate. */
+  failures(all: readonly Trial[]): Promise<readonly string[]>;
+  /** The index of the first trial with another fate. The later ones are not tried. */
+  firstFailure(all: readonly Trial[]): Promise<number | undefined>;
+}
+
+/** Rules in one configuration, and their trials. */
+export interface SetUp {
+  readonly name: string;
+  readonly tables: readonly TableSpec[];
+  /** Whether the trials are about this rule of the tables. Absent: about all. */
+  readonly isJudged?: (rule: Rule) => boolean;
+  readonly trials: readonly Trial[];
+  /** Returns a bench on which the tables are in force. */
+  readonly open: () => Promise<PacketBench>;
+}
+
+/** Of the host's bridges, and of its links that are not ports. */
+export const hostMac = "02:00:00:00:00:01";
+const program = fileURLToPath(new URL("packet-bench.py", import.meta.url));
+
+/** The host forwards both families, has no reverse-path filter, and passes bridged frames through the hooks of IP. */
+export async function packetBench(layout: Layout, tables: readonly TableSpec[] = []): Promise<PacketBench> {
+  await using cleanUp = new AsyncDisposableStack();
+  const host = cleanUp.use(await scratchNamespace("host"));
+  const world = cleanUp.use(await scratchNamespace("world"));
+  const names = Object.keys(layout.links);
+  const macOf = (link: string) => `02:00:00:00:01:${names.indexOf(link).toString(16).padStart(2, "0")}`;
+  const sh = async (script: string) => {
+    const { status, stderr } = await host.run("sh", "-ec", script);
+    if (status !== 0) throw new Error(`${script}: ${stderr}`);
+  };
+  await world.run("sysctl", "-qw", "net.ipv6.conf.default.disable_ipv6=1");
+  await sh(setUpScript(layout, world.name, macOf));
+  for (const table of tables) await writeTable(table, undefined, host.path);
+
+  const macs = JSON.stringify(Object.fromEntries(names.map((link) => [link, macOf(link)])));
+  const words = [`--net=${world.path}`, "python3", program, host.path, macs];
+  const wire = spawn("nsenter", words, { stdio: ["pipe", "pipe", "inherit"] });
+  const ended = once(wire, "close");
+  cleanUp.defer(async () => {
+    wire.stdin.end();
+    await ended;
+  });
+  const lines = createInterface({ input: wire.stdout })[Symbol.asyncIterator]();
+  const fatesOf = async (trials: readonly Trial[], stopsEarly: boolean): Promise<readonly Fate[]> => {
+    wire.stdin.write(`${JSON.stringify({ trials, stopsEarly, showsTracking: layout.showsTracking === true })}\n`);
+    const line = await lines.next();
+    if (line.done) throw new Error("packet-bench.py has ended");
+    return JSON.parse(line.value);
+  };
+  const owned = cleanUp.move();
+  return {
+    host,
+    macOf,
+    sh,
+    async failures(all) {
+      const fates = await fatesOf(all, false);
+      return all.flatMap(({ name, fate }, at) => (fates[at] === fate ? [] : `${name}: ${fates[at]}, not ${fate}`));
+    },
+    async firstFailure(all) {
+      const fates = await fatesOf(all, true);
+      return fates.at(-1) === all[fates.length - 1]?.fate ? undefined : fates.length - 1;
+    },
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
+
+/** Neighbours and MACs are static, so that no packet waits for ARP. The host sends each ICMP error, whatever their rate. */
+function setUpScript({ links, addresses, script }: Layout, world: string, macOf: (link: string) => string): string {
+  const all = Object.entries(links);
+  const bridges = new Set(all.flatMap(([, { bridge }]) => bridge ?? []));
+  const batch = (command: string, lines: readonly string[]) => `${command} -batch - <<END\n${lines.join("\n")}\nEND`;
+  const ofHost = [
+    ...Array.from(bridges, (name) => `link add name ${name} up address ${hostMac} type bridge mcast_snooping 0`),
+    ...all.map(([name, { bridge }]) => {
+      const role = bridge === undefined ? `address ${hostMac}` : `master ${bridge}`;
+      return `link add name ${name} up ${role} type veth peer name ${name} netns ${world}`;
+    }),
+    ...Object.entries(addresses).flatMap(([device, own]) => own.map((text) => `address add ${text} dev ${device}`)),
+  ];
+  const neighbours = all.flatMap(([name, { bridge = name, machines = [] }]) =>
+    machines.map((address) => `neighbour add ${address} lladdr ${macOf(name)} dev ${bridge}`),
+  );
+  const ports = all.flatMap(([name, { bridge }]) => (bridge === undefined ? [] : name));
+  return [
+    "sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.default.rp_filter=0 net.ipv4.icmp_ratemask=0",
+    "sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.accept_dad=0",
+    // Checking the match `physdev` loads br_netfilter.
+    "test -e /proc/sys/net/bridge || iptables -A FORWARD -m physdev --physdev-is-bridged",
+    batch("ip", ofHost),
+    batch(
+      `ip -n ${world}`,
+      all.map(([name]) => `link set dev ${name} up`),
+    ),
+    // Reading a link makes the kernel act on its new carrier at once, and not up to a second later.
+    batch(
+      "ip >/dev/null",
+      [...all.map(([name]) => name), ...bridges].map((name) => `link show dev ${name}`),
+    ),
+    batch("ip", neighbours),
+    batch(
+      "bridge",
+      ports.map((name) => `fdb replace ${macOf(name)} dev ${name} master static`),
+    ),
+    script,
+  ].join("\n");
+}
