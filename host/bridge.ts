@@ -46,6 +46,12 @@ export const acceptedMark = 0x20;
  */
 export const priorityFor = (mark: number): number => 0x6783_0000 + mark;
 
+/**
+ * The host must not get its copy of this flooded frame (spoof-rules.ts). One case is a packet for one receiver in a frame for all:
+ * br_netfilter would take the copy for the beginning of a connection, although a policy has dropped the others, and the rules accept the answers.
+ */
+export const misaddressedPriority = priorityFor(0x01);
+
 /** A node has translated this frame from another host, and sends it on to another host (features/containers/u-turn-rules.ts). */
 export const uTurnPriority = priorityFor(0x02);
 

@@ -5,10 +5,11 @@
  */
 
 import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
+import { ipFamilies, ipOf, linkLocalIpv6, prefixContains } from "../base/ip.ts";
 import { defaultPieceLength, isCatchAll } from "./kernel/routing-rules.ts";
 import { listRoutes, localTable, mainTable } from "./netlink/route.ts";
 import { listRoutingRules } from "./netlink/routing-rule.ts";
-import { clientDevice, networkOfBridge, tunnelDevices } from "./network-devices.ts";
+import { clientDevice, isOverlayDevice, networkOfBridge, tunnelDevices } from "./network-devices.ts";
 import { overlayTap } from "./tap.ts";
 
 export interface OverlappingRoute {
@@ -38,6 +39,29 @@ export async function routesOverlapping(range: Cidr, netns?: string): Promise<re
 /** The networks to which the host has routes outside the mesh. */
 export async function ownNetworks(): Promise<readonly Cidr[]> {
   return (await outsideRoutes(undefined)).map(({ to }) => to);
+}
+
+/** What the host has and reaches outside the mesh, in both families, as sorted prefixes. IPv6's link-local ones are left out. */
+export interface OutsideAddresses {
+  readonly addresses: readonly string[];
+  /** Without default routes and their pieces. */
+  readonly networks: readonly string[];
+}
+
+/** RTPROT_KERNEL, _BOOT, _STATIC, _RA and _DHCP. A routing daemon's routes are left out, because they may be the whole internet's. */
+const configuredProtocols = [2, 3, 4, 9, 16];
+
+/** Reads all routing tables. @throws HOST_NETLINK_REFUSED */
+export async function outsideAddresses(netns?: string): Promise<OutsideAddresses> {
+  const selections = ipFamilies.flatMap((family) => configuredProtocols.map((protocol) => ({ family, protocol })));
+  const routes = (await Promise.all(selections.map((selection) => listRoutes(selection, netns))))
+    .flat()
+    .filter(({ destination }) => Number(destination.split("/")[1]) > defaultPieceLength)
+    .filter(({ destination }) => !prefixContains(linkLocalIpv6, ipOf(destination)))
+    .filter(({ devices }) => !devices.some(isOverlayDevice));
+  const ofType = (wanted: string) =>
+    [...new Set(routes.flatMap(({ type, destination }) => (type === wanted ? destination : [])))].toSorted();
+  return { addresses: ofType("local"), networks: ofType("unicast") };
 }
 
 /** The TAP device and the tunnels have addresses in a mesh that routes, and the client on a node that offers Services. */

@@ -8,7 +8,7 @@
  */
 
 import { namePrefix } from "./attachment.ts";
-import { linkLocalAddress, overlayBridge, priorityFor, uTurnPriority } from "./bridge.ts";
+import { linkLocalAddress, misaddressedPriority, overlayBridge, uTurnPriority } from "./bridge.ts";
 import { type EgressPorts, egressFrames, egressPackets } from "./egress-rules.ts";
 import { chainsFrom, type TableSpec } from "./kernel/state.ts";
 import { anyBridge, egressBridge, meshPorts, separateBridgePrefix } from "./network-devices.ts";
@@ -30,6 +30,7 @@ import {
 } from "./nftables/rules.ts";
 import type { Selector } from "./nftables/selectors.ts";
 import type { Hook } from "./nftables/transaction.ts";
+import { type Sources, sourceFrames, sourcePackets } from "./source-rules.ts";
 
 export const spoofTable = { family: "bridge", name: "weave" } as const;
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
@@ -96,12 +97,6 @@ const dhcpv6Client = 546;
 /** They change the path MTU and end connections of the host that gets them (RFC 792, RFC 4443). */
 const errors4 = ["destination-unreachable", "source-quench", "redirect", "time-exceeded", "parameter-problem"] as const;
 const errors6 = ["destination-unreachable", "packet-too-big", "time-exceeded", "parameter-problem"] as const;
-
-/**
- * The priority of a packet for one receiver in a frame for all. The host must not get its copy: br_netfilter would take that for the
- * beginning of a connection, although a policy has dropped the others, and the rules accept the answers.
- */
-const misaddressed = priorityFor(0x01);
 
 const chains = {
   arriving: [
@@ -246,7 +241,7 @@ const chains = {
   ],
   /** To the host itself. Every host has the link-local address, for its own containers only. */
   delivered: [
-    [match("meta priority", "==", misaddressed), drop("misaddressed")],
+    [match("meta priority", "==", misaddressedPriority), drop("misaddressed")],
     [fromOverlay, isArp, match("arp daddr ip", "==", linkLocalAddress), drop("local_only")],
     [fromOverlay, isIpv4, toLinkLocal, drop("local_only")],
     // This source passes the reverse-path filter, so a broadcast would reach the UDP services of a host without an address.
@@ -276,7 +271,7 @@ const portRules: readonly Rule[] = [
 const floodedRules: readonly Rule[] = [anyBridge, egressBridge].map((bridge) => [
   match("iifname", "==", bridge),
   match("fib daddr type", "!=", ["broadcast", "multicast"]),
-  assign("meta priority", misaddressed),
+  assign("meta priority", misaddressedPriority),
 ]);
 const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", 53)];
 const dnsClients: NamedSet = { name: "dns_clients", key: "ipv4_addr", timeoutMs: 10_000, ...filledByPackets };
@@ -300,29 +295,35 @@ const dnsRules: readonly Rule[] = [
   [drop("local_only")],
 ];
 
-/** `elementsOf`: the elements of each set of identities. */
+/** `elementsOf`: the elements of each set of identities. `sources` undefined: as they are. */
 export function spoofTables(
   elementsOf: (set: keyof typeof identitySets) => readonly Element[],
   egressPorts: EgressPorts,
+  sources: Sources | undefined,
 ): readonly TableSpec[] {
   const identities = Object.values(identitySets).map((one) => ({ ...one, elements: elementsOf(one.name) }));
   const [frames, packets] = [egressFrames(egressPorts, "checked"), egressPackets(egressPorts)];
+  const [frameSources, packetSources] = [sourceFrames(sources), sourcePackets(sources)];
   const frameRules = {
     ...chains,
-    arriving: [...chains.arriving, ...frames.arriving],
+    arriving: [...frameSources.arriving, ...chains.arriving, ...frames.arriving],
     returning: [...chains.returning, ...frames.between],
   };
-  const packetRules = { dns: dnsRules, flooded: floodedRules, ports: [...packets.arriving, ...portRules] };
+  const packetRules = {
+    dns: dnsRules,
+    flooded: floodedRules,
+    ports: [...packets.arriving, ...packetSources.arriving, ...portRules],
+  };
   return [
     {
       ...portTable,
-      sets: [dnsClients, ...packets.sets],
-      chains: [...chainsFrom(packetRules, { ports: arriving }), ...packets.chains],
+      sets: [dnsClients, ...packets.sets, ...packetSources.sets],
+      chains: [...chainsFrom(packetRules, { ports: arriving }), ...packets.chains, ...packetSources.chains],
     },
     {
       ...spoofTable,
-      sets: [...identities, storms, ...Object.values(refusedMaps), ...frames.sets],
-      chains: [...chainsFrom(frameRules, hooks), ...frames.chains],
+      sets: [...identities, storms, ...Object.values(refusedMaps), ...frames.sets, ...frameSources.sets],
+      chains: [...chainsFrom(frameRules, hooks), ...frames.chains, ...frameSources.chains],
     },
   ];
 }

@@ -27,6 +27,7 @@ import type { EgressPorts } from "./egress-rules.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { listElements } from "./nftables/listing.ts";
 import type { Element, Value } from "./nftables/rules.ts";
+import type { Sources } from "./source-rules.ts";
 import { type identitySets, refusedMaps, spoofTable, spoofTables } from "./spoof-rules.ts";
 
 /** The source addresses that a port may use. */
@@ -44,6 +45,7 @@ type PortElements = Readonly<Record<keyof typeof identitySets, readonly Element[
 
 const portsByNetns = new Map<string, Map<string, PortElements>>();
 const egressPortsByNetns = new Map<string, EgressPorts>();
+const sourcesByNetns = new Map<string, Sources>();
 const elementsByEgressInterface = new WeakMap<EgressInterface, PortElements>();
 
 function portsIn(netns = ""): Map<string, PortElements> {
@@ -82,6 +84,12 @@ export async function guardEgressPorts(ports: EgressPorts): Promise<void> {
   await kernelOf().gate.update(ports.ours.flatMap(({ port, addresses }) => (addresses.length > 0 ? port : [])));
 }
 
+/** From now on the rules judge the sources of packets from the mesh by these addresses. @throws HOST_NFTABLES_REFUSED */
+export function guardSources(sources: Sources, netns?: string): Promise<void> {
+  sourcesByNetns.set(netns ?? "", sources);
+  return declare(netns);
+}
+
 /** Each once, because the attachments of a container share theirs. */
 export function egressInterfacesOf(attached: readonly Attachment[]): readonly EgressInterface[] {
   const all = attached.flatMap(({ egressInterface }) => egressInterface ?? []);
@@ -99,7 +107,7 @@ function declare(netns: string | undefined): Promise<void> {
   const egressPorts = egressPortsByNetns.get(netns ?? "") ?? { ours: [], foreign: [] };
   const open = egressPorts.ours.filter(({ addresses }) => addresses.length > 0);
   const ports = [...portsIn(netns).values(), ...open.map(elementsOfEgressInterface)];
-  const tables = spoofTables((set) => ports.flatMap((port) => port[set]), egressPorts);
+  const tables = spoofTables((set) => ports.flatMap((port) => port[set]), egressPorts, sourcesByNetns.get(netns ?? ""));
   return kernelOf(netns).set("anti-spoofing", { protection: "the anti-spoofing rules", tables });
 }
 

@@ -31,6 +31,7 @@ import { Networks } from "../features/networks/host-networks.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import { publishFeature } from "../features/publish/feature.ts";
+import { sourcesFeature } from "../features/sources/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { missingProtections } from "../host/protections.ts";
@@ -136,6 +137,7 @@ export function featuresOf(
     reversePathFeature(context, networks),
     hostNameFeature(context, config),
     routes,
+    sourcesFeature({ ...context, table, announced: routes.announcements }),
     publishFeature({ ...context, ...publishing, table, directory, ingress, networks, isNode: config.isNode }),
     docker,
     new HostMulticast({ ...context, networks }),

@@ -172,6 +172,10 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "forwards ports of a host to containers on other hosts",
     imports: ["features/containers", "features/networks", "features/dns", "features/subnet-routes"],
   },
+  "features/sources": {
+    job: "which source addresses can come from the mesh",
+    imports: ["features/containers", "features/publish", "features/subnet-routes"],
+  },
   "features/subnet-routes": {
     job: "routes to networks behind hosts: announcements, the choice of gateways, failover",
     imports: ["features/containers", "datapath/kernel"],

@@ -1,10 +1,11 @@
-/** The edges of the rules that accept packets early (decision 0136) or for one network, with real packets. Needs root. */
+/** The guard of a host with an address on the mesh, with real packets. Needs root. */
 import { expect, test } from "vitest";
 import { writeTable } from "../../host/kernel/tables.ts";
 import { droppedFor } from "../../host/testing/dropped.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ingressRules } from "./ingress-rules.ts";
+import { ingressSetUps } from "./testing/ingress-trials.ts";
 
 const guard = {
   ranges: ["10.32.0.0/12"],
@@ -14,6 +15,7 @@ const guard = {
   dnsAddresses: [],
   opened: [],
   openedBridges: [],
+  beyond: [],
   delegated: [],
   gateways: [],
   announced: [],
@@ -113,4 +115,9 @@ test("origins, routes and the host's addresses each belong to one network", asyn
     .toBe(
       "origin > web, origin > host, site > web, site > host, dbOrigin > db, dbOrigin > dbHost, web > site, web > host, db > dbHost",
     );
+});
+
+test.each(ingressSetUps)("packets that differ in one field: $name", async ({ open, trials }) => {
+  await using bench = await open();
+  expect(await bench.failures(trials)).toEqual([]);
 });

@@ -19,6 +19,7 @@ import {
   drop,
   goto,
   type Interval,
+  jump,
   match,
   type NamedSet,
   notrack,
@@ -52,6 +53,8 @@ export interface IngressGuard {
   readonly openedBridges: readonly string[];
   /** The mesh's range in each family, as networks. */
   readonly ranges: readonly string[];
+  /** The subnets outside the range in which the host has an address on the mesh. */
+  readonly beyond: readonly string[];
   /** Addresses of the range, of both families, that `weave-ipam` gave to the interfaces of other plugins. */
   readonly delegated: readonly string[];
   /** By the name of a bridge: the interfaces and networks that may connect to its containers (`isOrigin`). */
@@ -88,6 +91,7 @@ const toOutside = match("oifname", "!=", anyBridge);
 const isOutside = match("iifname", "!=", anyBridge);
 const isIpv4 = match("meta nfproto", "==", "ipv4");
 const isReply = match("ct state", "==", ["established", "related"]);
+const isRelated = match("ct state", "==", "related");
 const isTranslated = match("ct status", "==", "dnat");
 /** RFC 3704. Before Linux 5.19 only the hook `prerouting` can check the reverse path. */
 const hasNoReturnRoute = match("fib saddr . iif oif", "==", 0);
@@ -106,6 +110,7 @@ const wasTo = (addresses: string | Interval) =>
     ? [match("meta nfproto", "==", "ipv6"), match("ct original ip6 daddr", "==", addresses)]
     : [isIpv4, match("ct original ip daddr", "==", addresses)];
 const isFromOrigin = (origin: string) => (isNetwork(origin) ? isFrom(origin) : match("iifname", "==", origin));
+const isToOrigin = (origin: string) => (isNetwork(origin) ? isTo(origin) : match("oifname", "==", origin));
 
 const bridgesOf = (addresses: readonly BridgeAddress[]) => [...new Set(addresses.map(({ bridge }) => bridge))];
 const isNotOn = (addresses: readonly BridgeAddress[]) =>
@@ -204,11 +209,31 @@ function forwardedRules(guard: IngressGuard): readonly Rule[] {
   ];
 }
 
-/** Docker turns forwarding on for all interfaces, and publishes its ports on all addresses. */
+/**
+ * Connection tracking relates an ICMP error to the connection that it quotes, whoever sent it. An error from the mesh must not end a
+ * connection that has no end there, or lower its MTU.
+ */
+function errorRules({ ranges, beyond }: IngressGuard): readonly Rule[] {
+  const endsIn = (network: string) =>
+    (["original", "reply"] as const).map((direction) =>
+      match(`ct ${direction} ${protocolOf(network)} saddr`, "==", network),
+    );
+  return [...[...ranges, ...beyond].flatMap(endsIn).map((end): Rule => [end, { verdict: "return" }]), [forged]];
+}
+
+/**
+ * Docker turns forwarding on for all interfaces, and publishes its ports on all addresses. A tracked connection is no permission by
+ * itself, because frames that only cross the bridge are tracked too (decision 0140). A reply needs the reason for which `forwardedRules`
+ * would have admitted its request.
+ */
 function leavingRules(guard: IngressGuard): readonly Rule[] {
   const fromRange = guard.ranges.filter((range) => protocolOf(range) === "ip").map(isFrom);
   return [
-    [isReply, accept],
+    [isRelated, jump("errors")],
+    [isReply, isTranslated, accept],
+    ...Object.entries(guard.origins).flatMap(([bridge, origins]) =>
+      origins.map((origin) => [isReply, match("iifname", "==", bridge), isToOrigin(origin), accept]),
+    ),
     ...guard.hidden.map((address) => [...wasTo(address), notExposed]),
     ...gatewayClientRules(guard, [isOwnContainer]),
     // Not the ports that are published only at 127.0.0.1 or in the LAN, and not ClusterIPs, which each pod's own node translates.
@@ -252,6 +277,7 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
   return [
     // No later rule drops these (decision 0136). VXLAN has no replies, so it would meet most of them.
     ...guard.ranges.map((range) => [isOutside, ...isNotToMesh(range), accept]),
+    [fromMesh, isRelated, jump("errors")],
     [isReply, accept],
     [match("iifname", "==", "lo"), accept],
     // spoof-rules.ts has dropped all but DNS.
@@ -313,6 +339,7 @@ export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
   const own = [...guard.exposed, ...guard.gateways].map(({ address }) => address);
   const uTurns = guard.isNode ? uTurnChains(guard.mac, [...own, ...guard.approved].map(wasTo)) : undefined;
   const chains = [
+    { name: "errors", rules: errorRules(guard) },
     { name: "leaving", rules: leavingRules(guard) },
     filterChain("prerouting", -300, arrivingRules(guard)),
     // Before route-guard.ts, policies and iptables.

@@ -88,11 +88,16 @@ export class Ingress {
         addresses.flatMap(inBothFamilies).map((address) => ({ bridge: owner.interface, address })),
       );
     const gateways = own.filter(({ owner }) => owner.container === gatewayOwner);
+    const outsideRange = own
+      .flatMap(({ addresses }) => addresses)
+      .filter(({ address }) => !cidrContains(range, address));
+    const beyond = outsideRange.map(subnetOf).map(formatCidr);
     await this.#declare({
       hidden: textsOf(hidden),
       exposed: onBridges(own.filter((one) => !hidden.includes(one) && !gateways.includes(one))),
       dnsAddresses: this.#servesDns ? textsOf(own.filter(({ owner }) => owner.interface === overlayBridge)) : [],
       ranges: rangesOf({ range, ipv6Prefix }),
+      beyond,
       delegated: delegated.flatMap(inBothFamilies),
       origins: Object.fromEntries(own.map(({ owner }) => [owner.interface, this.originsOf(owner.interface)])),
       gateways: onBridges(gateways),
@@ -100,8 +105,7 @@ export class Ingress {
       mac: this.#deps.mac,
       ...(await this.routes()),
     });
-    const beyond = own.flatMap(({ addresses }) => addresses).filter(({ address }) => !cidrContains(range, address));
-    await this.#keepFromVpns([...rangesOf({ range, ipv6Prefix }), ...beyond.map(subnetOf).map(formatCidr)]);
+    await this.#keepFromVpns([...rangesOf({ range, ipv6Prefix }), ...beyond]);
   });
 
   /** The bridges' routes are in the main table, which a VPN's rule may hide. */

@@ -48,6 +48,8 @@ export const portsText = ({ protocol, first, last }: Ports) => `${first}${last >
 export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/${portsText(ports)}`;
 /** `gateway`: the publishing host's address. */
 export const returnRouteId = (gateway: string, ports: Ports) => `${gateway} ${portsText(ports)}`;
+/** The ports in a text of `returnRouteId`. */
+export const portsOfReturnRoute = (id: string) => readPorts(id.slice(id.indexOf(" ") + 1))?.ports;
 export const overlap = (a: Ports, b: Ports) => a.protocol === b.protocol && a.first <= b.last && b.first <= a.last;
 /** Whether `part` has the same containers as `whole`, and no other ports. */
 export const covers = (whole: Service, part: Service) =>

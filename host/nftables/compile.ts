@@ -105,6 +105,10 @@ class RuleCompiler {
       this.#select("meta mark");
       this.#put({ name: "bitwise", sreg: first, dreg: first, len: xor.length, mask: xor.map((byte) => ~byte), xor });
       this.#put(assignments["meta mark"].store);
+    } else if ("removeFromMark" in statement) {
+      this.#select("meta mark");
+      this.#mask(bytesOf("mark", statement.removeFromMark).map((byte) => ~byte));
+      this.#put(assignments["meta mark"].store);
     } else if ("labelConnection" in statement) {
       const data = new Uint8Array(registerBytes);
       data[statement.labelConnection >> 3] = 1 << (statement.labelConnection & 7);

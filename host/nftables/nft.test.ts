@@ -29,6 +29,7 @@ import {
   type NamedSet,
   type Rule,
   remove,
+  removeFromMark,
   set,
   translateTo,
   update,
@@ -130,6 +131,7 @@ const inet: TableCase = {
     ["ct state established,related accept", [match("ct state", "==", ["established", "related"]), accept]],
     ["ct state new counter name total", [match("ct state", "==", "new"), counterNamed("total")]],
     ["meta mark set meta mark | 0x40", [addToMark(0x40)]],
+    ["meta mark set meta mark & 0xffffffbf", [removeFromMark(0x40)]],
     [
       "meta priority != 6783:0 meta priority set 6783:0",
       [match("meta priority", "!=", 0x67830000), assign("meta priority", 0x67830000)],

@@ -73,6 +73,7 @@ export type Statement =
   | { readonly limitPerSecond: Limit }
   | { readonly assign: Assignable; readonly source: Source }
   | { readonly addToMark: number }
+  | { readonly removeFromMark: number }
   | { readonly labelConnection: number }
   | {
       readonly change: "add" | "update" | "delete";
@@ -162,6 +163,8 @@ export const limitPerSecond = (limit: Limit): Statement => ({ limitPerSecond: li
 export const assign = (what: Assignable, source: Source): Statement => ({ assign: what, source });
 /** Sets these bits of the packet's mark, and keeps those of other programs. */
 export const addToMark = (bits: number): Statement => ({ addToMark: bits });
+/** Clears these bits of the packet's mark, and keeps the others. */
+export const removeFromMark = (bits: number): Statement => ({ removeFromMark: bits });
 
 /** Sets one of the 128 labels of the packet's connection (`ct label set`). */
 export const labelConnection = (label: number): Statement => ({ labelConnection: label });

@@ -192,9 +192,9 @@ describe("a mesh", () => {
     await lab.ok("h3", "sysctl", "-w", "net.bridge.bridge-nf-call-iptables=1");
     const arrived = await capture(lab, "h3c1", "udp port 5300", "ethwe");
     const hop = { from: "h2", device: "weave-tap", toMac: await macOf(lab, "h3c1") };
-    await sendDatagram(lab, hop, "192.0.2.9:4004", `${lab.address("h3c1")}:5300`);
+    await sendDatagram(lab, hop, "192.168.77.9:4004", `${lab.address("h3c1")}:5300`);
     await arrived.printed(".5300");
-    expect(arrived.stdout()).toContain("192.0.2.9.4004 >");
+    expect(arrived.stdout()).toContain("192.168.77.9.4004 >");
   });
 
   /** Root on the host writes behind its bridge's rules. */

@@ -158,6 +158,14 @@ test("an approved name keeps a member's container of the same name from the port
   await soon(() => get(8080)).toContain("hello");
 });
 
+/** Lets all sources reach the containers of `home`, whose own rules must hold too. forged-sources.slow.test.ts tests that check. */
+async function withoutSourceCheck(): Promise<AsyncDisposable> {
+  // A running router would fill the sets again.
+  await lab.signal(home, "SIGSTOP");
+  await sh(home, "nft 'flush set bridge weave elsewhere4; flush set bridge weave internet4'");
+  return { [Symbol.asyncDispose]: () => lab.signal(home, "SIGCONT") };
+}
+
 /**
  * Sends a datagram from each source as an intruder on the publishing host would, and waits until the echo server `name` has them all.
  * Returns the sources for which any packet came back through the mesh.
@@ -165,6 +173,7 @@ test("an approved name keeps a member's container of the same name from the port
 async function answeredSources(name: string, sources: readonly string[]): Promise<string[]> {
   await soon(() => lab.known(home, name)).not.toBe("");
   const [target, own, word] = [await lab.known(home, name), await lab.hostAddress(vps), randomUUID()];
+  await using _ = await withoutSourceCheck();
   const capture = lab.start(vps, "sh", "-c", "exec tcpdump --immediate-mode -lnq -i weave -Q in ip 2>&1");
   await capture.printed("listening");
   const send = (source: string) => `${process.execPath} ${folder}/send.cjs ${source} ${target} ${word}`;

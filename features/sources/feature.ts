@@ -1,0 +1,106 @@
+/** Keeps the address lists of the source check (host/source-rules.ts) in step with the host's networks, its containers and the routes. */
+import { isDeepStrictEqual } from "node:util";
+import { cidrContains } from "../../base/address.ts";
+import { areSameItems } from "../../base/lists.ts";
+import { event } from "../../base/machine.ts";
+import { type OutsideAddresses, outsideAddresses } from "../../host/route.ts";
+import { coalesced } from "../../host/serialize.ts";
+import type { Sources } from "../../host/source-rules.ts";
+import { guardSources } from "../../host/spoof.ts";
+import { rangesOf } from "../../ipam-crdt/range.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
+import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
+import { announcements } from "../subnet-routes/announcement.ts";
+import type { Announcements } from "../subnet-routes/announcements.ts";
+import { approvalsIn, routeApprovals } from "../subnet-routes/approval.ts";
+import { grants } from "../subnet-routes/offers.ts";
+import { planSources, type SourcesInput } from "./plan.ts";
+
+interface SourcesDeps extends FeatureContext {
+  readonly table: EndpointsView<EndpointRow>;
+  /** The feature `routes` updates them, so it must come earlier in the router's list. */
+  readonly announced: Pick<Announcements, "all">;
+}
+
+/** A failed attempt is repeated after this time. */
+const retryMs = 5_000;
+
+export function sourcesFeature(deps: SourcesDeps): Feature {
+  let isRunning = false;
+  /** Undefined: not read yet. */
+  let host: OutsideAddresses | undefined;
+  let containers: readonly EndpointRow[] = [];
+  /** The mesh's range in both families, as of the last plan. */
+  let ranges = "";
+  let applied: Sources | undefined;
+  let failure: string | undefined;
+
+  const apply = coalesced(async () => {
+    if (!isRunning || host === undefined) return;
+    containers = specialContainers(deps);
+    ranges = rangesOf(deps.ipam()).join();
+    const { ipv6Prefix } = deps.ipam();
+    const sources = planSources({ range: deps.settings().range, ipv6Prefix, host, containers, ...routesOf(deps) });
+    if (!isDeepStrictEqual(sources, applied)) {
+      applied = undefined;
+      await guardSources(sources);
+      applied = sources;
+    }
+    failure = undefined;
+  });
+  const reconcile = () =>
+    apply().catch(({ message }: Error) => {
+      if (message !== failure) deps.event(event("warn", "sources-not-applied", { reason: message }));
+      failure = message;
+    });
+  const readHost = coalesced(async () => {
+    const found = await outsideAddresses();
+    if (isDeepStrictEqual(found, host)) return;
+    host = found;
+    await reconcile();
+  });
+
+  return {
+    name: "sources",
+    tasks: [{ everyMs: retryMs, run: async () => (failure === undefined ? undefined : reconcile()) }],
+    async begin() {
+      isRunning = true;
+      deps.kernel.watch(({ routes }) => (routes ? readHost() : undefined));
+      deps.table.watch(() => void (areSameItems(containers, specialContainers(deps)) || reconcile()));
+      await readHost();
+    },
+    close() {
+      isRunning = false;
+    },
+    prepare: async (row) => (isSpecial(row, deps) ? apply() : undefined),
+    update(names) {
+      const isAboutRoutes = (name: string) => [announcements, routeApprovals, grants].some((kind) => kind.keyOf(name));
+      if ([...names].some(isAboutRoutes)) void reconcile();
+    },
+    // Only the offers of a cluster's nodes count.
+    membersChanged: () => void reconcile(),
+    // A host that joins learns the range and its IPv6 prefix with the owners.
+    ownersChanged: () => void (ranges === rangesOf(deps.ipam()).join() || reconcile()),
+    warnings: () => (failure === undefined ? [] : [`cannot update the check of source addresses: ${failure}`]),
+  };
+}
+
+/** Whether the container changes the lists. Most have only addresses of the range, and cost nothing here. */
+function isSpecial(row: SourcesInput["containers"][number], { settings }: SourcesDeps): boolean {
+  const { range } = settings();
+  const isOutside = row.addresses.some(({ address }) => !cidrContains(range, address));
+  return isOutside || Boolean(row.allowed?.length || row.usesRoutes || row.podRoutes || row.returnRoutes);
+}
+
+function specialContainers(deps: SourcesDeps): readonly EndpointRow[] {
+  return deps.table.all().filter((row) => isSpecial(row, deps));
+}
+
+/** O(shared values). */
+function routesOf({ announced, values, self, ipam }: SourcesDeps): Pick<SourcesInput, "routes" | "approved"> {
+  const routes = announced.all(ipam().range).filter(({ isApproved }) => isApproved);
+  return {
+    routes: routes.map(({ network, twoWay, host }) => ({ network, twoWay, isOwn: host === self })),
+    approved: approvalsIn(values, routeApprovals).map(({ network }) => network),
+  };
+}

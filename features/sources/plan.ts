@@ -1,0 +1,122 @@
+/** Derives the address lists by which host/source-rules.ts judges packets from the mesh (decision 0140). Pure. */
+import { type Cidr, cidrSize, formatIpv4, networkOf } from "../../base/address.ts";
+import { derivedMac } from "../../base/derived-mac.ts";
+import { type IpRange, ipFromValue, ipOf, parseIpOrPrefix, rangeOf } from "../../base/ip.ts";
+import { differenceOf, unionOf } from "../../base/ip-ranges.ts";
+import { linkLocalOfMac } from "../../base/ipv6.ts";
+import type { Interval } from "../../host/nftables/rules.ts";
+import type { OutsideAddresses } from "../../host/route.ts";
+import type { PublishedPorts, Sources } from "../../host/source-rules.ts";
+import { joined, rangesOf } from "../../ipam-crdt/range.ts";
+import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
+import { portsOfReturnRoute } from "../publish/ports.ts";
+import { addressesBehind, everywhere, isDefault, overlap } from "../subnet-routes/destinations.ts";
+
+export type ContainerRow = Pick<
+  EndpointRow,
+  "addresses" | "ipv6" | "allowed" | "usesRoutes" | "podRoutes" | "returnRoutes"
+>;
+
+export interface SourcesInput {
+  readonly range: Cidr;
+  /** Undefined until the mesh has one. */
+  readonly ipv6Prefix: Uint8Array | undefined;
+  readonly host: OutsideAddresses;
+  readonly containers: readonly ContainerRow[];
+  /** The approved routes that hosts announce, and the Service ranges that clusters offer. */
+  readonly routes: readonly { readonly network: Cidr; readonly twoWay: boolean; readonly isOwn: boolean }[];
+  /** The networks of all approvals of routes, also of those whose gateway is a container. No host announces these. */
+  readonly approved: readonly Cidr[];
+}
+
+const rangesIn = (texts: readonly string[]) => texts.flatMap((text) => parseIpOrPrefix(text) ?? []).map(rangeOf);
+const contains = (outer: IpRange, inner: IpRange) =>
+  outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last;
+
+/** RFC 4291, 2.4. */
+const publicIpv6 = rangesIn(["2000::/3"]);
+/** A program may take such a source for the IPv4 address in it (RFC 4291, 2.5.5.2). */
+const mappedIpv4 = rangesIn(["::ffff:0:0/96"]);
+
+/** O(containers + the host's networks × (routes + addresses outside the range)). */
+export function planSources(input: SourcesInput): Sources {
+  const { host, containers, routes, approved } = input;
+  const mesh = meshRanges(input);
+  const attached = differenceOf(containers.flatMap(usedBy), mesh);
+  const broadcasts = rangesIn(containers.flatMap(({ addresses }) => addresses.map(lastAddressOf).map(formatIpv4)));
+  const networks = rangesIn(host.networks);
+  const behindRoutes = behind(routes.map(({ network }) => network));
+
+  // The host ignores a route that overlaps one of its own networks, but containers that ask for the route use it.
+  const hasRouteUsers = containers.some(({ usesRoutes, podRoutes }) => usesRoutes || podRoutes !== undefined);
+  const sites = routes.filter(({ network }) => !isDefault(network));
+  const usedSites = hasRouteUsers ? sites : [];
+  // A gateway on standby is in the route's network itself, and gets that network's packets from the active gateway.
+  const ownSites = sites.filter((site) => sites.some(({ network, isOwn }) => isOwn && overlap(network, site.network)));
+  const connecting = behind([...usedSites, ...ownSites].flatMap((site) => (site.twoWay ? site.network : [])));
+  // A container with an address in one of the host's networks meets that network's devices through a LAN port.
+  const isShared = (network: IpRange) => attached.some((one) => contains(network, one));
+  const unshared = networks.filter((network) => !isShared(network));
+  const addresses = differenceOf(rangesIn(host.addresses), networks.filter(isShared));
+  const own = [...differenceOf(unshared, connecting), ...addresses, ...mappedIpv4];
+
+  // Routes are for IPv4, but a container that is the exit gateway may forward both families.
+  const internet = approved.some(isDefault) ? [] : [...behind([everywhere]), ...publicIpv6];
+  const unusedNetworks = differenceOf(networks, behind(usedSites.map(({ network }) => network)));
+  return {
+    mesh: intervalsOf(mesh),
+    receivers: intervalsOf([...mesh, ...attached, ...broadcasts]),
+    elsewhere: intervalsOf(differenceOf(own, mesh)),
+    internet: intervalsOf(differenceOf(internet, behind(approved))),
+    routed: intervalsOf(differenceOf(behindRoutes, unusedNetworks)),
+    published: containers.flatMap(publishedBy),
+  };
+}
+
+/** The range in both families, and the link-local addresses that follow from it. */
+function meshRanges({ range, ipv6Prefix }: SourcesInput): readonly IpRange[] {
+  const ranges = rangesIn(rangesOf({ range, ipv6Prefix }));
+  if (ipv6Prefix === undefined) return ranges;
+  const ends = [range.address, lastAddressOf(range)].map((address) => linkLocalOfMac(derivedMac(ipv6Prefix, address)));
+  const [first, last] = rangesIn(ends) as [IpRange, IpRange];
+  return [...ranges, { ...first, last: last.last }];
+}
+
+function lastAddressOf(cidr: Cidr): number {
+  return networkOf(cidr) + cidrSize(cidr.prefixLength) - 1;
+}
+
+/** The container's addresses, and the further ones that it may use. */
+function usedBy({ addresses, ipv6, allowed = [] }: ContainerRow): readonly IpRange[] {
+  const ipv4 = addresses.map(({ address }) => formatIpv4(address));
+  return rangesIn([...ipv4, ...ipv6.map((text) => ipOf(text)), ...allowed]);
+}
+
+/** Several hosts may publish overlapping ports, and the kernel refuses intervals that overlap. */
+function publishedBy(row: ContainerRow): readonly PublishedPorts[] {
+  const [address] = addressesOn(row);
+  const all = (row.returnRoutes ?? []).flatMap((id) => portsOfReturnRoute(id) ?? []);
+  if (address === undefined) return [];
+  return [...Map.groupBy(all, ({ protocol }) => protocol)].flatMap(([protocol, ranges]) =>
+    joined(ranges.map(({ first, last }) => ({ start: first, end: last + 1 }))).map(({ start, end }) => ({
+      address,
+      protocol,
+      ports: { from: start, to: end - 1 },
+    })),
+  );
+}
+
+function behind(destinations: readonly Cidr[]): readonly IpRange[] {
+  return addressesBehind(destinations, []).map(({ start, end }) => ({
+    family: "IPv4",
+    first: BigInt(start),
+    last: BigInt(end - 1),
+  }));
+}
+
+function intervalsOf(ranges: readonly IpRange[]): readonly Interval[] {
+  return unionOf(ranges).map(({ family, first, last }) => ({
+    from: ipFromValue(family, first),
+    to: ipFromValue(family, last),
+  }));
+}

@@ -1,0 +1,357 @@
+/** Trials for the source check (source-rules.ts). */
+import { isDeepStrictEqual } from "node:util";
+import { parseAddressWithPrefix } from "../../base/address.ts";
+import { priorityFor, sleeveMark } from "../bridge.ts";
+import { kernelOf } from "../kernel/reconciler.ts";
+import { type Sources, sourceFrames, sourcePackets } from "../source-rules.ts";
+import { allowPort, guardSources } from "../spoof.ts";
+import { spoofTables } from "../spoof-rules.ts";
+import { type Layout, type Packet, packetBench, replyTo, type SetUp, trials } from "./packet-bench.ts";
+
+const [tap, web, lan] = ["weave-tap", "vethweplweb", "lan0"];
+/** A separate network, in which the host has no address. */
+const [tap7, worker] = ["weave-tap0007", "vethweplworker"];
+
+/** Packets from this port pass only with the priority that keeps the frames of a LAN port off the fast path. */
+const needsSleeve = 1004;
+
+const layout: Layout = {
+  links: {
+    [tap]: { bridge: "weave", machines: ["10.32.0.9", "fd00::9", "fe80::9"] },
+    "weave-vxlan": { bridge: "weave" },
+    [web]: { bridge: "weave", machines: ["10.32.0.2", "fd00::2"] },
+    [lan]: { bridge: "weave" },
+    [tap7]: { bridge: "weavenet0007" },
+    [worker]: { bridge: "weavenet0007" },
+    "weave-rt-ipip": {},
+    vethdb: { bridge: "docker0", machines: ["172.17.0.2", "fd17::2"] },
+    vethcache: { bridge: "docker0" },
+    eth0: { machines: ["192.168.5.254", "fd05::fe"] },
+  },
+  addresses: {
+    weave: ["10.32.255.1/16", "fd00::1/96", "239.1.1.1/32 autojoin"],
+    docker0: ["172.17.0.1/16", "fd17::1/64"],
+    eth0: ["192.168.5.2/24", "fd05::2/64"],
+  },
+  // Docker's translations, a container that uses the route `default`, a LAN port, and a program that routes by the mark.
+  script: `ip route add default via 192.168.5.254; ip route add default via fd05::fe; ip route add 10.33.0.0/16 dev weave-rt-ipip
+    ip rule add from 10.32.0.2 iif weave table 9; ip route add default via 10.32.0.9 table 9
+    ip rule add pref 1 fwmark 2/2 prohibit; sysctl -qw net.ipv4.conf.weave.send_redirects=0 net.ipv4.conf.all.send_redirects=0
+    nft 'table ip docker {
+      chain published { type nat hook prerouting priority -100; fib daddr type local udp dport 8080 dnat to 172.17.0.2; }
+      chain leaving { type nat hook postrouting priority 100
+        ip saddr 172.17.0.0/16 oifname != docker0 masquerade; iifname weave ip saddr 10.32.0.2 oifname weave masquerade; }; }
+    table ip6 tracking { chain tracking { ct state new; }; }
+    table bridge steering { chain leaving { type filter hook postrouting priority 0
+      udp sport ${needsSleeve} meta priority != ${priorityFor(sleeveMark)} drop; }; }
+    table netdev lan { chain arriving { type filter hook ingress device ${lan} priority 0; meta priority set ${priorityFor(sleeveMark)}; }; }'`,
+  showsTracking: true,
+};
+
+const between = (from: string, to = from) => ({ from, to });
+const mesh = [between("10.32.0.0", "10.39.255.255"), between("fd00::", "fd00::ffff:ffff")];
+const sources: Sources = {
+  mesh,
+  receivers: [...mesh, between("192.168.7.9"), between("fd07::9")],
+  elsewhere: [
+    between("172.17.0.0", "172.17.255.255"),
+    between("192.168.5.0", "192.168.5.255"),
+    between("fd17::", "fd17::ffff"),
+  ],
+  internet: [between("203.0.113.0", "203.0.113.255"), between("2001:db8::", "2001:db8::ffff")],
+  routed: [between("203.0.113.0", "203.0.113.127")],
+  published: [{ address: "10.32.0.2", protocol: "udp", ports: { from: 80, to: 81 } }],
+};
+
+async function benchWith(rpFilter: number, filtersBridges: boolean) {
+  const bench = await packetBench(layout);
+  try {
+    const { path } = bench.host;
+    const identity = (link: string, addresses: string[], ipv6: string[]) => ({
+      mac: bench.macOf(link),
+      addresses: addresses.flatMap((text) => parseAddressWithPrefix(text) ?? []),
+      ipv6,
+      allowed: [],
+    });
+    const ofWeb = ["10.32.0.2/16", "10.32.0.3/16", "192.168.7.9/24"];
+    await allowPort(web, identity(web, ofWeb, ["fd00::2", "fd07::9"]), path);
+    await allowPort(worker, identity(worker, ["10.39.0.2/24"], []), path);
+    await guardSources(sources, path);
+    await kernelOf(path).gate.open();
+    const calls = ["iptables", "ip6tables"].map(
+      (name) => `net.bridge.bridge-nf-call-${name}=${Number(filtersBridges)}`,
+    );
+    await bench.sh(`sysctl -qw net.ipv4.conf.all.rp_filter=${rpFilter} ${calls.join(" ")}`);
+    return bench;
+  } catch (error) {
+    await bench[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+/** The host would route these packets, or accept them itself. */
+function trialsForHost() {
+  const ofMember: Packet = { from: tap, source: "10.32.0.9", target: "10.32.255.1" };
+  const call: Packet = { from: web, source: "10.32.0.2", target: "203.0.113.9" };
+  const masqueraded = { ...call, source: "10.32.255.1" };
+  const error: Packet = { ...ofMember, source: "192.168.9.1", protocol: "icmp", type: 3, quotes: masqueraded };
+  const ofDatabase: Packet = { from: "vethdb", source: "172.17.0.2", target: "203.0.113.9" };
+  const forgeries = ["172.17.0.2", "192.168.5.50", "192.168.5.2", "10.9.9.9", "169.254.169.254", "203.0.113.200"];
+  const dropped = (source: string) => [{ source }, "dropped"] as const;
+  return [
+    ...[tap, "weave-vxlan", lan].flatMap((from) => [
+      ...trials(
+        `a member calls the host by ${from}`,
+        { ...ofMember, from },
+        "host, tracked",
+        ...forgeries.map(dropped),
+      ),
+      ...trials(
+        `a member has the host route a packet by ${from}`,
+        { ...ofMember, from, target: "10.32.0.2" },
+        `${web}, tracked`,
+        ...[...forgeries, "203.0.113.9"].map(dropped),
+      ),
+    ]),
+    ...trials(
+      "a member has the host route IPv6",
+      { from: tap, source: "fd00::9", target: "fd00::2" },
+      `${web}, tracked`,
+      ...["fd17::2", "fd05::fe", "2001:db8::9"].map(dropped),
+    ),
+    ...trials(
+      "a link-local source calls the host",
+      { from: tap, source: "fe80::9", target: "fd00::1" },
+      "host, tracked",
+      ...["fd05::2", "fd00::2", "fd17::2"].map((target) => [{ target }, "dropped"] as const),
+    ),
+    ...trials("a member sends fragments", { ...ofMember, isFragmented: true }, "host, tracked", dropped("172.17.0.2")),
+    ...trials("a member sends no VLAN tag", ofMember, "host, tracked", [{ hasVlanTag: true }, "dropped"]),
+    ...trials("a tag hides no forgery", { ...ofMember, source: "172.17.0.2", hasVlanTag: true }, "dropped"),
+    ...trials("a network in which the host has no address", ofMember, "host, tracked", [{ from: tap7 }, "dropped"]),
+    ...trials(
+      "a container there calls the host",
+      { from: worker, source: "10.39.0.2", target: "192.168.5.2" },
+      "dropped",
+      [{ target: "192.168.5.254" }, "dropped"],
+    ),
+    ...trials("a member's error for a host that has no route to it", { ...error, source: "10.39.0.9" }, "dropped"),
+    ...trials(
+      "IPv6 from another interface needs no return route by it",
+      { from: "eth0", source: "fd17::2", target: "fd05::2" },
+      "host, tracked",
+    ),
+    ...trials("a reply by a route", { ...replyTo(masqueraded, tap), after: [call] }, `${web} to 10.32.0.2`),
+    ...trials("an error on a route", { ...error, after: [call] }, `${web} to 10.32.0.2`, [{ type: 8 }, "dropped"]),
+    ...trials(
+      "a reply to one of Docker's containers",
+      { ...replyTo({ ...ofDatabase, source: "192.168.5.2" }, "eth0"), after: [ofDatabase] },
+      "vethdb to 172.17.0.2",
+      [{ from: tap }, "dropped"],
+    ),
+    ...trials(
+      "an error for one of Docker's containers",
+      {
+        ...error,
+        from: "eth0",
+        target: "192.168.5.2",
+        quotes: { ...ofDatabase, source: "192.168.5.2" },
+        after: [ofDatabase],
+      },
+      "vethdb to 172.17.0.2",
+      [{ from: tap }, "dropped"],
+    ),
+    ...trials(
+      "a container of a routed mesh calls through a tunnel",
+      { from: "weave-rt-ipip", source: "10.33.0.9", target: "192.168.5.254" },
+      "eth0, tracked",
+      ...forgeries.map(dropped),
+    ),
+  ];
+}
+
+/** The bridge would pass these frames on. */
+function trialsAcrossBridge(filtersBridges: boolean) {
+  const tracked = (fate: string) => (filtersBridges ? `${fate}, tracked` : fate);
+  const toWeb: Packet = { from: tap, nextHop: web, source: "10.32.0.9", target: "10.32.0.2" };
+  const toWeb6: Packet = { ...toWeb, source: "fd00::9", target: "fd00::2" };
+  const visit: Packet = { ...toWeb, source: "203.0.113.9", port: 80 };
+  const toDevice: Packet = { from: tap, nextHop: lan, source: "192.168.7.1", target: "192.168.7.2" };
+  const toDevice6: Packet = { ...toDevice, source: "fd07::1", target: "fd07::2" };
+  const toWorker: Packet = { from: tap7, nextHop: worker, source: "10.39.0.9", target: "10.39.0.2" };
+  const dropped = (source: string) => [{ source }, "dropped"] as const;
+  return [
+    ...[tap, "weave-vxlan", lan].flatMap((from) =>
+      trials(
+        `a frame for a container by ${from}`,
+        { ...toWeb, from },
+        tracked(web),
+        [{ source: "192.168.7.1" }, tracked(web)],
+        ...["172.17.0.2", "192.168.5.2", "192.168.5.50", "203.0.113.9"].map(dropped),
+      ),
+    ),
+    ...trials(
+      "a device calls a container of another host",
+      { from: lan, nextHop: tap, source: "192.168.7.1", target: "10.32.0.9", sourcePort: needsSleeve },
+      tracked(tap),
+    ),
+    ...trials(
+      "a frame on a separate network",
+      toWorker,
+      tracked(worker),
+      dropped("172.17.0.2"),
+      dropped("203.0.113.9"),
+    ),
+    ...trials(
+      "IPv6 for a container",
+      toWeb6,
+      tracked(web),
+      [{ source: "fd07::1" }, tracked(web)],
+      ...["fd17::2", "2001:db8::9"].map(dropped),
+    ),
+    ...trials(
+      "a forgery for a container",
+      { ...toWeb, source: "172.17.0.2" },
+      "dropped",
+      ...[{ nextHop: "all" }, { isFragmented: true }, { hasVlanTag: true }, { target: "192.168.7.9" }].map(
+        (change) => [change, "dropped"] as const,
+      ),
+    ),
+    ...trials(
+      "a client of a published port",
+      visit,
+      tracked(web),
+      [{ port: 81 }, tracked(web)],
+      [{ port: 79 }, "dropped"],
+      [{ port: 82 }, "dropped"],
+      [{ protocol: "tcp" }, "dropped"],
+      [{ target: "10.32.0.3" }, "dropped"],
+      [{ hasVlanTag: true }, "dropped"],
+      dropped("172.17.0.2"),
+    ),
+    ...trials(
+      "a client's fragments",
+      { ...visit, isFragmented: true },
+      tracked(web),
+      [{ target: "10.32.0.3" }, "dropped"],
+      [{ port: 82 }, filtersBridges ? "dropped" : `last fragment at ${web}`],
+    ),
+    ...trials(
+      "an error on the way to a client",
+      { ...visit, protocol: "icmp", type: 3, quotes: replyTo(visit, web) },
+      web,
+      [{ type: 11 }, web],
+      [{ type: 5 }, "dropped"],
+      [{ target: "10.32.0.3" }, "dropped"],
+    ),
+    ...trials(
+      "a container with an address of a LAN",
+      { ...toWeb, source: "192.168.7.1", target: "192.168.7.9" },
+      tracked(web),
+      [{ source: "203.0.113.9" }, tracked(web)],
+    ),
+    ...trials(
+      "a container with an IPv6 address of a LAN",
+      { ...toWeb, source: "fd07::1", target: "fd07::9" },
+      tracked(web),
+      [{ source: "2001:db8::9" }, tracked(web)],
+      dropped("fd17::2"),
+    ),
+    // Docker would masquerade a tracked frame from its subnet.
+    ...trials(
+      "a frame between two LANs",
+      toDevice,
+      lan,
+      ...["172.17.0.2", "192.168.5.50", "203.0.113.9"].map((source) => [{ source }, lan] as const),
+      [{ source: "10.32.0.9" }, tracked(lan)],
+    ),
+    ...trials(
+      "IPv6 between two LANs",
+      toDevice6,
+      lan,
+      [{ source: "fd17::2" }, lan],
+      [{ source: "fd00::9" }, tracked(lan)],
+      [{ source: "fe80::9" }, tracked(lan)],
+    ),
+    ...trials(
+      "a frame on Docker's bridge",
+      { from: "vethdb", nextHop: "vethcache", source: "172.17.0.2", target: "172.17.0.3" },
+      tracked("vethcache"),
+      [{ source: "10.9.9.9" }, tracked("vethcache")],
+    ),
+    ...trials(
+      "one of Docker's containers calls the host",
+      { from: "vethdb", source: "172.17.0.2", target: "172.17.0.1" },
+      "host, tracked",
+    ),
+    // Docker's translation would take the frame to a published port.
+    ...trials(
+      "a container sends to the host's address, but to another MAC",
+      { from: worker, nextHop: tap7, source: "10.39.0.2", target: "192.168.5.2", port: 8080 },
+      tap7,
+      [{ target: "192.168.5.3" }, tracked(tap7)],
+    ),
+    ...trials(
+      "a container does so on a network in which the host has an address",
+      { from: web, nextHop: lan, source: "10.32.0.2", target: "10.32.255.1" },
+      tracked(lan),
+    ),
+  ];
+}
+
+/** The host gets its copy only from a source that it reaches by that bridge. */
+function trialsForAll(filtersBridges: boolean) {
+  const ports = `${lan}, ${web}`;
+  const tracked = (fate: string) => (filtersBridges ? `${fate}, tracked` : fate);
+  const toAll: Packet = { from: tap, nextHop: "all", source: "10.32.0.9", target: "255.255.255.255" };
+  const toAll6: Packet = { ...toAll, source: "fd00::9", target: "ff02::1" };
+  return [
+    ...trials(
+      "a broadcast",
+      toAll,
+      `host, ${ports}, tracked`,
+      [{ source: "192.168.7.1" }, tracked(ports)],
+      [{ source: "172.17.0.2" }, ports],
+      [{ from: tap7 }, tracked(worker)],
+    ),
+    ...trials(
+      "IPv6 multicast",
+      toAll6,
+      `host, ${ports}, tracked`,
+      [{ source: "fe80::9" }, `host, ${ports}, tracked`],
+      [{ source: "fd07::1" }, tracked(ports)],
+      [{ source: "fd17::2" }, ports],
+    ),
+    ...trials(
+      "a listener's report before it has an address",
+      { ...toAll6, source: "::", protocol: "icmp", type: 143 },
+      `host, ${ports}`,
+      [{ source: "fd07::1" }, ports],
+      [{ protocol: "udp" }, tracked(ports)],
+    ),
+    ...trials(
+      "the querier's query for one group",
+      { ...toAll, source: "0.0.0.0", target: "239.1.1.1", protocol: "igmp", type: 0x11 },
+      `host, ${ports}, tracked`,
+    ),
+  ];
+}
+
+const allTrials = (filtersBridges: boolean) => [
+  ...trialsForHost(),
+  ...trialsAcrossBridge(filtersBridges),
+  ...trialsForAll(filtersBridges),
+];
+
+const parts = [sourceFrames(undefined), sourcePackets(undefined)];
+const ownRules = parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]);
+
+export function sourceSetUp(rpFilter: number, filtersBridges: boolean): SetUp {
+  return {
+    name: `rp_filter ${rpFilter}, br_netfilter ${filtersBridges ? "on" : "off"}`,
+    tables: spoofTables(() => [], { ours: [], foreign: [] }, undefined),
+    isJudged: (rule) => ownRules.some((own) => isDeepStrictEqual(own, rule)),
+    trials: allTrials(filtersBridges),
+    open: () => benchWith(rpFilter, filtersBridges),
+  };
+}
