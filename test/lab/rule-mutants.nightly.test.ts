@@ -1,0 +1,83 @@
+/**
+ * Each rule that decides access, and each of its matches, is needed for a trial to pass (decision 0141). A new survivor needs a trial in
+ * its module's folder `testing`, or an entry here that says why no packet can tell the difference.
+ */
+import { describe, expect, test } from "vitest";
+import { ingressSetUps } from "../../features/containers/testing/ingress-trials.ts";
+import { forwardingSetUps } from "../../features/publish/testing/forwarding-trials.ts";
+import type { SetUp } from "../../host/testing/packet-bench.ts";
+import { RuleMutants } from "../../host/testing/rule-mutants.ts";
+import { sourceSetUp } from "../../host/testing/source-trials.ts";
+
+interface Subject {
+  readonly name: string;
+  readonly setUps: readonly SetUp[];
+  /** By the reason, patterns for the names of mutants that are harmless. */
+  readonly harmless: Readonly<Record<string, readonly RegExp[]>>;
+}
+
+const subjects: readonly Subject[] = [
+  {
+    name: "the source check",
+    setUps: [sourceSetUp(0, true), sourceSetUp(0, false)],
+    harmless: {
+      "since Linux 5.13 the reverse-path check passes these packets by itself": [
+        /^for_all: \[ip6 saddr :: meta l4proto icmpv6 return\]$/,
+      ],
+    },
+  },
+  {
+    name: "published ports",
+    setUps: forwardingSetUps,
+    harmless: {
+      "a connection to the container that was first for a public address has been translated": [
+        /\[ct status dnat\] .* takeSource ct original ip daddr$/,
+      ],
+    },
+  },
+  {
+    name: "the ingress guard",
+    setUps: ingressSetUps,
+    harmless: {
+      "the rule only saves time: later rules accept the same packets (decision 0136)": [
+        /^prerouting: \[(ip6? saddr != \S+ ip6? daddr != \S+|iifname lo) accept\]$/,
+        /^input: \[iifname != weave\* (ip6? daddr != \S+ )+accept\]$/,
+        /^output: \[meta nfproto ipv4 oifname != weave\* accept\]$/,
+      ],
+      "such an early rule has accepted the packets that would differ": [
+        /^prerouting: ip6? saddr \S+ \[ip6? daddr \S+\] fib/,
+        /^input: iifname != weave\* (ip6? saddr \S+|iifname wg0) \[ip6? daddr [^!]\S+\] /,
+        /^input: \[iifname != weave\* accept\]$/,
+        /^input: \[iifname weave\*\] ct state related jump errors$/,
+      ],
+      "another match of the rule implies this one": [
+        /\[meta nfproto ipv[46]\] ct original ip6? daddr /,
+        /\[iifname != weave\*\] iifname wg0 /,
+        /ip daddr != 10\.32\.0\.0\/13 \[ip daddr != 10\.32\.255\.1\]/,
+        // A packet for the host's own address is forwarded only after a translation.
+        /^leaving: iifname \S+ \[ct status dnat\] meta nfproto ipv[46] ct original ip6? daddr [^,]+ accept$/,
+        // Only the ports of our bridges give this priority, and no route to another plugin's pod leads through them.
+        /^marks: \[iifname (!= )?weave\*\] /,
+      ],
+      "the next rule drops only packets for the range": [/^output: \[ip6 daddr \S+\] ct status dnat accept$/],
+      "all packets that enter the mesh get this mark later": [/^marks: iifname != weave\* \[ip6? saddr \S+\] /],
+      "where each gateway's bridge is exposed too, an earlier rule drops the same packets": [
+        /^input: \[?iifname weave\* \[?meta mark & != 16\]? iifname != weave iifname != weavenet0007 drop not_exposed\]?$/,
+      ],
+    },
+  },
+];
+
+describe.each(subjects)("$name", ({ setUps, harmless }) => {
+  const mutants = new RuleMutants();
+
+  test.each(setUps)("$name", (setUp) => mutants.try(setUp));
+
+  test("only harmless mutants survive, and each exception is still needed", async ({ annotate }) => {
+    const [survivors, patterns] = [mutants.survivors(), Object.values(harmless).flat()];
+    await annotate(`${mutants.count} mutants, ${survivors.length} survivors`);
+    expect(mutants.count).toBeGreaterThan(0);
+    expect(survivors.filter((name) => !patterns.some((pattern) => pattern.test(name)))).toEqual([]);
+    expect(patterns.filter((pattern) => !survivors.some((name) => pattern.test(name)))).toEqual([]);
+  });
+});
