@@ -23,6 +23,8 @@ export function windowsOf(self: PeerKey, peers: Iterable<PeerKey>, cycles: numbe
     const window: { readonly peer: PeerKey; readonly distance: number }[] = [];
     for (const { peer, numbers } of all) {
       const distance = (direction * (positionOf(numbers, cycle) - ownPosition)) >>> 0;
+      // In a large mesh nearly all peers are farther than the last one of a full window.
+      if (distance > (window[windowMax - 1]?.distance ?? distance)) continue;
       const at = partitionPoint(
         window,
         (one) => one.distance < distance || (one.distance === distance && one.peer < peer),
