@@ -25,6 +25,7 @@ const unitSlow = [
   "mesh/connections/sparse.test.ts",
   "test/map/page.test.ts",
   "test/simulation/{bad-days,large-mesh,mixed-seeds,mutants,server-off}.test.ts",
+  "test/scale/scale.test.ts",
   "weave-cli/shells.test.ts",
 ];
 /** `./test/run --quick`: the tests of pure modules, and the simulator. They need neither root nor the native parts. */

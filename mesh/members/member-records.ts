@@ -49,7 +49,7 @@ interface Dismissal {
   readonly entersAt: Millis;
 }
 
-const recoveryKeyKey = "members/recovery-key";
+export const recoveryKeyKey = "members/recovery-key";
 const previousKeyKey = "members/previous-recovery-key";
 const successorKeyOf = (recoveryKey: PeerKey) => `members/successor-of/${recoveryKey}`;
 /** Time for records that were signed together to arrive. */

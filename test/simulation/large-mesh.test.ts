@@ -1,6 +1,6 @@
 /**
  * A mesh of more hosts than connections, through one event after another: how soon all hosts agree, and what that costs.
- * 12 hosts, and 50 in the full run, which prints the figures of docs/design/scale.md.
+ * 12 hosts, and 50 in the full run, with all of the simulator's checkers. test/scale has larger meshes and the exact budgets.
  */
 
 import { beforeAll, describe, expect, test } from "vitest";
@@ -28,12 +28,10 @@ function isOneMesh(hosts = world.runningHosts): boolean {
 /** Runs for `withinMs`, in which the hosts must come to agree. Returns the bytes of control that each sent in a second. */
 function agree(event: string, withinMs: Millis): number {
   const [began, before] = [world.time.now, world.network.bytesWritten];
-  expect(world.runUntil(isOneMesh, withinMs)).toBe(true);
+  expect(world.runUntil(isOneMesh, withinMs), event).toBe(true);
   const tookMs = world.time.now - began;
   world.run(withinMs - tookMs);
-  const rate = Math.round((world.network.bytesWritten - before) / size / (withinMs / 1_000));
-  if (isFull) console.info(`${event}: agreed after ${tookMs} ms, ${rate} B/s for ${withinMs / 1_000} s`);
-  return rate;
+  return Math.round((world.network.bytesWritten - before) / size / (withinMs / 1_000));
 }
 
 describe(`${size} hosts with ${connectionLimit} connections each`, { timeout }, () => {
