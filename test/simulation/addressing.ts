@@ -81,6 +81,10 @@ export class Addressing {
     this.#udpBlocks[host] = (this.#udpBlocks[host] as number) + (isBlocked ? 1 : -1);
   }
 
+  blocksUdp(host: number): boolean {
+    return this.#udpBlocks[host] !== 0;
+  }
+
   /** Whether the two hosts can have a control connection without a third one, by TCP or by datagrams. */
   mayConnect(a: number, b: number): boolean {
     return !this.natOf(a) || !this.natOf(b) || this.permitsUdp(a, b);
@@ -88,7 +92,7 @@ export class Addressing {
 
   /** Whether datagrams can pass directly between the two hosts, after hole punching. */
   permitsUdp(a: number, b: number): boolean {
-    if (this.#udpBlocks[a] || this.#udpBlocks[b]) return false;
+    if (this.blocksUdp(a) || this.blocksUdp(b)) return false;
     const [natA, natB] = [this.natOf(a), this.natOf(b)];
     return !natA || !natB || natA === natB || permitDirectPath(natA.kind, natB.kind);
   }
@@ -111,14 +115,14 @@ export class Addressing {
 
   /** Call it for each datagram that is sent, because it opens the sender's NAT. Undefined: the datagram is dropped. */
   sendDatagram(now: Millis, from: number, to: Endpoint): Arrival | undefined {
-    if (this.#udpBlocks[from]) return undefined;
+    if (this.blocksUdp(from)) return undefined;
     const [own, site] = [this.#site(from), this.#byAddress.get(to.host)];
     if (site === own && own.nat) return undefined;
     const port = site && own.nat ? own.nat.send(now, from, to) : routerPort;
     const source = { host: site ? own.address : this.ownAddress(from), port };
     const listener = to.port === routerPort ? this.listenerAt(from, to.host) : undefined;
     const host = site?.nat ? site.nat.receive(now, source, to.port) : listener;
-    if (host === undefined || this.#udpBlocks[host] || !(site ?? own).hosts.has(host)) return undefined;
+    if (host === undefined || this.blocksUdp(host) || !(site ?? own).hosts.has(host)) return undefined;
     return { host, source };
   }
 

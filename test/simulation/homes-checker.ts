@@ -22,6 +22,11 @@ const downtimesMs: readonly Millis[] = [1_000, 10_000, 45_000];
 export function checkHomes(world: World, checkMore: () => void): void {
   const homes = world.runningHosts.filter(({ launch }) => launch.nat);
   if (homes.length < 2) return;
+  // Only a host that gets a home's datagrams can tell it its public port (docs/reference/network.md).
+  if (!world.runningHosts.some(({ index, launch }) => !launch.nat && !world.network.addressing.blocksUdp(index))) {
+    world.excuses.count("homes: no public host has UDP");
+    return;
+  }
   const random = world.random("homes");
   const run = (forMs: Millis) => world.time.runUntil(world.time.now + forMs);
   const reboot = (hosts: readonly Host[], downMs: Millis = pick(random, downtimesMs)) => {

@@ -127,7 +127,7 @@ class Attacker {
     };
     for (let sent = 0; sent < nonsenseMessages; sent++) {
       const channel = pick(random, [...Object.values(channels), ...Object.values(unicastChannels)]);
-      const payload = mutant(random, valid[channel] ?? Object.values(valid).flat());
+      const payload = mutant(random, valid[channel]?.length ? valid[channel] : Object.values(valid).flat());
       const way = Object.values<string>(channels).includes(channel)
         ? pick(random, ["broadcast", "digest", "difference"])
         : "unicast";

@@ -98,8 +98,9 @@ export class Network {
     return link;
   }
 
-  /** Every link delivers all data, sooner or later. */
+  /** Every link and every connection delivers all data, sooner or later. */
   get isSound(): boolean {
+    if (this.#hosts.some((_, host) => this.holdsSevered(host))) return false;
     return [...this.#links.values()].every(({ blocked, clogged }) => !blocked && !clogged);
   }
 

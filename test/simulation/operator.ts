@@ -74,6 +74,8 @@ const hourSeconds = 3_600;
 
 export class Operator {
   readonly ejections: Map<PeerKey, Ejection> = new Map();
+  /** Keys that an admin ejected without knowing their admission. Its record about them cannot repeat their terms. */
+  readonly ejectedUnknown = new Set<PeerKey>();
   readonly confinements = new Confinements();
   readonly clusters: Clusters;
   /** When the operator last had something to do. */
@@ -271,6 +273,7 @@ export class Operator {
     if (!admin?.running) return;
     if (admin !== ejection.admin && this.#world.takenOver.has(peer)) this.#excuseUnseen(admin, peer, ejection);
     ejection.admin = admin;
+    if (shownOn(admin, peer) === undefined) this.ejectedUnknown.add(peer);
     if (shownOn(admin, peer)?.state !== "ejected")
       this.#command(admin, { kind: "eject", peer, name, releaseSeconds: ejection.releaseSeconds });
     else if (this.#isPostponed(admin, peer, ejection))

@@ -237,3 +237,35 @@ it("a network lists a new host by its signed name, which is not the name of the 
   expect(admissions).toContainEqual(expect.stringContaining("h3-2"));
   expect(outcome).toMatchObject({ violations: [], eventsByName: { "start-container": 1 } });
 });
+
+it("homes with changed ports reach each other by the TCP fallback of a server that has no UDP", async () => {
+  const outcome = await outcomeOf({ hosts: [{}, ...alike(2, { nat: "port-restricted" })], healAt: 5_000 }, [
+    { at: 0, fault: { kind: "udp-blocked", host: 0 } },
+    { at: 0, fault: { kind: "new-ports", host: 1 } },
+  ]);
+  expect([outcome.violations, outcome.excused]).toEqual([[], { "homes: no public host has UDP": 1 }]);
+});
+
+it("a host whose ejection is taken back gets its paths again", async () => {
+  const outcome = await outcomeOf({ hosts: alike(3), healAt: 12_000 }, [
+    { at: 6_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
+    { at: 9_000, work: { kind: "undo-eject", host: 2 } },
+  ]);
+  expect(outcome).toMatchObject({ violations: [], eventsByName: { ejected: 1 } });
+});
+
+it("a member sends malformed messages before any host has shared a value", async () => {
+  const outcome = await outcomeOf({ hosts: alike(3), healAt: 2_000 }, [
+    { at: 1_400, fault: { kind: "hostile", host: 2, victim: 0, attack: "nonsense" } },
+  ]);
+  expect(outcome).toMatchObject({ violations: [], faults: { hostile: 1 } });
+});
+
+it("a node of a cluster resolves the names of other hosts, and starts no named container itself", async () => {
+  const start = { kind: "start-container", container: "f1", network: "weave", name: "db", app: "back" } as const;
+  const outcome = await outcomeOf({ hosts: alike(3), features: true, healAt: 12_000 }, [
+    { at: 0, fault: { kind: "cluster", host: 2, cluster: "east" } },
+    ...[1, 2].map((host): Step => ({ at: 11_000, use: { ...start, host } })),
+  ]);
+  expect(outcome).toMatchObject({ violations: [], eventsByName: { "start-container": 1 } });
+});

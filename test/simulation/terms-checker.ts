@@ -50,15 +50,15 @@ export class TermsChecker {
 
   #look(): void {
     const world = this.#world;
-    const { confinements, clusters } = world.operator;
+    const { confinements, clusters, ejectedUnknown } = world.operator;
     for (const host of world.hosts.filter(isIdle)) {
       this.#known.set(host, { launches: host.launches, members: host.members });
       for (const subject of world.hosts.filter(({ launch }) => !launch.spare)) {
         const shown = shownOn(host, subject.identity.key);
-        if (shown?.state !== "member") continue;
+        if (shown?.state !== "member" || ejectedUnknown.has(shown.peer)) continue;
         if (confinements.isConfinedFromStart(shown.peer) && shown.terms.networks === undefined)
           world.violate(`${host.name} grants ${subject.name} more networks than its token did`);
-        if (shown.terms.cluster !== clusters.of(subject) && !world.operator.wasEverEjected(shown.peer))
+        if (shown.terms.cluster !== clusters.of(subject))
           world.violate(`${host.name} shows ${subject.name} as a node of ${shown.terms.cluster ?? "no cluster"}`);
       }
     }
