@@ -40,3 +40,8 @@ test.each([
   ["10.0.0.0/8/8", undefined],
   ["web", undefined],
 ])("%s", (text, expected) => expect(parseAllowedAddress(text)).toEqual(expected));
+
+test("an allowed MAC allows only itself, in any case of its letters", () => {
+  const allows = (mac: string) => isAllowed(["00:00:5E:00:01:33"], mac);
+  expect(["00:00:5e:00:01:33", "00:00:5e:00:01:34"].map(allows)).toEqual([true, false]);
+});

@@ -3,6 +3,7 @@ import { linkLocalIpv6 } from "../base/ip.ts";
 import { addressesOn } from "../features/containers/endpoint-row.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { isAllowed } from "../host/allowed-address.ts";
+import type { Attachment } from "../host/attachment.ts";
 import { ungatedDevices } from "../host/gate.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { rangesOf } from "../ipam-crdt/range.ts";
@@ -12,14 +13,7 @@ const namesMax = 3;
 /** `restorePolicies`: writes the only rules that the reconciler does not keep. */
 export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies: () => Promise<void>): Feature {
   const kernel = kernelOf();
-  const judged = () => {
-    const rows = endpoints.all();
-    const own = new Set(rows.flatMap((row) => [...addressesOn(row), ...(row.egressInterface?.addresses ?? [])]));
-    // A container that routes may use all addresses, but the host's own connections are not its.
-    const floating = rows.flatMap(({ allowed = [] }) => allowed).filter((one) => !one.endsWith("/0"));
-    const networks = [...rangesOf(ipam()), linkLocalIpv6, ...floating];
-    return (address: string) => own.has(address) || isAllowed(networks, address);
-  };
+  const judged = () => judgedAddresses(endpoints.all(), rangesOf(ipam()));
   return {
     name: "gate",
     begin: () => kernel.keepGate({ restore: restorePolicies, judged }),
@@ -40,4 +34,13 @@ export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies
       ];
     },
   };
+}
+
+/** Returns a function that tells whether the rules judge the connections of an address. `ranges`: the mesh's, as prefixes. */
+export function judgedAddresses(rows: readonly Attachment[], ranges: readonly string[]): (address: string) => boolean {
+  const own = new Set(rows.flatMap((row) => [...addressesOn(row), ...(row.egressInterface?.addresses ?? [])]));
+  // A container that routes may use all addresses, but the host's own connections are not its.
+  const floating = rows.flatMap(({ allowed = [] }) => allowed).filter((one) => !one.endsWith("/0"));
+  const networks = [...ranges, linkLocalIpv6, ...floating];
+  return (address) => own.has(address) || isAllowed(networks, address);
 }

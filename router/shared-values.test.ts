@@ -20,7 +20,7 @@ const [robots, db] = [numberOf("robots"), numberOf("db")];
 const subnet = "10.40.0.0/20";
 
 /** Whether the admin's router stores the value of a host that it confined to `robots`. */
-function isStored(kind: string, content: unknown): boolean {
+function isStored(kind: string, content: unknown, isConfined = true): boolean {
   const [found, robot] = [1, 2].map((fill) => identityOf(crypto, new Uint8Array(32).fill(fill)));
   const config = readConfig({ arguments: [], environment: {}, file: "/dev/null" });
   const durable = { get: () => undefined, keys: () => [] };
@@ -30,7 +30,7 @@ function isStored(kind: string, content: unknown): boolean {
   );
   const secret = new Uint8Array(16);
   const networks = [{ name: "robots", number: robots, subnet: parseCidr(subnet) as Cidr }];
-  const terms = { networks, ephemeralSeconds: undefined };
+  const terms = { networks: isConfined ? networks : undefined, ephemeralSeconds: undefined };
   members.step(0, { kind: "request", request: 1, body: { kind: "invite", secret, uses: 1, seconds: 60, terms } });
   const signature = signInvitation(crypto, { recoveryKey: found!.key, secret }, robot!.key);
   const invitation = { invitation: invitationKeys(crypto, secret).key, signature };
@@ -75,6 +75,10 @@ test.each([
   ["a kind of value without a rule", "other", {}],
 ])("%s is not stored", (_, kind, content) => {
   expect(isStored(kind, content)).toBe(false);
+});
+
+test("a host that is not confined shares a container in any network", () => {
+  expect(isStored("endpoints/0", [entry(db)], false)).toBe(true);
 });
 
 // Additions to shared values that a later release may make (docs/design/compatibility.md).

@@ -61,3 +61,15 @@ test("routers that still run depart one at a time, the earliest first, and the o
   expect(departed(209, a, c)).toEqual(["c"]);
   expect(departed(210, a)).toEqual(["a"]);
 });
+
+test.each([
+  ["member", "shop", []],
+  ["member", "bank", ["a-2"]],
+  ["ejected", "bank", ["a"]],
+] as const)(
+  "two former keys in the state %s and the cluster %s leave the node a the names %j",
+  (state, cluster, names) => {
+    const hosts = [host("a", "1", state, cluster), host("a", "2", state, cluster)];
+    expect(newcomers([node("a", "3")], hosts, "shop").map(({ name }) => name)).toEqual(names);
+  },
+);

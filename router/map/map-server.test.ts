@@ -1,10 +1,12 @@
 /** The map's server over real connections: access, its duration, and refused requests. */
-import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Handlers } from "../../api/routes.ts";
-import { MapAccess } from "./map-access.ts";
+import { isAskedByAddress } from "../../api/server/loopback.ts";
+import { testVariants } from "../../base/testing/variants.ts";
+import { MapAccess, mapKeyIn } from "./map-access.ts";
 import { MapServer } from "./map-server.ts";
 
 const handlers = {
@@ -70,6 +72,38 @@ describe("the map's server", () => {
     expect((await ask("/v1/map", { cookie: sessionOf(opened).cookie })).status).toBe(401);
   });
 
+  testVariants(
+    "a request with both secrets of a session is answered",
+    async ({ cookie, word, host }: { cookie: string; word: string; host: string }) => {
+      const session = sessionOf(await exchange((await server.link()).url));
+      const [name, value] = session.cookie.split("=") as [string, string];
+      const parts = {
+        NAME: name,
+        END: value.split(".")[0],
+        PROOF: value.split(".")[1],
+        WORD: session.authorization.slice(7),
+      };
+      const filled = (text: string) =>
+        text.replace(/NAME|END|PROOF|WORD/g, (part) => parts[part as keyof typeof parts] ?? "");
+      return (await ask("/v1/map", { host, cookie: filled(cookie), authorization: `Bearer ${filled(word)}` })).status;
+    },
+    { cookie: "NAME=END.PROOF", word: "WORD", host: "127.0.0.1:1" },
+    200,
+    [
+      ["cookie", "other=1; NAME=END.PROOF", 200],
+      ["cookie", "other=END.PROOF", 401],
+      ["cookie", "NAME=END0.PROOF", 401],
+      ["cookie", "NAME=END.WORD", 401],
+      ["cookie", "NAME=END.", 401],
+      // A server on another port gets the cookie.
+      ["word", "PROOF", 401],
+      ["word", "WORDx", 401],
+      ["host", "localhost:1", 200],
+      ["host", "[::1]:1", 200],
+      ["host", "localhost.example:1", 421],
+    ],
+  );
+
   test("a session outlives the router, but not its key, which only root reads", async () => {
     const session = sessionOf(await exchange((await server.link()).url));
     expect(statSync(`${folder}/map.key`).mode & 0o777).toBe(0o600);
@@ -80,6 +114,11 @@ describe("the map's server", () => {
     rmSync(`${folder}/map.key`);
     await start();
     expect((await ask("/v1/map", session)).status).toBe(401);
+  });
+
+  test("a key file that a crash has cut short is replaced", () => {
+    writeFileSync(`${folder}/short.key`, "");
+    expect(mapKeyIn(`${folder}/short.key`)).toHaveLength(32);
   });
 
   test("answers GET of what the page needs, and nothing else", async () => {
@@ -142,4 +181,8 @@ test("links expire after five minutes, sessions after twelve hours, and forged o
   expect(new MapAccess(new Uint8Array(32).fill(1), () => now).admits(session)).toBe(false);
   now += 12 * 3_600_000;
   expect(access.admits(session)).toBe(false);
+});
+
+test("a request without the header Host cannot come from a web page", () => {
+  expect([undefined, "example.com"].map(isAskedByAddress)).toEqual([true, false]);
 });

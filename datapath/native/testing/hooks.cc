@@ -9,6 +9,7 @@
 #include "../frame_addresses.h"
 #include "../mac_table.h"
 #include "../moderation.h"
+#include "../ownership.h"
 #include "../path_mtu.h"
 #include "../pending_frames.h"
 #include "../querier.h"
@@ -185,6 +186,27 @@ napi_value readFrame(napi_env env, const Values &values) {
                          found.destination, found.needsSender() ? 1UL : 0UL});
 }
 
+// judgeFrame([list, first, last, host] ..., [host, kind, source, advertised, source MAC, destination, outside source, outside
+// destination]): [its forged address or 0, 1 if it uses a closed route]. Lists count in the order of their fields in `Ownership`.
+napi_value judgeFrame(napi_env env, const Values &values) {
+  const std::vector<uint32_t> rows = numbersOf(env, values.at(0));
+  const std::vector<uint32_t> fields = numbersOf(env, values.at(1));
+  Ownership table;
+  table.hosts = {HostKey{1}, HostKey{2}};
+  const std::array lists = {&table.blocks, &table.routed, &table.behindRoutes, &table.permitted, &table.clients};
+  for (size_t at = 0; at + 3 < rows.size(); at += 4) lists.at(rows[at])->push_back({rows[at + 1], rows[at + 2], {rows[at + 3]}});
+  FrameAddresses frame;
+  frame.kind = static_cast<FrameKind>(fields.at(1));
+  frame.source = fields.at(2);
+  frame.advertised = fields.at(3);
+  frame.sourceMac = fields.at(4);
+  frame.destination = fields.at(5);
+  frame.outsideSource = fields.at(6);
+  frame.outsideDestination = fields.at(7);
+  const HostKey &host = table.hosts.at(fields.at(0));
+  return toNumbers(env, {table.forgedIn(frame, host), table.usesClosedRoute(frame, host) ? 1UL : 0UL});
+}
+
 // learnMacs([mac, owner, milliseconds] ...): feeds a fresh table. Returns each `Learned`, plus 10 if the MAC began to flap.
 napi_value learnMacs(napi_env env, const Values &values) {
   const std::vector<uint32_t> numbers = numbersOf(env, values.at(0));
@@ -353,6 +375,7 @@ NAPI_MODULE_INIT() {
   define<mtuRefused, 1>(env, exports, "mtuRefused");
   define<mtuFound, 0>(env, exports, "mtuFound");
   define<readFrame, 1>(env, exports, "readFrame");
+  define<judgeFrame, 2>(env, exports, "judgeFrame");
   define<learnMacs, 1>(env, exports, "learnMacs");
   define<followGroup, 1>(env, exports, "followGroup");
   define<queueFrames, 1>(env, exports, "queueFrames");
