@@ -1,0 +1,225 @@
+/**
+ * The code that decides access, and its nearest tests. Put the fastest test file first: a mutant's run ends at its first failure.
+ * A test must pass when it runs twice, and must call the code in its own body and process.
+ */
+import type { Functions } from "./mutants.ts";
+
+interface Area {
+  /** By file. */
+  readonly code: Readonly<Record<string, Functions>>;
+  readonly tests: readonly string[];
+}
+
+const all = { except: [] };
+
+export const areas: Readonly<Record<string, Area>> = {
+  leases: {
+    code: {
+      "features/containers/stored-containers.ts": [
+        "leaseKeyOf",
+        "leaseKeyOn",
+        "leaseKeyFor",
+        "leasedTo",
+        "assertMayUseAddresses",
+        "keep",
+        "#rowsWith",
+      ],
+      "ipam-crdt/assigned-addresses.ts": ["lease", "leasedTo", "allocate", "ownerKey"],
+    },
+    tests: [
+      "features/containers/leases.access.test.ts",
+      "features/containers/stored-containers.test.ts",
+      "ipam-crdt/ring.access.test.ts",
+      "ipam-crdt/lease.test.ts",
+    ],
+  },
+  members: {
+    code: {
+      "mesh/members/statement.ts": [
+        "membersKind",
+        "maySign",
+        "endsWithUse",
+        "changedInvitations",
+        "keyOf",
+        "adminKeyOf",
+      ],
+      "mesh/members/membership.ts": { except: ["namingOf", "freeNameFor", "presentAdmins", "dismissalsFor"] },
+      "mesh/members/member-records.ts": ["admitsDirectly", "#isDelayed"],
+      "mesh/members/terms.ts": ["stricter", "isSameNetwork", "grantsNetwork", "termsOut"],
+      "mesh/members/admin.ts": [
+        "answer",
+        "admitInvited",
+        "ejectNode",
+        "#admitNode",
+        "#mayBecomeNode",
+        "#eject",
+        "#recover",
+        "#mayAppointItself",
+        "areSameNetworks",
+        "without",
+      ],
+      "mesh/members/invitation.ts": ["signedBytes"],
+      "mesh/members/clusters.ts": all,
+      "mesh/members/succession.ts": all,
+      "mesh/connections/peer-admission.ts": ["isOfOtherMesh", "introduced", "whyRefuse", "isIdTaken"],
+      "mesh/members/refusal.ts": ["whyRefuse", "withoutDismissed"],
+      "mesh/members/grace-periods.ts": ["isOver"],
+      "mesh/members/members.ts": [
+        "isMember",
+        "termsOf",
+        "clusterOf",
+        "mayUseNetwork",
+        "formerMembers",
+        "#passwordKey",
+        "#carryOut",
+        "#vouch",
+      ],
+    },
+    tests: [
+      "mesh/connections/peer-admission.access.test.ts",
+      "mesh/members/members.access.test.ts",
+      "mesh/members/members.test.ts",
+    ],
+  },
+  records: {
+    code: {
+      "gossip/shared-values.ts": [
+        "#isWithinConfinement",
+        "#mayWrite",
+        "#reviewVoid",
+        "#add",
+        "authorsOf",
+        "needsAdmin",
+        "keyOf",
+        "readNamed",
+      ],
+      "gossip/record-set.ts": ["reviewAuthors", "#mergeOne", "#mergeWaiting", "#mayWrite", "#verifyAndEnter"],
+      "gossip/survey/answers.ts": ["#answerTo"],
+    },
+    tests: [
+      "gossip/shared-values.access.test.ts",
+      "ipam-crdt/ring.access.test.ts",
+      "gossip/survey/survey.test.ts",
+      "gossip/record-rates.test.ts",
+    ],
+  },
+  ring: {
+    code: {
+      "ipam-crdt/record.ts": ["mayWrite", "needsAdmin", "isSealed", "isTransfer", "keyOf", "read"],
+      "ipam-crdt/address-owners.ts": all,
+      "ipam-crdt/address-users.ts": all,
+    },
+    tests: ["ipam-crdt/ring.access.test.ts", "ipam-crdt/address-users.property.test.ts"],
+  },
+  confinement: {
+    code: {
+      "router/shared-values.ts": all,
+      "router/core-machines.ts": ["confinements"],
+      "features/containers/record-entry.ts": ["recordPages"],
+      "features/lan/settings.ts": ["lanPorts"],
+      "features/multicast/memberships.ts": ["memberships"],
+      "features/networks/declaration.ts": ["declarations"],
+      "router/core-ownership.ts": all,
+      "features/subnet-routes/route-access.ts": all,
+      "features/subnet-routes/approval.ts": all,
+      "features/publish/ports.ts": ["publishersIn"],
+      "datapath/ownership-table.ts": all,
+    },
+    tests: ["router/ownership.access.test.ts", "router/shared-values.test.ts", "datapath/ownership-table.test.ts"],
+  },
+  directory: {
+    code: {
+      "features/containers/directory.ts": [
+        "update",
+        "ownersChanged",
+        "#read",
+        "#counts",
+        "#check",
+        "#index",
+        "isCheckedAlike",
+      ],
+    },
+    tests: ["features/containers/directory.access.test.ts"],
+  },
+  dns: {
+    code: {
+      "features/dns/approval.ts": ["countedNames"],
+      "features/dns/clients.ts": all,
+      "features/dns/name-index.ts": ["seenFrom", "keyOf"],
+      "features/dns/responder.ts": ["respond", "#find"],
+      "features/dns/mesh-names.ts": ["hostsChanged", "#publisher", "#currentClients"],
+    },
+    tests: ["features/dns/names.access.test.ts", "features/dns/clients.test.ts", "features/dns/responder.test.ts"],
+  },
+  "policy-subjects": {
+    code: {
+      "features/policy/objects/owner-labels.ts": all,
+      "features/policy/objects/selector.ts": { except: ["requiredLabels"] },
+      "features/policy/objects/policy.ts": all,
+      "features/policy/objects/objects.ts": ["has", "#podOf", "idOf"],
+      "features/policy/mesh-objects.ts": ["uidOf", "#readUnlabelled", "isContainer", "podOf"],
+      "features/policy/other-domains.ts": all,
+    },
+    tests: ["features/policy/subjects.access.test.ts"],
+  },
+  "policy-keys": {
+    code: {
+      "features/policy/objects/pod-groups.ts": ["nameOf"],
+      "features/policy/objects/pod-group.ts": ["addresses", "part"],
+      "features/policy/compiler/peer-identities.ts": all,
+      "features/policy/compiler/subject-groups.ts": all,
+      "features/policy/compiler/peers.ts": ["matching", "#aboutOf", "keyOf", "changedSince", "representativesOf"],
+      "features/policy/compiler/subjects.ts": ["contestedBy", "areSame", "selectingOn"],
+      "features/policy/compiler/classes.ts": ["#ports"],
+    },
+    tests: ["test/policy/keys.access.test.ts", "test/policy/strangers.test.ts", "test/policy/compile.test.ts"],
+  },
+  approvals: {
+    code: {
+      "features/subnet-routes/announcements.ts": [
+        "ownApproved",
+        "all",
+        "offers",
+        "#outside",
+        "approvedWithin",
+        "candidates",
+        "#isApproved",
+      ],
+      "features/subnet-routes/offers.ts": ["judgeOffers", "isAccepted", "hasRange", "isUsual", "refusalOf"],
+      "features/publish/ports.ts": ["portsText", "idOf", "covers", "approvalsAmong"],
+      "features/publish/publisher.ts": ["isNamed", "granted", "approvalsOf", "#isApproved", "#mayGet"],
+      "features/publish/return-routes.ts": ["serves"],
+    },
+    tests: [
+      "features/publish/approvals.access.test.ts",
+      "features/subnet-routes/approvals.access.test.ts",
+      "features/publish/publisher.test.ts",
+      "features/subnet-routes/offers.test.ts",
+    ],
+  },
+  controller: {
+    code: {
+      "kube/controller/admissions.ts": all,
+      "kube/controller/roster.ts": all,
+    },
+    tests: ["kube/controller/roster.test.ts", "test/kube/admissions.access.test.ts", "test/kube/admissions.test.ts"],
+  },
+  map: {
+    code: {
+      "router/map/map-access.ts": all,
+      "router/map/map-server.ts": ["answer", "openSession", "cookieIn"],
+      "api/server/loopback.ts": all,
+    },
+    tests: ["router/map/map-server.test.ts"],
+  },
+  gate: {
+    code: {
+      "features/containers/closed-ports.ts": all,
+      "features/networks/network-isolation.ts": all,
+      "host/kernel/gate-keeper.ts": ["marking", "#marking"],
+      "router/gate.ts": ["judgedAddresses"],
+      "host/allowed-address.ts": ["isAllowed"],
+    },
+    tests: ["host/allowed-address.test.ts", "test/gate.access.test.ts"],
+  },
+};
