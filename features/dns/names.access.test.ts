@@ -293,3 +293,11 @@ testVariants(
     ["records", [{ ...web, name: `*.${web.name}` }], []],
   ],
 );
+
+test("a short name that only another network has is forwarded like one that no network has", () => {
+  const index = new NameIndex({ isOwn: () => true, networkName: String });
+  index.add(web);
+  const responder = new Responder(index, { domain, ttl: 1 }, seededRandom(1));
+  const query = encode({ type: "query", id: 1, questions: [{ name: "web", type: "A" }] });
+  expect([[7], [8]].map((networks) => responder.respond(query, false, networks).kind)).toEqual(["answer", "forward"]);
+});
