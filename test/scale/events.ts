@@ -43,7 +43,7 @@ export class MeasuredMesh {
     writeSettledDisks(this.mesh, options.hosts, options.connectionLimit);
   }
 
-  /** Plays the event, and the rest of `windowMs`. Each event can be played once. */
+  /** Plays the event, and the rest of `windowMs`. Only `idle` can be played more than once. */
   measure(event: EventName): Measurement {
     const { mesh } = this;
     if (event === "reconnect") {

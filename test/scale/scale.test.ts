@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { cyclesFor } from "../../mesh/connections/connection-choice.ts";
-import { bytesPerHost, eventNames, type MeasuredMesh, type Measurement } from "./events.ts";
+import { bytesPerHost, eventNames, MeasuredMesh, type Measurement } from "./events.ts";
 import { defaultConnectionLimit } from "./large-mesh.ts";
 import { largestKinds, type Row, rowOf, rowsOfPage } from "./page.ts";
 import { measureMean, samplesOf, smallHostsMax } from "./samples.ts";
@@ -60,4 +60,16 @@ describe.each([...meshes])("./test/scale/run %s", (_, ofMesh) => {
     if (event === "idle" || event === "join" || event === "grow")
       for (const sample of samples) expectWithinLimit(sample, connectionLimit);
   });
+});
+
+// All connections ping in step after a boot, so 50 s may hold two pings although their interval has changed by a fifth.
+test.each([3, 20])("%i idle hosts keep to the page's figure for ten minutes", { timeout }, (hosts) => {
+  const size = { hosts, connectionLimit: defaultConnectionLimit };
+  const isIdleRow = (row: Row) =>
+    row.hosts === hosts && row.connectionLimit === size.connectionLimit && row.event === "idle";
+  const row = rows.find(isIdleRow) ?? expect.fail(`the page has no row for ${hosts} idle hosts`);
+  const mesh = new MeasuredMesh({ ...size, seed: 1 });
+  mesh.measure("boot");
+  const twelvePeriods = Array.from({ length: 12 }, () => mesh);
+  expectAsOnPage(row, measureMean(twelvePeriods, "idle"));
 });
