@@ -1,5 +1,5 @@
 /** A policy's rule without its direction, since ingress and egress rules differ in one word. */
-import type { EgressRule, IngressRule, PeerObject, PortObject } from "../../api/policy-types.ts";
+import type { EgressRule, IngressRule, PeerObject, PolicySpec, PortObject } from "../../api/policy-types.ts";
 
 export interface Rule {
   readonly peers: readonly PeerObject[] | undefined;
@@ -12,4 +12,16 @@ export function ingressRuleOf({ peers, ports }: Rule): IngressRule {
 
 export function egressRuleOf({ peers, ports }: Rule): EgressRule {
   return { ...(peers && { to: peers }), ...(ports && { ports }) };
+}
+
+/** Applies `change` to every rule; `end` names the field that has its peers. */
+export function withRules(spec: PolicySpec, change: (rule: Rule, end: "from" | "to") => Rule): PolicySpec {
+  const { ingress, egress, ...rest } = spec;
+  return {
+    ...rest,
+    ...(ingress && {
+      ingress: ingress.map(({ from, ports }) => ingressRuleOf(change({ peers: from, ports }, "from"))),
+    }),
+    ...(egress && { egress: egress.map(({ to, ports }) => egressRuleOf(change({ peers: to, ports }, "to"))) }),
+  };
 }
