@@ -150,6 +150,38 @@ test.each(["web", "web-ipv6"])(
   },
 );
 
+test("NetworkPolicy decides who reaches pods, by themselves and by their Service", { timeout: 300_000 }, async () => {
+  const [friend, ...others] = await webPods();
+  const { spec } = await get<{ readonly spec: { readonly clusterIP: string } }>("service", "web");
+  const target = others[0]?.status.podIP ?? "";
+  const reaches = (pod: Pod | undefined, url: string) => ask(url, pod?.metadata.name).then(Boolean, () => false);
+  await kubectl("label", "pod", friend?.metadata.name ?? "", "role=friend");
+  await apply([
+    {
+      apiVersion: "networking.k8s.io/v1",
+      kind: "NetworkPolicy",
+      metadata: { name: "friends", namespace: "default" },
+      spec: {
+        podSelector: { matchLabels: { app: "web" } },
+        ingress: [{ from: [{ podSelector: { matchLabels: { role: "friend" } } }] }],
+      },
+    },
+  ]);
+  // Each node learns of the policy by itself, and the Service leads to all of them.
+  for (const pod of [friend, ...others]) {
+    const stranger = others.find((other) => other !== pod);
+    const isClosed = async () => !(await reaches(stranger, pod?.status.podIP ?? ""));
+    await until(isClosed, { what: "the policy", timeoutMs: 60_000, everyMs: 300 });
+  }
+  // The Service may choose the asking pod, which always reaches itself.
+  const answer = await ask(`${spec.clusterIP}:${servicePort}`, others[1]?.metadata.name).catch(() => undefined);
+  expect([undefined, others[1]?.spec.nodeName]).toContain(answer?.node);
+  expect(await reaches(undefined, `${addressOf("h1")}:${nodePorts.ownNode}`)).toBe(false);
+  await askAll(`${spec.clusterIP}:${servicePort}`, friend?.metadata.name);
+  await kubectl("delete", "networkpolicy", "friends");
+  await until(() => reaches(others[1], target), { what: "an end of it", timeoutMs: 60_000, everyMs: 300 });
+});
+
 test("from outside a NodePort leads to pods of all nodes", { timeout: 300_000 }, async () => {
   for (const name of nodes) await askAll(`${addressOf(name)}:${nodePorts.anyNode}`);
 });

@@ -1,7 +1,7 @@
 /** Follows docs/guides/kubernetes-sites.md on a real Kubernetes whose nodes are behind NATs. The flags and commands come from that page. */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
@@ -15,6 +15,7 @@ import { root } from "./images.ts";
 import { installMetricsServer, metricsServerImage } from "./metrics-server.ts";
 import { installAcrossSites, privateAddresses, siteNetwork, sites } from "./sites.ts";
 import { exporterObjects, exporterPort, nodePorts, servicePort, webClient, webObjects } from "./web.ts";
+import { webhookObjects } from "./webhook.ts";
 
 const guide = readFileSync(join(root, "docs/guides/kubernetes-sites.md"), "utf8")
   .replaceAll(/^ {3}/gm, "")
@@ -154,6 +155,15 @@ test("the controller's token changes no more than its part", async () => {
   expect(await patch("nodes/h1/status", { status: { conditions: null } })).toContain("no status but");
   for (const { metadata } of [...(await podsOf("exporter")).slice(0, 1), ...(await webPods()).slice(0, 1)])
     await expect(kubectl("delete", "pod", metadata.name, ...asController)).rejects.toThrow("may delete only");
+});
+
+test("the API server calls a webhook behind a NAT", { timeout: 600_000 }, async () => {
+  await apply(await webhookObjects(across.folder(), "h2"));
+  const metadata = { generateName: "any-", labels: { refused: "" } };
+  const file = join(across.folder(), "refused.json");
+  await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata }));
+  // Only the webhook's own answer names its node. An API server that cannot reach the webhook refuses with another text.
+  await eventually(() => expect(kubectl("create", `--filename=${file}`)).rejects.toThrow("refused on h2"));
 });
 
 test("packets take the fast path within a site, and go directly and encrypted between sites", async () => {
