@@ -80,7 +80,8 @@ docker-compose /usr/bin/docker-compose
 containernetworking-plugins /usr/lib/cni/bridge
 busybox-static /bin/busybox
 chromium chromium
-python3 python3'
+python3 python3
+python3-pip pip3'
 
 install_debian() {
   wanted=$product_packages

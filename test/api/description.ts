@@ -42,7 +42,7 @@ interface Description {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 }
 
-const descriptionFile = new URL("../../api/openapi.yaml", import.meta.url);
+export const descriptionFile = new URL("../../api/openapi.yaml", import.meta.url);
 export const description = parse(readFileSync(descriptionFile, "utf8")) as Description;
 
 /** All operations, each with its method and path. */
