@@ -106,6 +106,12 @@ describe("a request", () => {
     expect(await client.call("DELETE /v1/names", { addresses })).toEqual({ addresses });
   });
 
+  test("may have a parameter of the greatest length in any script, and a longer one gets a problem", async () => {
+    const explain = (length: number) => ask("GET", `/v1/ipam/explain?about=${encodeURIComponent("☃".repeat(length))}`);
+    expect((await explain(4_096)).status).toBe(200);
+    expect(await explain(4_097)).toMatchObject({ status: 400, type: "application/problem+json" });
+  });
+
   test("has the path's parameters, the body's known fields, and defaults", async () => {
     const { value } = await ask("POST", "/v1/containers", '{"container":"c","other":1,"__proto__":{"mtu":600}}');
     expect(value).toEqual({ container: "c", addresses: [] });

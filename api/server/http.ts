@@ -2,7 +2,7 @@
  * The API's server: HTTP on a unix socket, JSON, RFC 9457 problems. `api/routes.ts` describes the routes. A user who can open the
  * socket can enter any network namespace, so only root and the group `weave` can, if there is one.
  *
- * Limits: `connectionsMax` connections; headers and body within `requestMs`.
+ * Limits: `connectionsMax` connections; `headerBytesMax` for URL and headers; headers and body within `requestMs`.
  */
 import { once } from "node:events";
 import { chmodSync, chownSync, readFileSync, rmSync } from "node:fs";
@@ -19,6 +19,8 @@ const { createServer } = process.getBuiltinModule("node:http");
 
 const connectionsMax = 256;
 const requestMs = 10_000;
+/** Room for URLs with the longest parameters, at up to 12 bytes for a character. Node refuses more than this without a problem body. */
+const headerBytesMax = 1024 * 1024;
 const unreadBytesMax = 1024 * 1024;
 const beatMs = 15_000;
 
@@ -28,6 +30,7 @@ export function createApiServer(handlers: Partial<Handlers>, onFault: (error: un
     {
       requestTimeout: requestMs,
       headersTimeout: requestMs,
+      maxHeaderSize: headerBytesMax,
       // How often Node checks the time limits.
       connectionsCheckingInterval: 2_000,
     },
