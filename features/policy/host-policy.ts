@@ -89,7 +89,7 @@ const alignAfterMs: Millis = 100;
 const restAfterMs: Millis = 2_000;
 
 const meshPoliciesIgnored =
-  "the mesh's policies do not protect this host's containers: it takes its policies from Kubernetes, although no admin admitted it as a node. Run weave reset, and join again as a host or with a token of weave invite --cluster";
+  "the mesh's policies do not protect this host's containers: it takes its policies from Kubernetes, although no admin admitted it as a node. Run weave reset, and join again as a host or with a token of weave invite --cluster NAME";
 
 export class HostPolicy {
   readonly name = "policy";
