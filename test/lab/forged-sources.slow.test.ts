@@ -71,7 +71,7 @@ describe("a bridged mesh", () => {
   const lab = containerLab({ hosts: 3, ipv6: true, containers: 1, words: [`--flag=${fastPath}`] });
   const { sh } = lab;
   const lans = lanLab(lab);
-  const sleeve: Path = { from: "h2", device: "weave", by: "weave-tap" };
+  const sleeve = { from: "h2", device: "weave", by: "weave-tap" } satisfies Path;
   let device: Device;
   let web: Box;
   let hostMac: string;
