@@ -19,21 +19,15 @@ export class LightDatapath extends DatapathTwin {
   }
 
   override take(message: ToProcess): void {
-    switch (message.kind) {
-      case "floods":
-        return;
-      case "peers":
-        for (const entry of message.set) this.#entries.set(entry.shortId, entry);
-        for (const shortId of message.remove) this.#entries.delete(shortId);
-        super.take({ ...message, set: message.set.filter(({ shortId }) => this.#used.has(shortId)) });
-        return;
-      case "sessions":
-        for (const { peer } of message.set) this.#use(peer);
-        super.take(message);
-        return;
-      default:
-        super.take(message);
+    if (message.kind === "floods") return;
+    if (message.kind === "peers") {
+      for (const entry of message.set) this.#entries.set(entry.shortId, entry);
+      for (const shortId of message.remove) this.#entries.delete(shortId);
+      super.take({ ...message, set: message.set.filter(({ shortId }) => this.#used.has(shortId)) });
+      return;
     }
+    if (message.kind === "sessions") for (const { peer } of message.set) this.#use(peer);
+    super.take(message);
   }
 
   /** Whether the router has told the process to exchange packets with this host. */
