@@ -1,5 +1,6 @@
-/** Each pair of roles, on real files. test/lab/roles.slow.test.ts has real routers and policies. */
-import { mkdtempSync, rmSync } from "node:fs";
+/** Each pair of roles, on real files. Needs root. test/lab/roles.slow.test.ts has real routers and policies. */
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { runPaths } from "../api/paths.ts";
@@ -49,5 +50,17 @@ describe.each(roles)("%s", (role) => {
   test("a network that is still set up admits only its own role, also without a state", () => {
     recordRole(configOf(role), paths());
     expect(acceptedRoles()).toEqual([role]);
+  });
+
+  test("the datapath's pod starts its process only for the router of a node", () => {
+    recordRole(configOf(role), paths());
+    writeFileSync(paths().datapathFlags, "WEAVE_DATAPATH_FLAGS=started\n");
+    // The pod's paths, in a mount namespace. `echo` takes the place of the program, and the first pause ends the script.
+    const pod = `mount -t tmpfs tmpfs /run; mkdir /run/weave; mount --bind "$1" /run/weave
+      mount -t tmpfs tmpfs /usr/libexec; install -D /bin/echo /usr/libexec/weave/build/weave-datapath
+      sleep() { echo waits; exit; }
+      . deploy/image/weave-datapath`;
+    const { stdout, stderr } = spawnSync("unshare", ["--mount", "sh", "-ec", pod, "sh", folder], { encoding: "utf8" });
+    expect(stdout.trim(), stderr).toBe(role === "host" ? "waits" : "started");
   });
 });
