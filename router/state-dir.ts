@@ -84,7 +84,7 @@ const storedIdentity = v.object({
   version: v.literal(identityVersion),
   seed: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
   machine: v.record(v.string(), v.string()),
-  role: v.optional(v.picklist(roles), "host"),
+  role: v.picklist(roles),
 });
 
 /** The durable store's file in a state directory. */
