@@ -22,6 +22,7 @@ jobs:
           - ./test/run --conformance
           - ./test/run --kernels
           - ./test/long-run --hours 1
+          - ./test/mutate
     container:
       # Debian 12 with git and npm.
       image: node:24-bookworm

@@ -10,8 +10,7 @@ import { instrumented, type Order, type Outcome } from "./order.ts";
 const usage = `Usage: ./test/mutate [--survivors] [AREA...]
 
 Mutate the code that decides access, and run its nearest tests for each mutant. Exit with status 1 if a mutant
-survives that test/mutation/harmless.ts does not list. Run it as root,
-after ./weave --install dev.
+survives that test/mutation/harmless.ts does not list. Run it as root.
 
   --survivors  try only the mutants that the previous run did not kill and that are not harmless
 
