@@ -22,5 +22,6 @@ test.each(Object.entries(uses))("%s is reported during a simulation, and works a
 
 test("a simulated router may format a time that it was given", () => {
   const format = () => new Date(0).toISOString();
-  expect(isolated(expect.fail, format)).toBe("1970-01-01T00:00:00.000Z");
+  const report = (problem: string) => expect.fail(problem);
+  expect(isolated(report, format)).toBe("1970-01-01T00:00:00.000Z");
 });

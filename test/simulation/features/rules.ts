@@ -160,8 +160,8 @@ function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<
 }
 
 /** Differs from the machine's name if the admitting host knew another member of that name (decision 0106). */
-function signedNameOf({ host }: Running): string | undefined {
-  return shownOn(host, host.identity.key)?.name;
+function signedNameOf({ host }: Running): string {
+  return shownOn(host, host.identity.key)?.name ?? "";
 }
 
 function usedNetworks({ machine, router }: Running): ReadonlySet<number> {
