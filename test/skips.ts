@@ -48,7 +48,7 @@ export const skips: readonly Skip[] = [
   nightly("test/simulation/mutants.test.ts", ["a rule notices that"], "tests the simulator, not the product"),
   nightly(
     "test/simulation/simulation.test.ts",
-    ["under every two kinds of fault", "with 6 to"],
+    ["under every two kinds of fault", "under each occasional kind of fault", "with 6 to"],
     "computes for minutes",
   ),
 
