@@ -6,7 +6,7 @@
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
-import type { HandshakeQueue, Step } from "./handshake-queue.ts";
+import type { HandshakeQueue } from "./handshake-queue.ts";
 import { RecordFilter } from "./record-filter.ts";
 
 export interface GuardDeps {
@@ -18,14 +18,21 @@ export interface GuardDeps {
   delivering(deliver: () => void): void;
 }
 
-let streamsMade = 0;
+/**
+ * For this many steps a connection keeps its place in the queue; each further step waits at the end. Otherwise a peer that sends
+ * its bytes one by one would run before all younger connections until its deadline. A router's handshake takes fewer steps.
+ */
+export const stepsInOrderMax = 32;
+
+let nextOrder = 0;
 
 export class GuardedStream extends Duplex {
   readonly #socket: Socket;
   readonly #deps: GuardDeps;
-  readonly #step: Step = { order: streamsMade++, run: () => this.#readFiltered() };
+  readonly #step = { order: nextOrder++, run: () => this.#readFiltered() };
   readonly #filter = new RecordFilter();
   #queue: HandshakeQueue;
+  #stepsRun = 0;
   #mode: "filter" | "pass" | "discard" = "filter";
 
   constructor(socket: Socket, queue: HandshakeQueue, deps: GuardDeps) {
@@ -103,6 +110,7 @@ export class GuardedStream extends Duplex {
   }
 
   #readFiltered(): void {
+    if (++this.#stepsRun >= stepsInOrderMax) this.#step.order = nextOrder++;
     const bytes: Buffer | null = this.#socket.read();
     if (bytes) this.#filter.push(bytes);
     while (this.#mode === "filter" && !this.#socket.destroyed) {
