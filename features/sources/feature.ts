@@ -66,7 +66,9 @@ export function sourcesFeature(deps: SourcesDeps): Feature {
     async begin() {
       isRunning = true;
       deps.kernel.watch(({ routes }) => (routes ? readHost() : undefined));
-      deps.table.watch(() => void (areSameItems(containers, specialContainers(deps)) || reconcile()));
+      deps.table.watch(() => {
+        if (!areSameItems(containers, specialContainers(deps))) void reconcile();
+      });
       await readHost();
     },
     close() {
@@ -80,7 +82,9 @@ export function sourcesFeature(deps: SourcesDeps): Feature {
     // Only the offers of a cluster's nodes count.
     membersChanged: () => void reconcile(),
     // A host that joins learns the range and its IPv6 prefix with the owners.
-    ownersChanged: () => void (ranges === rangesOf(deps.ipam()).join() || reconcile()),
+    ownersChanged() {
+      if (ranges !== rangesOf(deps.ipam()).join()) void reconcile();
+    },
     warnings: () => (failure === undefined ? [] : [`cannot update the check of source addresses: ${failure}`]),
   };
 }
