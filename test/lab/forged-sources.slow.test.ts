@@ -123,11 +123,13 @@ describe("a bridged mesh", () => {
 
   test("a packet in a victim's name does not make the attacker's packets replies", async () => {
     const arrived = await capture(lab, "h1", "udp", "db");
+    await sh("h1", "sysctl -w net.ipv4.conf.all.rp_filter=2");
     await sh("h1", `ip neighbour replace ${database} lladdr 02:00:00:00:00:02 dev docker0`);
     // The sleeve hands a frame to the owner of its target, so the attacker sends by VXLAN, which does not look.
     const [path, attacker] = [{ from: "h3", device: "weave", by: "weave-vxlan" }, await lab.hostAddress("h3")];
     await tracked(lab, path, { mac: hostMac, address: attacker }, [database]);
-    const reply = `raw.send(ipv4("${hostMac}", "${attacker}", "${database}", 17, udp(${port}, 999)))`;
+    // Docker would have masqueraded the forged packet, so the reply is for the host's address.
+    const reply = `raw.send(ipv4("${hostMac}", "${attacker}", "${await lab.hostAddress("h1")}", 17, udp(${port}, 999)))`;
     await lab.ok("h3", "python3", "-c", `${frameMaker.replace("ethwe", "weave")}\n${reply}`);
     // This packet follows the reply on its path, and the host's own follows both.
     await tracked(lab, path, web, [attacker]);
