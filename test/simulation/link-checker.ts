@@ -24,9 +24,13 @@ export type Graph = ReadonlyMap<PeerKey, ReadonlySet<PeerKey>>;
 
 /** The running hosts, and the pairs that can reach each other in both directions. */
 export function heard(world: World): Graph {
+  const { addressing } = world.network;
+  // Without UDP, two hosts of one home can connect by TCP, but only if they have learned each other's private address before.
+  const areLinkedAtHome = (a: Host, b: Host) =>
+    addressing.housemates(a.index).includes(b.index) && linked(world).get(a.identity.key)?.has(b.identity.key) === true;
   const hears = (a: Host, b: Host) => {
     const { blocked, clogged } = world.network.link(a.index, b.index);
-    return !blocked && !clogged && world.network.addressing.mayConnect(a.index, b.index);
+    return !blocked && !clogged && (addressing.mayConnect(a.index, b.index) || areLinkedAtHome(a, b));
   };
   return new Map(
     world.runningHosts.map((host) => {
