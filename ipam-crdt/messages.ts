@@ -16,7 +16,7 @@ import { cautiousBlock, donatedBlock, ephemeralGiftMax } from "./donation.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 import type { Outbox } from "./outbox.ts";
-import { alignedBlocks, rangeOf } from "./range.ts";
+import { alignedBlocks, overlaps, type Range, rangeOf } from "./range.ts";
 import type { Replica } from "./replica.ts";
 import type { SpaceRequests } from "./space-request.ts";
 import type { StoreCheck } from "./store-check.ts";
@@ -24,6 +24,8 @@ import { decodeMessage, decodeRingDelta, type KnownMessage, type Message } from 
 
 /** A peer gets two answers in this time: one to find where the rings differ, and one with the records. */
 const answerSpacingMs: Millis = 200;
+/** The time in which a gift's record reaches all hosts, besides a round trip. */
+const giftSpreadsMs: Millis = 500;
 const foreignPeersMax = 256;
 const none = new Uint8Array(0);
 const emptyAnswer = { kind: "record-answer", records: none, digest: none, part: 0, more: false } as const;
@@ -55,6 +57,8 @@ export class Messages {
   #present: ReadonlySet<PeerKey> = new Set();
   /** The times of the last two answers to each peer. Peers that are not present share one entry. */
   readonly #answeredAt = new Map<PeerKey | undefined, readonly [Millis, Millis]>();
+  /** The gifts that other hosts may not know yet. Each is a record of the ring too, which limits their number. */
+  #recentGifts: readonly { readonly block: Range; readonly to: PeerKey; readonly knownAt: Millis }[] = [];
 
   constructor(parts: MessagesParts) {
     this.#parts = parts;
@@ -186,9 +190,13 @@ export class Messages {
       return donatedBlock(replica.owned(), busy, { address, prefixLength }, most);
     };
     const block = blockOf(true) ?? (message.sparesLeases ? undefined : blockOf(false));
-    if (!block) return answer;
+    this.#recentGifts = this.#recentGifts.filter(({ knownAt }) => now < knownAt);
+    // A refusal would end the search before the requester knows that it must ask the gift's receiver.
+    if (!block)
+      return { ...answer, busy: this.#recentGifts.some((gift) => gift.to !== from && overlaps(gift.block, wanted)) };
     if (!alignedBlocks(block).every((prefix) => replica.hasRoomFor(prefix))) return { ...answer, busy: true };
     const records = replica.assign([block], from);
+    this.#recentGifts = [...this.#recentGifts, { block, to: from, knownAt: now + giftSpreadsMs + outbox.roundTripMs }];
     outbox.event("info", "space-donated", { to: from, first: block.start, size: block.end - block.start });
     return { ...answer, records };
   }

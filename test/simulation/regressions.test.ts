@@ -269,3 +269,24 @@ it("a node of a cluster resolves the names of other hosts, and starts no named c
   ]);
   expect(outcome).toMatchObject({ violations: [], eventsByName: { "start-container": 1 } });
 });
+
+it("a host is not refused an address of a subnet that its owner has just given to a third host", async () => {
+  const subnet = { address: range.address + 0xc000, prefixLength: 24 };
+  const outcome = await outcomeOf({ hosts: alike(3), healAt: 10_000 }, [
+    // h1 gives h2 a block with the whole subnet. It has just broadcast another record, so the record of the gift waits for a moment.
+    ...attaches(5_000, 1, 1),
+    ...attaches(5_014, 0, 1),
+    { at: 5_015, work: { kind: "attach", host: 2, container: "c0", subnet } },
+  ]);
+  expect(outcome).toMatchObject({ violations: [], answered: 3, refused: 0 });
+});
+
+it("two hosts of one home keep their TCP connection when one of them loses UDP", async () => {
+  const outcome = await outcomeOf({ hosts: [{}, ...alike(2, { nat: "cone" })], healAt: 30_000 }, [
+    { at: 0, fault: { kind: "shared-home", host: 1, housemate: 2 } },
+    // Without the server they connect by datagrams, and so learn each other's private address.
+    { at: 6_000, fault: { kind: "partition", groups: [[0], [1, 2]], forMs: 22_000 } },
+    { at: 29_000, fault: { kind: "udp-blocked", host: 2 } },
+  ]);
+  expect(outcome.violations).toEqual([]);
+});
