@@ -33,7 +33,7 @@ const random = seededRandom(1);
 const newIdentity = () => identityOf(crypto, random.bytes(32));
 const [recoveryKey, admin, hostile, other] = [newIdentity(), newIdentity(), newIdentity(), newIdentity()];
 const range = { address: 0x0a200000, prefixLength: 12 };
-const rangeSize = 2 ** 20;
+const rangeSize = 2 ** 19;
 const startMs = 1_800_000_000_000;
 
 /** The admin's router. It has admitted `hostile` and `other`. */

@@ -67,7 +67,7 @@ export class Member {
     this.#random = random;
     this.#identity = identity;
     this.#secret = password ?? new Uint8Array(0);
-    const facts = { name: "hostile", port, range: "10.32.0.0/12", rangeExplicit: false, credentials };
+    const facts = { name: "hostile", port, range: "10.32.0.0/13", rangeExplicit: false, credentials };
     const nonces = { bootNonce: random.bytes(8), connectionNonce: random.bytes(8) };
     this.#hello = { ...facts, ...nonces, meshId: new Uint8Array(0) };
   }
