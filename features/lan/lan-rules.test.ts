@@ -7,6 +7,7 @@ import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { lanRules } from "./lan-rules.ts";
+import { lanSetUps } from "./testing/port-trials.ts";
 
 /** A host with the LAN port `lan0`. Its interface `ethwe` is a device of the LAN, and `mesh` is on the other side of the bridge. */
 async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {
@@ -137,4 +138,9 @@ test("a device's broadcasts do not reach the UDP services of a host without an a
   const passed = await passing(host, "ethwe", frames);
   expect(await received()).toBe("0");
   expect(passed).toEqual(["addressed"]);
+});
+
+test.each(lanSetUps)("packets that differ in one field: $name", async ({ open, trials }) => {
+  await using bench = await open();
+  expect(await bench.failures(trials)).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { linkLocalRoute, overlayBridge } from "../../host/bridge.ts";
 import type { Kernel, KernelState } from "../../host/kernel/state.ts";
 import type { Route } from "../../host/netlink/route.ts";
 import { podMark, type RoutedPod, serviceMark } from "./pod-routes.ts";
-import { type RouteGuardSets, removeRouteGuard, setBridgedGuard } from "./route-guard.ts";
+import { bridgedGuard, type RouteGuardSets, removeRouteGuard, setRouteGuard } from "./route-guard.ts";
 
 /** A gateway's address; or `unreachable`; or `throw`, which continues with the host's own routes. */
 export type NextHop = string;
@@ -34,7 +34,7 @@ const owner = "gateway routes";
 
 /** Makes the kernel's state this. Packets keep flowing meanwhile. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED */
 export async function setGatewayRoutes(kernel: Kernel, wanted: GatewayRoutes): Promise<void> {
-  await setBridgedGuard(wanted.address, wanted.range, wanted.guard, wanted.pods);
+  await setRouteGuard(bridgedGuard(wanted.address, wanted.range, wanted.guard, wanted.pods));
   await kernel.set(owner, stateOf(wanted));
 }
 

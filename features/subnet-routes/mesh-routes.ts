@@ -38,7 +38,7 @@ import { isAccepted, problemOf } from "./offers.ts";
 import { conflictOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
 import type { RoutedPod } from "./pod-routes.ts";
 import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
-import { hasRouteGuard, removeRouteGuard, setRoutedGuard } from "./route-guard.ts";
+import { hasRouteGuard, removeRouteGuard, routedGuard, setRouteGuard } from "./route-guard.ts";
 
 /** The access to the kernel in a bridged mesh, beside `FeatureContext.kernel`. A simulator has its own. */
 export const routesKernel = {
@@ -344,7 +344,7 @@ export class MeshRoutes {
     // The control port, and those of the fast path and the tunnels. Containers must not reach them.
     const hostPorts = [0, 1, 2].map((offset) => this.#deps.port + offset).filter((port) => port <= 65_535);
     await this.#change(forwarded, async () => {
-      if (routes.length > 0) await setRoutedGuard(forwarded, formatCidr(range), hostPorts);
+      if (routes.length > 0) await setRouteGuard(routedGuard(forwarded, formatCidr(range), hostPorts));
       await setOutsideNetworks(forwarded);
       if (routes.length === 0) await removeRouteGuard();
     });

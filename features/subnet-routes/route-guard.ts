@@ -5,7 +5,7 @@
 
 import { overlayBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import { type ChainSpec, setOf } from "../../host/kernel/state.ts";
+import { type ChainSpec, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { anyBridge } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { accept, answerWithReset, drop, type Interval, masquerade, match, set } from "../../host/nftables/rules.ts";
@@ -46,12 +46,12 @@ function forgeryChain(twoWay: keyof RouteGuardSets, range: string): ChainSpec {
 }
 
 /** `address`: this host's. `range`: the mesh's. */
-export function setBridgedGuard(
+export function bridgedGuard(
   address: string,
   range: string,
   sets: RouteGuardSets,
   pods: readonly RoutedPod[] | undefined,
-): Promise<void> {
+): TableSpec {
   const translate = masquerade({ isRandom: true });
   // A port that Docker publishes at the gateway's own address.
   const isPublished = [
@@ -77,7 +77,7 @@ export function setBridgedGuard(
     // Replies then return through this host too. A stateful firewall drops connections of which it sees one direction.
     [fromMesh, toMesh, isIn("ip daddr", "masqueraded"), translate],
   ];
-  return setGuard(sets, [
+  return tableWith(sets, [
     ...(sets.twoWay.length > 0 ? [forgeryChain("twoWay", range)] : []),
     ...(pods ? [{ name: "pods", hook: filter("prerouting"), rules: podMarkingRules(pods, range) }] : []),
     // Before the ingress guard, which drops connections to this address.
@@ -89,22 +89,23 @@ export function setBridgedGuard(
 }
 
 /** A routed mesh has its own guard (routed-rules.ts). This one adds the `ports` of hosts in announced networks, and forgeries. */
-export function setRoutedGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): Promise<void> {
+export function routedGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): TableSpec {
   const toPorts = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", ports)];
   const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop("loop")]];
   const chains = [forgeryChain("forwarded", range), { name: "forwarding", hook: filter("forward"), rules }];
-  return setGuard({ forwarded }, chains);
+  return tableWith({ forwarded }, chains);
 }
 
-const protection = "the guard of weave route";
-
-/** @throws HOST_NFTABLES_REFUSED */
-function setGuard(sets: Partial<RouteGuardSets>, chains: readonly ChainSpec[]): Promise<void> {
+function tableWith(sets: Partial<RouteGuardSets>, chains: readonly ChainSpec[]): TableSpec {
   const intervals = Object.entries(sets).map(([name, keys]) =>
     setOf({ name, key: "ipv4_addr", flags: ["interval"] }, keys),
   );
-  const tables = [{ ...table, sets: intervals, chains }];
-  return kernelOf().set("route guard", { protection, tables });
+  return { ...table, sets: intervals, chains };
+}
+
+/** `guard`: from `bridgedGuard` or `routedGuard`. @throws HOST_NFTABLES_REFUSED */
+export function setRouteGuard(guard: TableSpec): Promise<void> {
+  return kernelOf().set("route guard", { protection: "the guard of weave route", tables: [guard] });
 }
 
 export function hasRouteGuard(): Promise<boolean> {

@@ -17,10 +17,13 @@ import sys
 TEXT = b"<probe!>"
 HOST_MAC = "02:00:00:00:00:01"
 PROTOCOLS = {"icmp": 1, "igmp": 2, "tcp": 6, "udp": 17, "icmpv6": 58}
+HOP_BY_HOP, FRAGMENT, AUTHENTICATION = 0, 44, 51
+NEXT_HOPS = {"host": HOST_MAC, "all": "ff:ff:ff:ff:ff:ff", "group": "01:00:5e:00:00:01"}
 CLONE_NEWNET, NETLINK_NETFILTER, CONNTRACK_DELETE, ALL_ETHER_TYPES = 0x40000000, 12, 0x102, 3
 # More than the veth pairs that a packet and its answer cross.
 HOPS = 4
 identifications = itertools.cycle(range(1, 65536))
+new_macs = (f"02:00:01:{number.to_bytes(3, 'big').hex(':')}" for number in itertools.count())
 
 
 def family_of(address):
@@ -29,6 +32,10 @@ def family_of(address):
 
 def packed(address):
     return socket.inet_pton(family_of(address), address)
+
+
+def packed_mac(name):
+    return bytes.fromhex({**NEXT_HOPS, **macs}.get(name, name).replace(":", ""))
 
 
 def checksum(data):
@@ -43,16 +50,18 @@ def protocol_of(packet):
 
 def transport_of(packet):
     protocol, ports = protocol_of(packet), (packet.get("sourcePort", 999), packet.get("port", 9))
+    quoted = ip_packets(packet["quotes"])[0][: -len(TEXT)] if "quotes" in packet else b""
     if protocol == PROTOCOLS["udp"]:
-        data, checksum_at = struct.pack("!4H", *ports, 8 + len(TEXT), 0) + TEXT, 6
+        data, checksum_at = struct.pack("!4H", *ports, 8 + len(quoted + TEXT), 0) + quoted + TEXT, 6
     elif protocol == PROTOCOLS["tcp"]:
         data, checksum_at = struct.pack("!HHIIBBHI", *ports, 1, 0, 0x50, 0x02, 999, 0) + TEXT, 16
     else:
-        quoted = packet.get("quotes")
-        body = ip_packets(quoted)[0][: -len(TEXT)] if quoted else bytes(16)
+        body = quoted or packed(packet.get("subject", "::"))
         # With a port, the checksum field has that value, and the next field makes it right.
         data = struct.pack("!BxH4x", packet["type"], packet.get("port", 0)) + body + TEXT
         checksum_at = 4 if "port" in packet else 2
+        if protocol == PROTOCOLS["igmp"] and "subject" in packet:
+            data = data[:4] + body + bytes(4) + TEXT
     has_pseudo_header = protocol not in (PROTOCOLS["icmp"], PROTOCOLS["igmp"])
     pseudo_header = packed(packet["source"]) + packed(packet["target"]) + struct.pack("!HH", protocol, len(data))
     total = checksum((pseudo_header if has_pseudo_header else b"") + data)
@@ -63,7 +72,7 @@ def ip_packets(packet):
     """One packet, or its two fragments."""
     data, protocol, addresses = transport_of(packet), protocol_of(packet), packed(packet["source"]) + packed(packet["target"])
     if ":" in packet["source"]:
-        return [struct.pack("!IHBB", 0x60000000, len(data), protocol, 255) + addresses + data]
+        return ipv6_packets(packet, protocol, addresses, data)
     identification = next(identifications)
 
     def ipv4(offset_and_flags, part):
@@ -73,9 +82,35 @@ def ip_packets(packet):
     return [ipv4(0x2000, data[:8]), ipv4(1, data[8:])] if packet.get("isFragmented") else [ipv4(0, data)]
 
 
+def ipv6_packets(packet, protocol, addresses, data):
+    if packet.get("isAuthenticated"):
+        protocol, data = AUTHENTICATION, struct.pack("!BB10x", protocol, 1) + data
+    if packet.get("hasHopByHop"):
+        protocol, data = HOP_BY_HOP, struct.pack("!B7x", protocol) + data
+    parts = [data]
+    if packet.get("isFragmented"):
+        identification = next(identifications)
+        parts = [struct.pack("!BxHI", protocol, offset, identification) + part for offset, part in [(1, data[:8]), (8, data[8:])]]
+        protocol = FRAGMENT
+    return [struct.pack("!IHBB", 0x60000000, len(part), protocol, 255) + addresses + part for part in parts]
+
+
+def arp_request(packet):
+    sender = packed_mac(packet.get("arpMac", packet["from"])) + packed(packet["source"])
+    return struct.pack("!HHBBH", 1, 0x0800, 6, 4, 1) + sender + bytes(6) + packed(packet["target"]) + TEXT
+
+
+def is_opaque(packet):
+    """`describe` cannot read these packets. They count where they arrive unchanged."""
+    has_extension = any(packet.get(name) for name in ("isAuthenticated", "hasHopByHop", "isFragmented"))
+    return packet.get("protocol") == "arp" or "etherType" in packet or (":" in packet["source"] and has_extension)
+
+
 def send(packet):
-    link, family = packet["from"], family_of(packet["source"])
-    for data in ip_packets(packet):
+    """Returns the payloads of the frames."""
+    link, family, is_arp = packet["from"], family_of(packet["source"]), packet.get("protocol") == "arp"
+    payloads = [arp_request(packet)] if is_arp else ip_packets(packet)
+    for data in payloads:
         if link == "host":
             senders[family].setsockopt(socket.SOL_SOCKET, socket.SO_MARK, packet.get("mark", 0))
             try:
@@ -83,14 +118,15 @@ def send(packet):
             except PermissionError:
                 pass  # A rule dropped it.
             continue
-        hop = {"host": HOST_MAC, "all": "ff:ff:ff:ff:ff:ff", **macs}[packet.get("nextHop", "host")]
+        addresses = packed_mac(packet.get("nextHop", "host")) + packed_mac(packet.get("mac", link))
         tag = b"\x81\x00\x00\x00" if packet.get("hasVlanTag") else b""
-        ether_type = b"\x86\xdd" if family == socket.AF_INET6 else b"\x08\x00"
-        wires[link].send(bytes.fromhex((hop + macs[link]).replace(":", "")) + tag + ether_type + data)
+        ether_type = packet.get("etherType", 0x0806 if is_arp else 0x86DD if family == socket.AF_INET6 else 0x0800)
+        wires[link].send(addresses + tag + struct.pack("!H", ether_type) + data)
     # The kernel queues frames for each processor in order, and this process stays on one. So each round trip waits for one more hop.
     for _ in range(HOPS):
         barrier.send(b".")
         barrier.recv(1)
+    return payloads
 
 
 def describe(place, data, packet):
@@ -116,13 +152,26 @@ def describe(place, data, packet):
     return " ".join([place, *(f"{word} {now}" for word, now, before in changes if now != before)])
 
 
-def arrivals(packet):
+def describe_opaque(place, frame, payloads):
+    if frame[12:14] == b"\x08\x06" and frame[20:22] == b"\x00\x02":
+        return "answered"
+    if frame[14:] == payloads[0]:
+        first_fragments.add(place)
+    if frame[14:] != payloads[-1]:
+        return None
+    return place if place in first_fragments else f"last fragment at {place}"
+
+
+def arrivals(packet, payloads):
     found = set()
     first_fragments.clear()
     while ready := select.select(list(places), [], [], 0)[0]:
         for one in ready:
             data, address = one.recvfrom(2000)
-            if one.family == socket.AF_INET6:  # Without the IP header.
+            if is_opaque(packet):
+                if one.family == socket.AF_PACKET and address[2] != socket.PACKET_OUTGOING:
+                    found.add(describe_opaque(places[one], data, payloads))
+            elif one.family == socket.AF_INET6:  # Without the IP header.
                 is_probe = one.proto == protocol_of(packet) and data.endswith(TEXT) and len(data) == len(transport_of(packet))
                 found.add("host" if is_probe else "refused" if one.proto == PROTOCOLS["tcp"] and data[13] & 0x04 else None)
             elif one.family == socket.AF_INET:
@@ -141,10 +190,10 @@ def tracked_connections():
 def fate_of(trial, shows_tracking):
     if tracked_connections() > 0:
         conntrack.send(struct.pack("=IHHII4x", 20, CONNTRACK_DELETE, 1, 0, 0))
+    macs["new"] = next(new_macs)
     for packet in trial["packets"]:
         before = tracked_connections()
-        send(packet)
-        found = arrivals(packet)
+        found = arrivals(packet, send(packet))
     is_tracked = shows_tracking and tracked_connections() > before
     return ", ".join([*(found or ["dropped"]), *(["tracked"] if is_tracked else [])])
 

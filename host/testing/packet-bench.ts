@@ -14,21 +14,32 @@ import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts"
 export interface Packet {
   /** The link by which it reaches the host, or `host` for the host's own. */
   readonly from: string;
-  /** Whose MAC the frame is for: `host` (the default), `all`, or the machine at the end of a link. */
+  /** Whose MAC the frame is for: `host` (the default), `all`, `group` (multicast), the machine at the end of a link, or a MAC. */
   readonly nextHop?: string;
+  /** The frame's source, as `nextHop`. By default the machine at the end of `from`. `new`: one that no earlier trial has used. */
+  readonly mac?: string;
+  /** The sender's MAC inside ARP, as `mac`. */
+  readonly arpMac?: string;
+  /** Replaces the frame's type, and leaves its payload. */
+  readonly etherType?: number;
   readonly source: string;
   readonly target: string;
-  /** By default `udp`. `tcp` is a SYN, and `icmp` is of the source's family. */
-  readonly protocol?: "udp" | "tcp" | "icmp" | "igmp";
+  /** By default `udp`. `tcp` is a SYN, and `icmp` is of the source's family. `arp` is a request. */
+  readonly protocol?: "udp" | "tcp" | "icmp" | "igmp" | "arp";
   /** By default 999 and 9. In ICMP, `port` stands where UDP has it. */
   readonly sourcePort?: number;
   readonly port?: number;
   /** Of ICMP and IGMP. */
   readonly type?: number;
-  /** The packet that an ICMP error is about. */
+  /** The packet that an ICMP error is about. In UDP it stands at the same place. */
   readonly quotes?: Packet;
-  /** IPv4 only: it is sent as two fragments. */
+  /** The address that neighbour discovery is about, or the group of IGMP. */
+  readonly subject?: string;
+  /** It is sent as two fragments. */
   readonly isFragmented?: boolean;
+  /** Extension headers of IPv6. The bench sees a packet with these, or IPv6 fragments, only where a bridge has passed it on. */
+  readonly hasHopByHop?: boolean;
+  readonly isAuthenticated?: boolean;
   /** A tag with the id 0, which receivers ignore. */
   readonly hasVlanTag?: boolean;
   /** Of the host's own packet. */
@@ -37,7 +48,8 @@ export interface Packet {
 
 /**
  * Where a packet comes out, and what the host has changed in it: `eth0`, `host`, `weave-tap from 10.32.0.1 to 10.32.0.2 port 80`. Several
- * places are sorted, with commas between them. `refused`: the host answers with an error or a reset. Otherwise `dropped`.
+ * places are sorted, with commas between them. `refused`: the host answers with an error or a reset.
+ * `answered`: the host answers ARP. Otherwise `dropped`.
  */
 type Fate = string;
 
@@ -65,6 +77,12 @@ export function trials(
   });
   return [{ name, packets: [...after, packet], fate }, ...others];
 }
+
+/** The fate of a packet that comes out at all these places. */
+export const everyOf = (...places: readonly string[]): Fate => places.toSorted().join(", ");
+
+/** For each change, a neighbour that is dropped. */
+export const droppedWith = (...changes: readonly Change[]) => changes.map((change) => [change, "dropped"] as const);
 
 /** The packet that answers `request`, as it reaches the host by a link. */
 export function replyTo({ source, target, sourcePort = 999, port = 9 }: Packet, from: string): Packet {

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { parseAddressWithPrefix } from "../../base/address.ts";
 import { priorityFor, sleeveMark } from "../bridge.ts";
 import { kernelOf } from "../kernel/reconciler.ts";
+import type { Rule } from "../nftables/rules.ts";
 import { type Sources, sourceFrames, sourcePackets } from "../source-rules.ts";
 import { allowPort, guardSources } from "../spoof.ts";
 import { spoofTables } from "../spoof-rules.ts";
@@ -34,6 +35,7 @@ const layout: Layout = {
     eth0: ["192.168.5.2/24", "fd05::2/64"],
   },
   // Docker's translations, a container that uses the route `default`, a LAN port, and a program that routes by the mark.
+  // The host sends its IGMP reports by a timer. If they were tracked, another trial's packet would seem to be.
   script: `ip route add default via 192.168.5.254; ip route add default via fd05::fe; ip route add 10.33.0.0/16 dev weave-rt-ipip
     ip rule add from 10.32.0.2 iif weave table 9; ip route add default via 10.32.0.9 table 9
     ip rule add pref 1 fwmark 2/2 prohibit; sysctl -qw net.ipv4.conf.weave.send_redirects=0 net.ipv4.conf.all.send_redirects=0
@@ -41,6 +43,7 @@ const layout: Layout = {
       chain published { type nat hook prerouting priority -100; fib daddr type local udp dport 8080 dnat to 172.17.0.2; }
       chain leaving { type nat hook postrouting priority 100
         ip saddr 172.17.0.0/16 oifname != docker0 masquerade; iifname weave ip saddr 10.32.0.2 oifname weave masquerade; }; }
+    table ip reports { chain sent { type filter hook output priority -300; meta l4proto igmp notrack; }; }
     table ip6 tracking { chain tracking { ct state new; }; }
     table bridge steering { chain leaving { type filter hook postrouting priority 0
       udp sport ${needsSleeve} meta priority != ${priorityFor(sleeveMark)} drop; }; }
@@ -345,12 +348,13 @@ const allTrials = (filtersBridges: boolean) => [
 
 const parts = [sourceFrames(undefined), sourcePackets(undefined)];
 const ownRules = parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]);
+export const isSourceRule = (rule: Rule): boolean => ownRules.some((own) => isDeepStrictEqual(own, rule));
 
 export function sourceSetUp(rpFilter: number, filtersBridges: boolean): SetUp {
   return {
     name: `rp_filter ${rpFilter}, br_netfilter ${filtersBridges ? "on" : "off"}`,
     tables: spoofTables(() => [], { ours: [], foreign: [] }, undefined),
-    isJudged: (rule) => ownRules.some((own) => isDeepStrictEqual(own, rule)),
+    isJudged: isSourceRule,
     trials: allTrials(filtersBridges),
     open: () => benchWith(rpFilter, filtersBridges),
   };

@@ -4,10 +4,15 @@
  */
 import { describe, expect, test } from "vitest";
 import { ingressSetUps } from "../../features/containers/testing/ingress-trials.ts";
+import { lanSetUps } from "../../features/lan/testing/port-trials.ts";
+import { guardSetUps } from "../../features/policy/testing/guard-trials.ts";
 import { forwardingSetUps } from "../../features/publish/testing/forwarding-trials.ts";
+import { routeSetUps } from "../../features/subnet-routes/testing/route-trials.ts";
+import { egressSetUps } from "../../host/testing/egress-trials.ts";
 import type { SetUp } from "../../host/testing/packet-bench.ts";
 import { RuleMutants } from "../../host/testing/rule-mutants.ts";
 import { sourceSetUp } from "../../host/testing/source-trials.ts";
+import { spoofSetUps } from "../../host/testing/spoof-trials.ts";
 
 interface Subject {
   readonly name: string;
@@ -16,7 +21,84 @@ interface Subject {
   readonly harmless: Readonly<Record<string, readonly RegExp[]>>;
 }
 
+const needsFlood = "only a flood reaches this limit, and the bench sends single packets (decision 0151)";
+
 const subjects: readonly Subject[] = [
+  {
+    name: "anti-spoofing",
+    setUps: spoofSetUps,
+    harmless: {
+      "the rule only saves time: later rules accept the same packets (decision 0136)": [
+        /^ports: \[meta pkttype host .* accept\]$/,
+        /^arriving: \[meta pkttype other .* accept\]$/,
+        /^remote: \[ether type ip ip saddr != \S+ accept\]$/,
+        /^returning: \[oifname weave-\* iifname != weave-\* accept\]$/,
+      ],
+      "such an early rule has accepted the packets that would differ": [
+        /^remote: ether type ip \[ip saddr \S+\] drop/,
+        /^returning: \[iifname weave-tap,\S+\] oifname /,
+      ],
+      "a match of a header's field implies the frame's type": [
+        /\[ether type arp\] (iifname,)?arp [sd]addr /,
+        /\[ether type ip\] ip [sd]addr /,
+        /^sent6: \[ether type ip6\] frag /,
+      ],
+      "the rule only decides which of the dropped senders the router reports": [
+        /^refused: .* change add,refused[46],/,
+        /^addressed: \[arp saddr ip 0\.0\.0\.0 drop spoofed\]$/,
+      ],
+      [needsFlood]: [
+        /^dns: .* drop dns_limited\]?$/,
+        /^checked: \[meta pkttype broadcast,multicast\]? change update,storms,/,
+        /^arriving: \[meta pkttype other\] /,
+      ],
+    },
+  },
+  {
+    name: "egress interfaces",
+    setUps: egressSetUps,
+    harmless: { "the match only saves a lookup: all ports in the set are veths": [/^ports: \[iifname veth\*\] /] },
+  },
+  {
+    name: "the guards of policies",
+    setUps: guardSetUps,
+    harmless: {
+      "the only later rule drops nothing but these groups": [
+        /^(delivering|sending): \[ip6 daddr ff02::1,\S+\] meta l4proto icmpv6 accept$/,
+      ],
+    },
+  },
+  {
+    name: "announced routes",
+    setUps: routeSetUps,
+    harmless: {
+      "another match of the rule implies this one": [/\[meta nfproto ipv4\] ct status dnat ct original ip daddr /],
+      "an earlier rule has accepted the packets that were not translated": [
+        /^forwarding: meta nfproto ipv4 \[ct status dnat\] /,
+      ],
+      "the later rules translate only packets from the mesh": [/^translating: \[iifname weave\] .* twoWay accept$/],
+    },
+  },
+  {
+    name: "LAN ports",
+    setUps: lanSetUps,
+    harmless: {
+      "the rules before it admit or drop DHCP from other sources in the same way": [
+        /^arriving: \[ip saddr 0\.0\.0\.0\] udp dport 67 /,
+      ],
+      "a MAC in this range is dropped on arrival, also if it is not in the set": [
+        /^leaving: \[ether saddr \S+ change update,containers,/,
+      ],
+      "the router reads these sets to announce MACs after a handover; no rule does": [
+        /^admitted: .* \[change delete,remotes,ether saddr\] /,
+        /^leaving: \[change delete,devices,/,
+      ],
+      [needsFlood]: [
+        /^admitted: .* drop storm\]?$/,
+        /^admitted: \[(change update,devices,ether saddr|drop lan_full)\]/,
+      ],
+    },
+  },
   {
     name: "the source check",
     setUps: [sourceSetUp(0, true), sourceSetUp(0, false)],
