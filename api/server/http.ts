@@ -56,10 +56,11 @@ export function answererOf(
 }
 
 /**
- * Listens on the socket's path. Replaces a socket that a dead router left.
+ * Listens on the socket's path. Replaces a socket that a dead router left. Only root may connect, and the members of the group
+ * `weave` if `groupFile` has it.
  * @throws ROUTER_ALREADY_RUNNING
  */
-export async function listenOn(server: Server, socket: string): Promise<void> {
+export async function listenOn(server: Server, socket: string, groupFile = "/etc/group"): Promise<void> {
   await assertUnanswered(socket);
   rmSync(socket, { force: true });
   const umask = process.umask(0o177);
@@ -68,7 +69,7 @@ export async function listenOn(server: Server, socket: string): Promise<void> {
   } finally {
     process.umask(umask);
   }
-  const id = groupId("weave");
+  const id = groupId("weave", groupFile);
   if (id === undefined) return;
   chownSync(socket, 0, id);
   chmodSync(socket, 0o660);
@@ -151,9 +152,9 @@ function send(response: ServerResponse, type: string, { status, text, headers }:
 }
 
 /** Undefined when the host has no such group. */
-function groupId(name: string): number | undefined {
+function groupId(name: string, groupFile: string): number | undefined {
   try {
-    const line = readFileSync("/etc/group", "utf8")
+    const line = readFileSync(groupFile, "utf8")
       .split("\n")
       .find((entry) => entry.startsWith(`${name}:`));
     return line === undefined ? undefined : Number(line.split(":")[2]);

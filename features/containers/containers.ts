@@ -32,9 +32,9 @@ import type { HostRecord } from "./host-record.ts";
 import { OfferedRoutes } from "./offered-routes.ts";
 import { type AddressOwner, hostOwner, hostsPrefix, isHostExposed, ownerBy, portOf } from "./owners.ts";
 import { interfaceFor } from "./placement.ts";
-import { displayName, RowWriter, withLabels } from "./row-writer.ts";
+import { displayName, RowWriter } from "./row-writer.ts";
 import type { Settings } from "./settings.ts";
-import { leaseKeyOf, leaseKeyOn, type StoredContainers } from "./stored-containers.ts";
+import { leaseKeyOn, type StoredContainers } from "./stored-containers.ts";
 import type { StoredNames } from "./stored-names.ts";
 import { VanishedContainers } from "./vanished.ts";
 
@@ -172,12 +172,8 @@ export class Containers implements Feature {
 
   /** For callers that know the container's id and namespace. A container whose row has a name gets a lease, unless it is a pod. */
   async join(joining: Joining, signal?: AbortSignal): Promise<EndpointRow> {
-    const { id, row: { name, pod } = {}, network = defaultNetworkName } = joining;
-    const facts =
-      name === undefined || pod !== undefined
-        ? undefined
-        : { ...this.#table.ofContainer({ containerId: id })[0], name };
-    const own = facts && leaseKeyOf({ ...facts, ...withLabels(facts, joining.labelled) });
+    const { id, network = defaultNetworkName } = joining;
+    const own = this.stored.leaseKeyOfJoining(joining);
     const leaseKey = own === undefined ? joining.leaseKey : leaseKeyOn(this.#deps.networks.get(network).number, own);
     await this.#makeRoom({ container: id, interface: joining.interface }, joining.addressRequests, leaseKey);
     // A repeated attach may delete the container's routes.

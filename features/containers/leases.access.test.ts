@@ -90,6 +90,51 @@ testVariants(
   ],
 );
 
+const joining = { ...web, pod: undefined as string | undefined, labelsAre: "given" };
+
+testVariants(
+  "a container that gets an interface asks with its predecessor's key",
+  async ({ pod, labelsAre, ...next }: Omit<typeof joining, "name"> & { name: string | undefined }) => {
+    const { stored, table } = await afterWeb();
+    const { labelled } = factsOf({ ...next, name: "" });
+    if (labelsAre === "in its other row") table.put(rowOf("next", "10.32.0.9", { labelled }));
+    if (labelsAre === "in another container's row") table.put(rowOf("other", "10.32.0.9", { labelled }));
+    const given = labelsAre === "given" ? { labelled: { ...labelled, name: next.name ?? "" } } : {};
+    const leaseKey = stored.leaseKeyOfJoining({ id: "next", row: { name: next.name, pod }, ...given });
+    return leaseKey === undefined ? "no key" : leaseKey === leaseKeyOf(factsOf(web));
+  },
+  joining,
+  true,
+  [
+    ...otherPermissions,
+    ["name", undefined, "no key"],
+    ["pod", "uid", "no key"],
+    ["labelsAre", "in its other row", true],
+    ["labelsAre", "in another container's row", false],
+  ],
+);
+
+testVariants(
+  "a runtime's plugin looks for the lease of a container with its predecessor's name",
+  async ({ network, isUsed, ...container }: { id: string; name: string; network: number; isUsed: boolean }) => {
+    const { stored, table, address } = await afterWeb();
+    table.put(rowOf("running", isUsed ? address : "10.32.9.9"));
+    table.put(rowOf("waiting", address, { waits: true }));
+    return stored.hasIdleLease(network) && stored.mayHaveLease(container);
+  },
+  { id: "next", name: "web", network: 0, isUsed: false },
+  true,
+  [
+    ["name", "shop", false],
+    ["network", 7, false],
+    ["isUsed", true, false],
+  ],
+);
+
+test("a container keeps its lease under a new name", async () => {
+  expect((await afterWeb()).stored.mayHaveLease({ id: "old", name: "renamed" })).toBe(true);
+});
+
 test("a known container asks with its stored key, and one with invalid labels with none", async () => {
   const { stored } = await afterWeb();
   const keyOf = (id: string, labels: object) => stored.leaseKeyFor({ id, name: "web", labels } as never);

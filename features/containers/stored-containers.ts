@@ -12,6 +12,7 @@ import { identityOf, isRuntimeId } from "../../host/attachment.ts";
 import { containerIdsOf } from "../../host/container.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
+import type { Joining } from "./attach.ts";
 import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
 import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
 import type { EndpointTable } from "./endpoint-table.ts";
@@ -124,6 +125,17 @@ export class StoredContainers {
     const facts = { name: displayName(container.name) };
     const description = await this.describe(container).catch(() => undefined);
     return description && leaseKeyOf({ ...facts, ...withLabels(facts, labelledIn(description)) });
+  }
+
+  /** For a container that gets an interface. Undefined: it is a pod, or its row has no name yet. */
+  leaseKeyOfJoining({
+    id,
+    row: { name, pod } = {},
+    labelled,
+  }: Pick<Joining, "id" | "row" | "labelled">): string | undefined {
+    if (name === undefined || pod !== undefined) return undefined;
+    const facts = { ...this.#table.ofContainer({ containerId: id })[0], name };
+    return leaseKeyOf({ ...facts, ...withLabels(facts, labelled) });
   }
 
   /** The addresses that are leased to a value of `leaseKeyOn`. */

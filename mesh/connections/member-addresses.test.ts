@@ -64,6 +64,13 @@ test("an ejected host does not take the address that it shares with a member", (
   expect(addresses.has("203.0.113.1")).toBe(true);
 });
 
+test("a host that connects again from one address keeps its other addresses", () => {
+  const addresses = new MemberAddresses(() => true);
+  addresses.add(first, "203.0.113.1");
+  for (let count = 0; count < addressesPerHostMax; count++) addresses.add(first, "203.0.113.2");
+  expect(addresses.has("203.0.113.1")).toBe(true);
+});
+
 test("a host with many addresses displaces only its own", () => {
   const addresses = new MemberAddresses(() => true);
   addresses.add(first, "203.0.113.1");

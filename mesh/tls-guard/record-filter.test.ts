@@ -15,6 +15,7 @@ const record = (type: number, ...content: readonly Uint8Array[]) =>
 const helloOf = (bytes: number) => record(22, handshakeMessage(1, Buffer.alloc(bytes - 9)));
 const hello = helloOf(1_500);
 const changeCipherSpec = record(20, Buffer.of(1));
+const alert = record(21, Buffer.of(2, 40));
 const data = (bytes: number) => record(23, Buffer.alloc(bytes - 5));
 const ownCertificate = certificateMessage([certificate]);
 const verify = handshakeMessage(15, Buffer.alloc(68));
@@ -57,6 +58,10 @@ test("several messages may share a record, and an alert may be encrypted", () =>
   expect(filtered([hello, sealRecord(trafficSecret, 0, Buffer.of(2, 40, 21))]).refusal).toBeUndefined();
 });
 
+test("an alert in plain text passes until Finished", () => {
+  for (const records of [[alert], [hello, alert]]) expect(filtered(records)).toEqual({ passed: records });
+});
+
 test("of a certificate only the key and the signature may differ", () => {
   const keyAt = ownCertificate.indexOf(realCrypto.signingPublicKey(seed));
   const signatureAt = ownCertificate.length - 2 - 64;
@@ -88,6 +93,7 @@ test.each<[string, readonly Uint8Array[], string]>([
   ["a message behind Finished", [hello, ...sealed(Buffer.concat([finished, verify]))], "unexpected"],
   ["a record with another key", [hello, sealRecord(new Uint8Array(48), 0, Buffer.of(22))], "does not decrypt"],
   ["a record without a tag", [hello, data(6)], "does not decrypt"],
+  ["an alert in plain text after Finished", [...honest, alert], "unexpected"],
   ["a ChangeCipherSpec after Finished", [...honest, changeCipherSpec], "unexpected"],
 ])("%s does not pass", (_, records, reason) => {
   expect(filtered(records)).toEqual({ passed: records.slice(0, -1), refusal: expect.stringContaining(reason) });

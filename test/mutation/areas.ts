@@ -19,6 +19,9 @@ export const areas: Readonly<Record<string, Area>> = {
         "leaseKeyOf",
         "leaseKeyOn",
         "leaseKeyFor",
+        "leaseKeyOfJoining",
+        "hasIdleLease",
+        "mayHaveLease",
         "leasedTo",
         "assertMayUseAddresses",
         "keep",
@@ -221,5 +224,47 @@ export const areas: Readonly<Record<string, Area>> = {
       "host/allowed-address.ts": ["isAllowed"],
     },
     tests: ["host/allowed-address.test.ts", "test/gate.access.test.ts"],
+  },
+  launch: {
+    code: {
+      "router/membership.ts": { except: ["otherMesh"] },
+      "router/core-members.ts": { except: ["membersStatusOf"] },
+      "router/role.ts": ["assertSameRole"],
+    },
+    tests: [
+      "router/membership.access.test.ts",
+      "router/membership.test.ts",
+      "router/core-members.access.test.ts",
+      "router/role.test.ts",
+    ],
+  },
+  "controller-lease": {
+    code: { "kube/controller/lease.ts": all },
+    tests: ["test/kube/lease.access.test.ts"],
+  },
+  "api-socket": {
+    code: { "api/server/http.ts": ["listenOn", "assertUnanswered", "groupId"] },
+    tests: ["api/server/socket.access.test.ts"],
+  },
+  "tls-stream": {
+    code: {
+      "mesh/tls-guard/guarded-stream.ts": ["passAll", "#readable", "#readFiltered"],
+    },
+    tests: ["mesh/tls-guard/guarded-stream.access.test.ts"],
+  },
+  "tls-guard": {
+    code: {
+      "mesh/tls-guard/certificate.ts": ["isHostCertificateMessage"],
+      "mesh/tls-guard/client-hello.ts": all,
+      "mesh/tls-guard/handshake-keys.ts": ["open"],
+      "mesh/tls-guard/hello-proof.ts": all,
+      "mesh/tls-guard/record-filter.ts": all,
+      "mesh/connections/member-addresses.ts": all,
+    },
+    tests: [
+      "mesh/tls-guard/record-filter.test.ts",
+      "mesh/tls-guard/client-hello.test.ts",
+      "mesh/connections/member-addresses.test.ts",
+    ],
   },
 };

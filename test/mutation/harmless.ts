@@ -10,6 +10,10 @@ const message = "Only chooses the words of a message.";
 const finerKey = "Only makes a key or a group finer than it must be: more rules with the same verdicts.";
 const withdraws =
   "Only chooses between an empty value and none. It is in the declaration that has the rule for confined hosts.";
+const tooShort = "A message that is too short for this part also fails the comparison.";
+const closed = "Only saves work on a connection that has ended. Its remaining bytes still pass the filter.";
+const throwsLater =
+  "Passes no byte: it throws in a callback, which fails an ordinary run of the tests but not this one.";
 
 export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "features/containers/stored-containers.ts": {
@@ -219,5 +223,35 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   "router/core-machines.ts": {
     "confinements: !known.has(networks) -> true": shortcut,
+  },
+  "router/core-members.ts": {
+    "afterMembersChanged: former.includes(self) -> true": "A member refuses no request, so nothing is cancelled.",
+    "replyIfExcluded: members.isMember(self) -> false": shortcut,
+  },
+  "kube/controller/lease.ts": {
+    "release: !this.term -> false": "The next lines also release only a Lease that names this controller.",
+  },
+  "api/server/http.ts": {
+    "groupId: line === undefined -> false": "The next expression throws, which has the same result.",
+  },
+  "mesh/tls-guard/certificate.ts": {
+    "isHostCertificateMessage: key.length !== keyBytes -> false": tooShort,
+    "isHostCertificateMessage: signature.length !== signatureBytes -> false": tooShort,
+  },
+  "mesh/tls-guard/client-hello.ts": {
+    "alpnNamesOf: splitVector(cipherSuites.rest, 1) -> true": result,
+  },
+  "mesh/tls-guard/record-filter.ts": {
+    "next: lengthHigh === undefined -> false": narrows,
+  },
+  "mesh/tls-guard/guarded-stream.ts": {
+    "#readable: this.#socket.destroyed -> false": closed,
+    "#readable: this.#socket.readableEnded -> false": closed,
+    "#readFiltered: !this.#socket.destroyed -> true": closed,
+    "#readable: bytes -> true": throwsLater,
+    "#readFiltered: bytes -> true": throwsLater,
+    '#readFiltered: next.kind === "more" -> false': throwsLater,
+    '#readFiltered: this.#mode === "pass" -> false':
+      "Only delivers an authenticated peer's bytes earlier, before its socket can report the end.",
   },
 };
