@@ -225,6 +225,10 @@ export const areas: Readonly<Record<string, Area>> = {
     },
     tests: ["host/allowed-address.test.ts", "test/gate.access.test.ts"],
   },
+  sources: {
+    code: { "features/sources/plan.ts": all },
+    tests: ["features/sources/plan.test.ts"],
+  },
   launch: {
     code: {
       "router/membership.ts": { except: ["otherMesh"] },

@@ -10,6 +10,7 @@ const message = "Only chooses the words of a message.";
 const finerKey = "Only makes a key or a group finer than it must be: more rules with the same verdicts.";
 const withdraws =
   "Only chooses between an empty value and none. It is in the declaration that has the rule for confined hosts.";
+const queueOrder = "Only decides which handshake runs next, and not which bytes pass.";
 const tooShort = "A message that is too short for this part also fails the comparison.";
 const closed = "Only saves work on a connection that has ended. Its remaining bytes still pass the filter.";
 const throwsLater =
@@ -248,6 +249,8 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "#readable: this.#socket.destroyed -> false": closed,
     "#readable: this.#socket.readableEnded -> false": closed,
     "#readFiltered: !this.#socket.destroyed -> true": closed,
+    "#readFiltered: ++this.#stepsRun >= stepsInOrderMax -> true": queueOrder,
+    "#readFiltered: ++this.#stepsRun >= stepsInOrderMax -> false": queueOrder,
     "#readable: bytes -> true": throwsLater,
     "#readFiltered: bytes -> true": throwsLater,
     '#readFiltered: next.kind === "more" -> false': throwsLater,

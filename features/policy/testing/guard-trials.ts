@@ -88,14 +88,14 @@ const closed = rowOf("closed", "10.32.0.2", {
 });
 const allowed = ["192.168.7.0/24", "10.32.0.78"];
 const restricted = rowOf("restricted", "10.32.0.4", { hostInterface: "restricted", ipv6: ["fd00::4/96"], allowed });
+const call: Packet = { from: "tap", nextHop: "closed", source: "10.32.0.9", target: "10.32.0.2" };
+const call6: Packet = { ...call, source: "fd00::9", target: "fd00::2" };
+const sent: Packet = { from: "restricted", nextHop: "tap", source: "10.32.0.4", target: "10.32.0.9" };
+const ofHost = { from: "host", source: "10.32.255.1" };
 
 function groupSetUp(isMesh: boolean): SetUp {
   const table = groupGuard({ isMesh, closed: [closed], restricted: [restricted] });
 
-  const call: Packet = { from: "tap", nextHop: "closed", source: "10.32.0.9", target: "10.32.0.2" };
-  const call6: Packet = { ...call, source: "fd00::9", target: "fd00::2" };
-  const sent: Packet = { from: "restricted", nextHop: "tap", source: "10.32.0.4", target: "10.32.0.9" };
-  const ofHost = { from: "host", source: "10.32.255.1" };
   const inMesh = (fate: string, otherwise: string) => (isMesh ? fate : otherwise);
   return {
     name: `the group guard ${inMesh("of a mesh", "in Kubernetes")}`,
