@@ -100,7 +100,11 @@ testVariants(
     if (labelsAre === "in its other row") table.put(rowOf("next", "10.32.0.9", { labelled }));
     if (labelsAre === "in another container's row") table.put(rowOf("other", "10.32.0.9", { labelled }));
     const given = labelsAre === "given" ? { labelled: { ...labelled, name: next.name ?? "" } } : {};
-    const leaseKey = stored.leaseKeyOfJoining({ id: "next", row: { name: next.name, pod }, ...given });
+    const leaseKey = stored.leaseKeyOfJoining({
+      id: "next",
+      row: { ...(next.name && { name: next.name }), pod },
+      ...given,
+    });
     return leaseKey === undefined ? "no key" : leaseKey === leaseKeyOf(factsOf(web));
   },
   joining,

@@ -77,6 +77,20 @@ test("an address in a wide network of the host does not admit the narrower ones 
   expect(listsWith("172.17.0.2", inVpn)).toBe("elsewhere");
 });
 
+test("an IPv6 address does not admit the IPv4 network with the same number", () => {
+  expect(listsWith("192.168.5.50", container({ allowed: ["::c0a8:509"] }))).toBe("elsewhere");
+});
+
+test("before the mesh has an IPv6 prefix, only the IPv4 range is the mesh's", () => {
+  const lists = ["10.32.0.2", "fd04:100::a20:9"].map((address) => listsWith(address, { ipv6Prefix: undefined }));
+  expect(lists).toEqual(["mesh receivers", ""]);
+});
+
+test("a container without an address has no published ports", () => {
+  const unaddressed = container({ addresses: [], returnRoutes: ["10.32.255.1 80/tcp"] });
+  expect(planSources({ ...base, ...unaddressed }).published).toEqual([]);
+});
+
 test("a container that may use all addresses does not admit the host's networks", () => {
   expect(listsWith("172.17.0.2", container({ allowed: ["0.0.0.0/0"] }))).toBe("receivers elsewhere");
 });
@@ -100,6 +114,7 @@ test("a route to one of the host's own networks counts only where a container as
   const [oneWay, twoWay] = [{ routes: [route(lan)] }, { routes: [route(lan, true)] }];
   expect(listsWith("192.168.5.50", oneWay)).toBe("elsewhere");
   expect(listsWith("192.168.5.50", twoWay)).toBe("elsewhere");
+  expect(listsWith("192.168.5.50", { ...twoWay, ...container({}) })).toBe("elsewhere");
   for (const user of [container({ usesRoutes: true }), container({ podRoutes: [lan] })]) {
     expect(listsWith("192.168.5.50", { ...oneWay, ...user })).toBe("elsewhere routed");
     expect(listsWith("192.168.5.50", { ...twoWay, ...user })).toBe("routed");

@@ -161,7 +161,7 @@ function heldSetUp(hasExpired: boolean): SetUp {
   );
   const table = heldPortsTable(["vethknown"], 0);
   // The real hold would end during a slow run.
-  const sets = table.sets?.map((set) =>
+  const sets = (table.sets ?? []).map((set) =>
     set.name === "held" ? { ...set, elements: hasExpired ? [] : set.elements?.map(({ key }) => ({ key })) } : set,
   );
   const frame: Packet = { from: "tap", nextHop: "vethknown", source: "172.18.0.9", target: "172.18.0.10" };

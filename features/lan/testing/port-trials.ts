@@ -176,7 +176,7 @@ function setUp(name: string, sharesDhcp: boolean, isOpen: boolean): SetUp {
   const role: Readonly<Record<string, readonly Element[]>> = isOpen
     ? { open: [{ key: lan }], leased: [{ key: lan, timeoutMs: 3_600_000 }] }
     : {};
-  const sets = table.sets?.map((set) => ({ ...set, elements: role[set.name] ?? set.elements }));
+  const sets = (table.sets ?? []).map((set) => ({ ...set, elements: role[set.name] ?? set.elements }));
   return {
     name,
     tables: [table],
