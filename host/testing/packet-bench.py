@@ -54,7 +54,7 @@ def transport_of(packet):
     if protocol == PROTOCOLS["udp"]:
         data, checksum_at = struct.pack("!4H", *ports, 8 + len(quoted + TEXT), 0) + quoted + TEXT, 6
     elif protocol == PROTOCOLS["tcp"]:
-        data, checksum_at = struct.pack("!HHIIBBHI", *ports, 1, 0, 0x50, 0x02, 999, 0) + TEXT, 16
+        data, checksum_at = struct.pack("!HHIIBBHI", *ports, 1, 0, 0x50, packet.get("tcpFlags", 0x02), 999, 0) + TEXT, 16
     else:
         body = quoted or packed(packet.get("subject", "::"))
         # With a port, the checksum field has that value, and the next field makes it right.

@@ -29,6 +29,8 @@ export interface Packet {
   /** By default 999 and 9. In ICMP, `port` stands where UDP has it. */
   readonly sourcePort?: number;
   readonly port?: number;
+  /** In place of SYN. */
+  readonly tcpFlags?: number;
   /** Of ICMP and IGMP. */
   readonly type?: number;
   /** The packet that an ICMP error is about. In UDP it stands at the same place. */

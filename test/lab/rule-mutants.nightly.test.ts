@@ -7,6 +7,7 @@ import { ingressSetUps } from "../../features/containers/testing/ingress-trials.
 import { lanSetUps } from "../../features/lan/testing/port-trials.ts";
 import { guardSetUps } from "../../features/policy/testing/guard-trials.ts";
 import { forwardingSetUps } from "../../features/publish/testing/forwarding-trials.ts";
+import { returnSetUps } from "../../features/publish/testing/return-trials.ts";
 import { routeSetUps } from "../../features/subnet-routes/testing/route-trials.ts";
 import { egressSetUps } from "../../host/testing/egress-trials.ts";
 import type { SetUp } from "../../host/testing/packet-bench.ts";
@@ -117,6 +118,7 @@ const subjects: readonly Subject[] = [
       ],
     },
   },
+  { name: "return routes", setUps: returnSetUps, harmless: {} },
   {
     name: "the ingress guard",
     setUps: ingressSetUps,
