@@ -163,7 +163,9 @@ export class Operator {
       ejection.owned = ownedOnDisk(this.#world, host, peer);
       host.ejected = true;
       this.#release(host);
-      for (const signer of signers) this.#excuseUnseen(signer, peer, { ...ejection, admin: undefined });
+      // A dismissed admin that is cut off does not know of its successor, so both take the addresses (decision 0120).
+      const earlierAdmin = signers.find(({ identity }) => this.#dismissed.has(identity.key));
+      for (const signer of signers) this.#excuseUnseen(signer, peer, { ...ejection, admin: earlierAdmin });
     }
   }
 

@@ -290,3 +290,13 @@ it("two hosts of one home keep their TCP connection when one of them loses UDP",
   ]);
   expect(outcome.violations).toEqual([]);
 });
+
+it("an admin that is dismissed during an outage of days and its successor agree again on who took an ejected host's addresses", async () => {
+  const outcome = await outcomeOf({ hosts: alike(3), healAt: 22_000 }, [
+    ...attaches(2_000, 2, 1),
+    { at: 4_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
+    { at: 6_000, fault: { kind: "outage", hosts: [1], isOff: false, hours: 720 } },
+    { at: 7_000, work: { kind: "recover", host: 1, dismisses: true } },
+  ]);
+  expect([outcome.violations, Object.keys(outcome.excused)]).toEqual([[], ["takeover: two owners"]]);
+});
