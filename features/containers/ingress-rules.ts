@@ -231,9 +231,7 @@ function leavingRules(guard: IngressGuard): readonly Rule[] {
   return [
     [isRelated, jump("errors")],
     [isReply, isTranslated, accept],
-    ...Object.entries(guard.origins).flatMap(([bridge, origins]) =>
-      origins.map((origin) => [isReply, match("iifname", "==", bridge), isToOrigin(origin), accept]),
-    ),
+    ...masqueradedReplyRules(guard),
     ...guard.hidden.map((address) => [...wasTo(address), notExposed]),
     ...gatewayClientRules(guard, [isOwnContainer]),
     // Not the ports that are published only at 127.0.0.1 or in the LAN, and not ClusterIPs, which each pod's own node translates.
@@ -252,6 +250,27 @@ function leavingRules(guard: IngressGuard): readonly Rule[] {
     ]),
     [notExposed],
   ];
+}
+
+/**
+ * A member can forge a bridged frame in an origin's name. The host masquerades only requests that it has routed in from outside
+ * (gateway.ts), so a reply to the host's own address shows that the request was real. Where the host does not masquerade, containers
+ * reply by their gateway or by a route, which `leavingRules` admits without connection tracking.
+ */
+function masqueradedReplyRules({ origins, hidden, exposed, gateways }: IngressGuard): readonly Rule[] {
+  if (Object.values(origins).flat().length === 0) return [];
+  const own = new Set([...hidden, ...[...exposed, ...gateways].map(({ address }) => address)]);
+  return Array.from(Map.groupBy(own, protocolOf), ([protocol, addresses]) => [
+    match("ct direction", "==", "reply"),
+    match(`ct reply ${protocol} daddr`, "==", addresses),
+    jump("to_origins"),
+  ]);
+}
+
+function toOriginRules(guard: IngressGuard): readonly Rule[] {
+  return Object.entries(guard.origins).flatMap(([bridge, origins]) =>
+    origins.map((origin) => [match("iifname", "==", bridge), isToOrigin(origin), accept]),
+  );
 }
 
 /** Machines that may connect to the containers of one network do not reach the host's addresses on the others. */
@@ -340,6 +359,7 @@ export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
   const uTurns = guard.isNode ? uTurnChains(guard.mac, [...own, ...guard.approved].map(wasTo)) : undefined;
   const chains = [
     { name: "errors", rules: errorRules(guard) },
+    { name: "to_origins", rules: toOriginRules(guard) },
     { name: "leaving", rules: leavingRules(guard) },
     filterChain("prerouting", -300, arrivingRules(guard)),
     // Before route-guard.ts, policies and iptables.

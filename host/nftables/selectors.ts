@@ -94,7 +94,9 @@ const table = {
   "ct original ip6 saddr": tracked("ipv6_addr", "ip6", original),
   "ct original ip6 daddr": tracked("ipv6_addr", "ip6Destination", original),
   "ct reply ip saddr": tracked("ipv4_addr", "ip", reply),
+  "ct reply ip daddr": tracked("ipv4_addr", "ipDestination", reply),
   "ct reply ip6 saddr": tracked("ipv6_addr", "ip6", reply),
+  "ct reply ip6 daddr": tracked("ipv6_addr", "ip6Destination", reply),
   "ct original proto-dst": tracked("inet_service", "protoDst", original),
   "ct reply proto-src": tracked("inet_service", "protoSrc", reply),
   /** NFT_RT_NEXTHOP4 */

@@ -55,7 +55,26 @@ const ports = {
   toOrigin: 8087,
 };
 /** Packets from these ports pass only with the mark for the sleeve, pass only with the host's MAC, or get that mark from another program. */
-const sourcePorts = { needsSleeve: 1004, needsHostMac: 1005, getsSleeveMark: 1006 };
+const sourcePorts = {
+  needsSleeve: 1004,
+  needsHostMac: 1005,
+  getsSleeveMark: 1006,
+  /** A routed packet gets the host's address as its source, as by gateway.ts, but keeps its port. */
+  getsHostAddress: 1007,
+  /** A bridged frame gets that address too, as by a careless rule of another program. */
+  getsHostAddressAlways: 1008,
+};
+/** The script for a host that masquerades to these addresses on the default network. */
+function masquerading(both: readonly string[]): string {
+  const rules = [...on("weave", both), ...on("weavenet0007", addresses.host7)].flatMap(({ bridge, address }) => {
+    const translate = `oifname ${bridge} snat ${address.includes(":") ? "ip6" : "ip"} to ${address}`;
+    return [
+      `udp sport ${sourcePorts.getsHostAddress} meta iif != 0 ${translate}`,
+      `udp sport ${sourcePorts.getsHostAddressAlways} ${translate}`,
+    ];
+  });
+  return rules.map((rule) => `nft 'add rule inet others leaving ${rule}'`).join("\n");
+}
 const translations = [v4, v6].flatMap((own) => {
   const family = own === v4 ? "ip" : "ip6";
   const targets = [own.database, own.pod, own.hostInLan, own.pod7, own.remote, own.remote, own.gateway, own.origin];
@@ -353,8 +372,6 @@ function exposedTrials(own: Addresses): readonly Trial[] {
 function originTrials(own: Addresses): readonly Trial[] {
   const ofOrigin: Packet = { from: "eth0", source: own.origin, target: own.pod };
   const ofLaptop: Packet = { from: "wg0", source: own.laptop, target: own.pod7 };
-  const plantedFor = (request: Packet): Packet => ({ ...request, from: tap, nextHop: pod });
-  const plantedOn7 = (request: Packet): Packet => ({ ...request, from: tap7, nextHop: pod7 });
   return [
     ...trials(
       "an origin calls a container",
@@ -399,25 +416,57 @@ function originTrials(own: Addresses): readonly Trial[] {
       "host",
       ...dropped("from", "docker0"),
     ),
+    ...originReplyTrials({ ...ofOrigin, sourcePort: sourcePorts.getsHostAddress }, own.host, own.stranger, "weave"),
+    ...originReplyTrials({ ...ofLaptop, sourcePort: sourcePorts.getsHostAddress }, own.host7, own.stranger, "separate"),
+  ];
+}
+
+/** `request` comes from an origin, and the host gives it the source `translated`. `stranger` is not an origin. */
+function originReplyTrials(request: Packet, translated: string, stranger: string, network: "weave" | "separate") {
+  const [member, container, otherNetwork] = network === "weave" ? [tap, pod, tap7] : [tap7, pod7, tap];
+  const entered = { ...request, source: translated };
+  const planted = { ...request, from: member, nextHop: container };
+  const ofContainer = { ...replyTo(request, container), nextHop: member };
+  const ofHost = { ...replyTo(request, "host"), source: translated };
+  const reply = replyTo(request, member);
+  const name = `the origin ${request.source}`;
+  return [
     ...trials(
-      "the answer to an origin",
-      { ...replyTo(ofOrigin, pod), after: [ofOrigin] },
-      "eth0",
-      [{ after: [] }, "dropped"],
-      ...dropped("from", pod7),
+      `the reply to ${name}`,
+      { ...replyTo(entered, member), after: [request] },
+      `${request.from} to ${request.source}`,
+      ...dropped("from", otherNetwork),
     ),
     ...trials(
-      "the answer to an interface's origin",
-      { ...replyTo(ofLaptop, pod7), after: [ofLaptop] },
-      "wg0",
-      [{ after: [] }, "dropped"],
-      ...dropped("from", pod),
+      `an error about the request of ${name}`,
+      { ...errorAbout(entered, member, request.target), after: [request] },
+      `${request.from} to ${request.source}`,
     ),
-    ...[plantedFor({ ...ofOrigin, source: own.stranger })].flatMap((planted) =>
-      trials("the answer to a planted stranger", { ...replyTo(planted, pod), after: [planted] }, "dropped"),
+    ...trials(`a packet for ${name} without a request`, reply, "dropped"),
+    ...trials(`a member forges a frame of ${name}`, planted, container),
+    ...trials(`the reply to a forged frame of ${name}`, { ...reply, after: [planted] }, "dropped"),
+    ...trials(
+      `an error about a forged frame of ${name}`,
+      { ...errorAbout(planted, member, request.target), after: [planted] },
+      "dropped",
     ),
-    ...[plantedOn7({ ...ofLaptop, source: own.stranger })].flatMap((planted) =>
-      trials("the same on the separate network", { ...replyTo(planted, pod7), after: [planted] }, "dropped"),
+    ...trials(
+      `a container's connection to ${name}, with a forged reply`,
+      { ...reply, after: [ofContainer, planted] },
+      "dropped",
+    ),
+    ...trials(
+      `an error for ${name} about the host's own connection`,
+      { ...errorAbout(replyTo(ofHost, request.from), member, request.target), after: [ofHost] },
+      "dropped",
+    ),
+    ...trials(
+      `the reply to a stranger in place of ${name}`,
+      {
+        ...replyTo({ ...entered, sourcePort: sourcePorts.getsHostAddressAlways }, member),
+        after: [{ ...planted, source: stranger, sourcePort: sourcePorts.getsHostAddressAlways }],
+      },
+      "dropped",
     ),
   ];
 }
@@ -664,7 +713,6 @@ function delegatedTrials(own: Addresses): readonly Trial[] {
   const call: Packet = { from: tap, source: own.remote, target: own.delegated };
   const answer = replyTo(call, "veth1");
   const ofLaptop: Packet = { from: "wg0", source: own.laptop, target: own.pod };
-  const planted: Packet = { from: tap, nextHop: pod, source: own.stranger, target: own.pod };
   const unrouted = own === v4 ? "10.32.9.8" : "fd00::98";
   const bridged: Packet = { from: "veth2", nextHop: "veth1", source: unrouted, target: own.delegated };
   const ofPod: Packet = { from: pod, source: own.pod, target: own.stranger };
@@ -696,14 +744,18 @@ function delegatedTrials(own: Addresses): readonly Trial[] {
       ...dropped("target", own.pod7, own.host7),
       ...dropped("source", own.delegated),
     ),
+    ...originReplyTrials({ ...ofLaptop, sourcePort: sourcePorts.getsHostAddress }, own.gateway, own.stranger, "weave"),
     ...trials(
-      "the answer to that origin",
-      { ...replyTo(ofLaptop, tap), after: [ofLaptop] },
+      "a pod replies to an origin that is not masqueraded",
+      { ...replyTo(ofLaptop, pod), after: [ofLaptop] },
       "wg0",
-      [{ after: [] }, "dropped"],
-      ...dropped("from", tap7),
     ),
-    ...trials("the answer to a planted stranger", { ...replyTo(planted, tap), after: [planted] }, "dropped"),
+    ...trials(
+      "a pod replies to an origin that entered by another node",
+      { ...replyTo(ofLaptop, pod), after: [{ ...ofLaptop, from: tap, nextHop: pod }] },
+      "wg0",
+      ...dropped("from", tap),
+    ),
     ...trials(
       "another program's mark opens nothing",
       { from: "wg0", source: own.laptop, target: own.pod, sourcePort: sourcePorts.getsSleeveMark },
@@ -763,6 +815,7 @@ const guards: Readonly<Record<string, readonly [Partial<IngressGuard>, readonly 
       dnsAddresses: [v4.host],
     },
     exposedHost,
+    masquerading(addresses.host),
   ],
   "the gateway of routes": [
     {
@@ -795,6 +848,7 @@ const guards: Readonly<Record<string, readonly [Partial<IngressGuard>, readonly 
       delegated: addresses.delegated,
     },
     node,
+    masquerading(addresses.gateway),
   ],
 };
 
