@@ -298,7 +298,7 @@ describe("other plugins", () => {
     const config = older({ ...keys, ipam: { type: "weave-ipam", subnet: "10.37.0.0/16" } });
     const { pod, address, remove } = await add("bridged", config, { plugin: "bridge" });
     expect([address, await ids()]).toEqual([
-      expect.stringMatching(/^10\.41\./),
+      expect.stringMatching(/^10\.37\./),
       expect.arrayContaining(["cni:local/bridged"]),
     ]);
     await sh("h1c1", `ip route add 10.37.0.0/16 via ${await sh("h1", "weave expose")}`);
