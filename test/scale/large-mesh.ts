@@ -70,6 +70,8 @@ export class LargeMesh {
         trace,
         onEvent: () => undefined,
         heldAddresses: () => [],
+        onClaimed: () => undefined,
+        onContainersGone: () => undefined,
         unixMs: () => unixStartMs + time.now,
         onRing: () => undefined,
       };

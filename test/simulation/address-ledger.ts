@@ -32,6 +32,8 @@ export class AddressLedger {
   /** Until when each address would be reserved, had the ledger not let it go (`orphan`, `endQuarantines`). */
   readonly #waivedUntil = new Map<Ipv4, Millis>();
   #orphans = 0;
+  /** Containers that got their address in the time that a restore erased, and whose router has not claimed it yet. */
+  readonly #unclaimed = new Set<Holder>();
   readonly #freedAt = new Map<Ipv4, Holder & { readonly at: Millis }>();
 
   get size(): number {
@@ -183,6 +185,29 @@ export class AddressLedger {
       }
       const orphan = { host, container: `orphan ${++this.#orphans}`, orphan: name };
       this.#holders.set(address, [...(this.#holders.get(address) ?? []), orphan]);
+    }
+  }
+
+  /** The host's store is an old copy. The addresses that it assigned from `since` on are only on the containers' interfaces. */
+  awaitClaims(host: number, since: Millis): void {
+    const changed = new Set(this.changedSince(host, since));
+    for (const [address, holder] of this.heldAddresses())
+      if (holder.host === host && !holder.orphan && changed.has(address)) this.#unclaimed.add(holder);
+  }
+
+  /** The router has stored the address that it found on the container's interface. */
+  claimed(holder: Holder): void {
+    this.#unclaimed.delete(holder);
+  }
+
+  /** The host's containers ended with its power. An address that its router had not claimed yet is in no store and on no interface. */
+  forgetUnclaimed(now: Millis, host: number): void {
+    for (const [address, holder] of this.heldAddresses()) {
+      if (holder.host !== host || !this.#unclaimed.delete(holder)) continue;
+      this.#remove(address, holder);
+      this.#held.delete(nameOf(holder));
+      this.#forgotten.add(address);
+      this.#waivedUntil.set(address, now + quarantineMs);
     }
   }
 

@@ -22,8 +22,7 @@ const downtimesMs: readonly Millis[] = [1_000, 10_000, 45_000];
 export function checkHomes(world: World, checkMore: () => void): void {
   const homes = world.runningHosts.filter(({ launch }) => launch.nat);
   if (homes.length < 2) return;
-  // Only a host that gets a home's datagrams can tell it its public port (docs/reference/network.md).
-  if (!world.runningHosts.some(({ index, launch }) => !launch.nat && !world.network.addressing.blocksUdp(index))) {
+  if (!canLearnPorts(world, homes)) {
     world.excuses.count("homes: no public host has UDP");
     return;
   }
@@ -55,6 +54,12 @@ export function checkHomes(world: World, checkMore: () => void): void {
     // The features' rules assume one mesh, because all hosts have ports on one LAN.
     if ([...componentsOf(world).values()].every(({ length }) => length === homes.length)) checkMore();
   }
+}
+
+/** If a NAT changes weave's port, only a host that gets the home's datagrams can see the public one (docs/reference/network.md). */
+function canLearnPorts({ runningHosts, network: { addressing } }: World, homes: readonly Host[]): boolean {
+  if (runningHosts.some(({ index, launch }) => !launch.nat && !addressing.blocksUdp(index))) return true;
+  return homes.every(({ index }) => addressing.natOf(index)?.keepsPorts);
 }
 
 /** A value that a home shares reaches all homes that it can reach. A confined host may share no such value. */

@@ -8,6 +8,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { RouterCore } from "../../router/core.ts";
 import type { RouterOptions, RouterOutput } from "../../router/core-types.ts";
+import type { Holder } from "./address-ledger.ts";
 import type { DatapathTwin } from "./datapath-twin.ts";
 import type { NatKind } from "./nat.ts";
 import type { Network } from "./network.ts";
@@ -48,7 +49,11 @@ export interface HostDeps {
   unixMs(): number;
   onEvent(event: EventOutput): void;
   /** The addresses of its containers. */
-  heldAddresses(): readonly (readonly [Ipv4, { readonly container: string }])[];
+  heldAddresses(): readonly (readonly [Ipv4, Holder])[];
+  /** Called when the router has stored an address that it found on a container at its launch. */
+  onClaimed(holder: Holder): void;
+  /** Called at a launch that finds no containers, as after a power cut. */
+  onContainersGone(): void;
   /** Called when its owned space may have changed, or it started or stopped. */
   onRing(): void;
 }

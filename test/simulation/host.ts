@@ -157,6 +157,7 @@ export class Host {
     this.#inlet.take({ kind: "process-up" });
     if (launch.nat) this.tellAddress();
     if (containersLive) this.#claimHeldAddresses();
+    else this.#deps.onContainersGone();
     this.#deps.onRing();
   }
 
@@ -179,10 +180,13 @@ export class Host {
   /** Claims the addresses on containers' interfaces, as the shell does at launch. */
   #claimHeldAddresses(): void {
     const { prefixLength } = this.launch.range;
-    for (const [address, { container }] of this.#deps.heldAddresses()) {
-      const owner = { container, interface: "eth0" };
+    for (const [address, holder] of this.#deps.heldAddresses()) {
+      const owner = { container: holder.container, interface: "eth0" };
       const claim = { kind: "claim", owner, address: { address, prefixLength } } as const;
-      this.request(claim, () => undefined, claimTimeoutMs);
+      const answer: Answer = (reply) => {
+        if (reply.ok) this.#deps.onClaimed(holder);
+      };
+      this.request(claim, answer, claimTimeoutMs);
     }
   }
 

@@ -39,6 +39,11 @@ export class Nat {
     return this.#kind;
   }
 
+  /** Whether every datagram so far has left from its host's own port. */
+  get keepsPorts(): boolean {
+    return this.#byPort.size > 0 && [...this.#byPort.keys()].every((port) => port < firstChangedPort);
+  }
+
   /** The router restarts, or is replaced by one of another kind. No host gets a public port again that it had before. */
   reset(kind: NatKind = this.#kind): void {
     this.#kind = kind;

@@ -300,3 +300,38 @@ it("an admin that is dismissed during an outage of days and its successor agree 
   ]);
   expect([outcome.violations, Object.keys(outcome.excused)]).toEqual([[], ["takeover: two owners"]]);
 });
+
+it("a restored host that loses its power before it has claimed a container's address may assign that address again", async () => {
+  const outcome = await outcomeOf({ hosts: alike(2), healAt: 14_000 }, [
+    { at: 3_000, fault: { kind: "snapshot", host: 0, containers: "found", afterMs: 3_000, forMs: 1_000 } },
+    // h2 never learns of the container, and h1 claims nothing while it waits for h2's answer.
+    { at: 3_500, fault: { kind: "kill", host: 1, forMs: 10_000 } },
+    ...attaches(4_000, 0, 1),
+    { at: 8_000, fault: { kind: "torn-write", host: 0, slowMs: 20, forMs: 1_000 } },
+    ...attaches(25_000, 0, 1, "n"),
+  ]);
+  expect(outcome).toMatchObject({ violations: [], answered: 2, excused: { "forgotten: holder or quarantine": 1 } });
+});
+
+it("homes whose NATs keep weave's port go on without a server that has no UDP", async () => {
+  const outcome = await outcomeOf({ hosts: [{}, ...alike(2, { nat: "port-restricted" })], healAt: 5_000 }, [
+    { at: 0, fault: { kind: "udp-blocked", host: 0 } },
+  ]);
+  expect([outcome.violations, outcome.excused]).toEqual([[], {}]);
+  expect(outcome.eventsByName).toMatchObject({ "homes-rebooted": 1 });
+});
+
+it("an admin that takes back the ejection of a node whose admission it never saw shows no cluster for it meanwhile", async () => {
+  const outcome = await outcomeOf({ hosts: alike(3), healAt: 20_000 }, [
+    { at: 0, fault: { kind: "cluster", host: 2, cluster: "east" } },
+    { at: 3_000, work: { kind: "recover", host: 1, dismisses: false } },
+    { at: 4_000, fault: { kind: "partition", groups: [[0, 2], [1]], forMs: 16_000 } },
+    { at: 4_500, fault: { kind: "kill", host: 1, forMs: 5_000 } },
+    { at: 5_000, launch: 2 },
+    // h1 has admitted h3. While h1 is down, the operator gives the commands on h2.
+    { at: 10_000, fault: { kind: "kill", host: 0, forMs: 9_000 } },
+    { at: 11_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
+    { at: 12_500, work: { kind: "undo-eject", host: 2 } },
+  ]);
+  expect([outcome.violations, Object.keys(outcome.excused)]).toEqual([[], ["terms: admitted without a token"]]);
+});

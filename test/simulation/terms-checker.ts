@@ -55,11 +55,15 @@ export class TermsChecker {
       this.#known.set(host, { launches: host.launches, members: host.members });
       for (const subject of world.hosts.filter(({ launch }) => !launch.spare)) {
         const shown = shownOn(host, subject.identity.key);
-        if (shown?.state !== "member" || ejectedUnknown.has(shown.peer)) continue;
+        if (shown?.state !== "member") continue;
+        // An admin admitted this key itself, by taking back an ejection, and never saw the token's terms (docs/guides/members.md).
+        const hasNoToken = ejectedUnknown.has(shown.peer) && shown.invitation === undefined;
+        const broken = (rule: string) =>
+          hasNoToken ? world.excuses.count("terms: admitted without a token") : world.violate(rule);
         if (confinements.isConfinedFromStart(shown.peer) && shown.terms.networks === undefined)
-          world.violate(`${host.name} grants ${subject.name} more networks than its token did`);
+          broken(`${host.name} grants ${subject.name} more networks than its token did`);
         if (shown.terms.cluster !== clusters.of(subject))
-          world.violate(`${host.name} shows ${subject.name} as a node of ${shown.terms.cluster ?? "no cluster"}`);
+          broken(`${host.name} shows ${subject.name} as a node of ${shown.terms.cluster ?? "no cluster"}`);
       }
     }
   }

@@ -114,6 +114,8 @@ export class World {
         onEvent,
         onRing,
         heldAddresses,
+        onClaimed: (holder: Holder) => this.ledger.claimed(holder),
+        onContainersGone: () => this.ledger.forgetUnclaimed(time.now, index),
         unixMs: () => unixStartMs + this.skippedMs + time.now,
       };
       const host: Host = new Host(index, deps, launch);
@@ -295,6 +297,7 @@ export class World {
     this.#forgotten.set(host, [...lost, ...changed, ...(this.#forgotten.get(host) ?? [])]);
     this.#catchingUp.add(host);
     if (containers === "gone") this.ledger.forgetHost(index);
+    if (containers === "found") this.ledger.awaitClaims(index, takenAt);
     if (containers === "hidden") this.ledger.orphan(this.time.now, index);
     const others = this.hosts.filter((other) => other !== host && other.launches > 0 && !other.launch.spare);
     // Each may have been the other's witness, and may confirm its store by the other's old records.
