@@ -15,6 +15,11 @@ import type { Servers } from "./servers.ts";
 
 const { env } = process;
 
+/** Changes nothing. @throws KUBE_CONFIG_INVALID if the environment names no API server */
+export function assertInPod(): void {
+  accessOfPod(env);
+}
+
 /** @throws KUBE_CONFIG_INVALID */
 export function kubernetesFeature(
   config: RouterConfig,

@@ -75,13 +75,16 @@ interface LaunchParts extends Surroundings {
 
 /**
  * Returns when the router is ready.
- * @throws the codes of `state-dir.ts`, host's, STATE_OTHER_ROLE, MESH_LISTEN_FAILED, DATAPATH_NOT_STARTED, ROUTER_ALREADY_RUNNING
+ * @throws the codes of `state-dir.ts`, host's, STATE_OTHER_ROLE, KUBE_CONFIG_INVALID, MESH_LISTEN_FAILED, DATAPATH_NOT_STARTED, ROUTER_ALREADY_RUNNING
  */
 export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const { config, paths, log } = parts;
   for (const option of await assertRequirements()) log.logger.info(lackText(option));
   // First, because the next check advises to stop the other router, which would not help.
   assertSameRole(config, paths);
+  const kube = config.kubernetes && (await import("./kubernetes.ts"));
+  // Before the role is stored: a launch outside a pod must not turn the host into a node.
+  kube?.assertInPod();
   await assertUnanswered(paths.socket);
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
   await assertRangeFree(config);
@@ -181,7 +184,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     feed: (input) => driver.feed(input),
   });
   const servers = new Servers({ ...parts, guard: new PortGuard(context, config) });
-  const kube = config.kubernetes && (await import("./kubernetes.ts"));
   const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
 
   list.all.push(

@@ -30,7 +30,7 @@ function acceptedRoles(): readonly Role[] {
       assertSameRole(configOf(role), paths());
       return true;
     } catch (error) {
-      expect(error).toMatchObject({ code: "STATE_OTHER_ROLE" });
+      expect(error).toMatchObject({ code: "STATE_OTHER_ROLE", message: expect.stringContaining("`weave reset") });
       return false;
     }
   });

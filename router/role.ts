@@ -40,7 +40,8 @@ function otherRole(found: Role, wanted: Role, directory: string): Error {
     return refusal(
       `cannot run as a Kubernetes node: ${directory} belongs to a host of a mesh, whose containers would lose the mesh's policies. Use another machine as the node, or take this machine and its containers out of the mesh: run \`weave reset\` on the machine itself`,
     );
-  const reinstall = "remove weave from the cluster, delete the node's state directory, and reboot the machine";
+  const reinstall =
+    "remove weave from the cluster, and run `weave reset --force` on the machine itself. If the machine has no weave command, delete the node's state directory and reboot";
   if (wanted === "host")
     return refusal(
       `cannot run without --kubernetes: ${directory} belongs to a Kubernetes node, whose pods would no longer follow the cluster's policies. Run commands in the router's pod. To use the machine as a host instead, ${reinstall}`,
