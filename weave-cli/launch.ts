@@ -122,6 +122,17 @@ function assertMember({ excluded, fenced, admission }: StatusView["router"], isO
     );
 }
 
+/**
+ * The router of an ejected or fenced host keeps running, because an admin may undo the cause. But the launch has failed.
+ * @throws NOT_A_MEMBER
+ */
+async function assertNotShutOut(): Promise<void> {
+  const status = await new WeaveClient().call("GET /v1/status");
+  // A host that has not joined yet can be refused for a moment, for example while the mesh is founded.
+  const isEjected = status.router.excluded !== null && !(await isOutsider(status));
+  if (isEjected || status.router.fenced !== null) assertMember(status.router, false);
+}
+
 /** Does the steps of a launch that remain for a router with the right options. */
 async function repeat(flags: Flags, json: boolean): Promise<void> {
   if (flags.get("join") === installedTokenFile) rmSync(installedTokenFile, { force: true });
@@ -242,11 +253,14 @@ async function awaitPortMapping(first: StatusView): Promise<StatusView> {
 }
 
 async function report(admitted: StatusView, flags: Flags, json: boolean, changed: boolean): Promise<void> {
+  await assertNotShutOut();
   const isRouted = admitted.ipam.mode === "routed" || storedValue("mode") === "routed";
   const { status, hasNetwork } = isRouted
     ? { status: admitted, hasNetwork: false }
     : await awaitDockerNetwork(admitted, flags.has("join"));
   await awaitHostNames(status);
+  // A host that was ejected while its router was stopped may have learned of that during the waits above.
+  await assertNotShutOut();
   // The recovery phrase is shown below, with the same advice as in its warning.
   const phraseFile = recoveryPhraseFile(status.router.stateDirectory);
   for (const warning of status.router.warnings) if (!warning.includes(phraseFile)) note(`weave: warning: ${warning}`);
