@@ -1,7 +1,7 @@
 /** The wait of `weave join` for an admin and of `weave launch` for the founder, and the advice when none answers. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
-import type { StatusView } from "../api/status.ts";
+import type { ConnectionView, StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
 import { failedAtTlsAddress, failingConnections, failureText } from "./connection-problems.ts";
 import { cliError } from "./error.ts";
@@ -30,11 +30,16 @@ export async function isOutsider({ router }: StatusView): Promise<boolean> {
 export async function awaitAdmission(): Promise<StatusView> {
   const client = new WeaveClient();
   note(`weave: joining the mesh, up to ${admissionSeconds} s`);
-  for (const deadline = performance.now() + 1_000 * admissionSeconds; ; await sleep(pollMs)) {
+  const began = performance.now();
+  for (const deadline = began + 1_000 * admissionSeconds; ; await sleep(pollMs)) {
     const status = await client.call("GET /v1/status");
     if (status.router.excluded) throw new WeaveError("NOT_A_MEMBER", status.router.excluded);
     if (!(await isOutsider(status))) return client.call("GET /v1/status");
     const { connections } = status;
+    const { refusing, others } = tokenAddressesOf(connections);
+    // The pause is for an admin that dials this host, after `weave invite --connect`.
+    if (refusing.length > 0 && others.length === 0 && performance.now() > began + foundingMs)
+      throw new WeaveError("NOT_A_MEMBER", wrongTokenText(refusing));
     const isRefused =
       connections.length > 0 &&
       connections.every((one) => failedAtTlsAddress(one) && one.reasonCode === "tunnel-refused");
@@ -42,11 +47,33 @@ export async function awaitAdmission(): Promise<StatusView> {
     const lines = [
       "this host has not joined yet; the router keeps trying.",
       ...failingConnections(status).map(failureText),
-      ...(connections.some(failedAtTlsAddress) ? [] : firewallAdvice),
+      ...(refusing.length > 0 ? [wrongTokenText(refusing)] : []),
+      ...(refusing.length > 0 ? [`If the token is right, a member must answer at ${others.join(" or ")}.`] : []),
+      ...(refusing.length > 0 || connections.some(failedAtTlsAddress) ? [] : firewallAdvice),
       "Then check here with weave status --wait 60",
     ];
     throw cliError("LAUNCH_TIMEOUT", lines.join("\n"), { seconds: admissionSeconds });
   }
+}
+
+/**
+ * `refusing`: the dialled addresses whose routers refuse the token's proof. `others`: those that may still lead to the token's mesh.
+ * One refusal does not prove a wrong token, because that address may have passed to a host of another mesh.
+ */
+function tokenAddressesOf(connections: readonly ConnectionView[]): Record<"refusing" | "others", readonly string[]> {
+  const refusesProof = ({ reasonCode }: ConnectionView) => reasonCode === "wrong-password";
+  const rows = connections.filter(({ reasonCode }) => reasonCode !== "self");
+  // A peer has an id only after it has proved the secret of the token's mesh.
+  const isTokenRight = rows.some((row) => row.id !== null && !refusesProof(row));
+  const dialled = rows.filter(({ outbound }) => outbound);
+  return {
+    refusing: isTokenRight ? [] : dialled.filter(refusesProof).map(({ remote }) => remote),
+    others: dialled.filter((row) => !refusesProof(row)).map(({ remote }) => remote),
+  };
+}
+
+function wrongTokenText(addresses: readonly string[]): string {
+  return `the token is refused at ${addresses.join(", ")} (wrong-password): the token is damaged, or is for another mesh than the one that answers there. Run \`weave invite\` on an admin host, then here \`weave join TOKEN\`.`;
 }
 
 /**
