@@ -7,6 +7,7 @@
 import type { Endpoint } from "../../base/address.ts";
 import type { DialTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { event } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionId, MeshMembers, MeshOutput, TransportInput } from "../mesh-types.ts";
@@ -63,6 +64,9 @@ interface DialOptions {
   readonly rank: number;
 }
 
+/** During a flood of handshakes, the log gets the address of one refused connection this often. */
+const limitWarningEveryMs: Millis = 10_000;
+
 export class Neighbours {
   readonly #deps: NeighbourDeps;
   readonly #connectionDeps: ConnectionDeps;
@@ -72,6 +76,7 @@ export class Neighbours {
   readonly #directSlots = new HandshakeSlots((peer) => this.#deps.members.isMember(peer));
   /** For the clients of fronts. They are separate, so that invented clients cannot lock out hosts that connect directly. */
   readonly #forwardedSlots = new HandshakeSlots((peer) => this.#deps.members.isMember(peer));
+  #nextLimitWarningAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #rollCall = new RollCall();
   /** Accepted, and not yet authenticated; with the limit and the source that count it. */
   readonly #halfOpen = new Map<ConnectionId, { readonly limit: HandshakeLimit; readonly host: string }>();
@@ -297,6 +302,10 @@ export class Neighbours {
     const admitted = limit.admit(now, host);
     if (admitted !== "admitted") {
       this.#deps.count(`admission ${admitted}`);
+      if (now >= this.#nextLimitWarningAt) {
+        this.#nextLimitWarningAt = now + limitWarningEveryMs;
+        this.#deps.output(event("warn", "handshakes-limited", { address: host, limit: admitted }));
+      }
       return false;
     }
     this.#halfOpen.set(id, { limit, host });

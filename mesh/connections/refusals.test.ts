@@ -388,6 +388,26 @@ describe("nonsense", () => {
     }
   });
 
+  it("names the address of a flood of handshakes in the log, once in ten seconds", () => {
+    const world = new ToyWorld(10);
+    const a = world.launch({ host: "10.0.0.1" });
+    const ends = { remote: { host: "192.0.2.7", port: 1_024 }, local: { host: a.host, port: 6783 } };
+    let connection = 0;
+    const warningsAfter = (attempts: number) => {
+      for (let count = 0; count < attempts; count++) {
+        connection += 2;
+        a.step({ kind: "accepted", connection, ...ends });
+        a.step({ kind: "closed", connection, reason: "reset" });
+      }
+      return a.events.filter(({ name }) => name === "handshakes-limited");
+    };
+    const warning = { level: "warn", facts: { address: "192.0.2.7", limit: "rate-limited" } };
+    expect(warningsAfter(10)).toEqual([]);
+    expect(warningsAfter(500)).toMatchObject([warning]);
+    world.run(10_000);
+    expect(warningsAfter(500)).toMatchObject([warning, warning]);
+  });
+
   it("bounds what ten thousand attempts may cost", () => {
     const world = new ToyWorld(10);
     const a = world.launch({ host: "10.0.0.1" });
