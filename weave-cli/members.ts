@@ -6,6 +6,7 @@ import { WeaveClient } from "../api/client.ts";
 import { defaultInvitation, neverExpires, usesMax } from "../api/defaults.ts";
 import { apiError, invalidField } from "../api/error.ts";
 import { hostLabels } from "../api/host-label.ts";
+import { findHost } from "../api/host-lookup.ts";
 import type { MembersView, MemberView } from "../api/members.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
@@ -136,6 +137,7 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   }
   await warnOfClocks(client);
   const before = await client.call("GET /v1/members");
+  const { owners } = (await client.call("GET /v1/status")).ipam;
   const hasPhrase = before.admission === "invitation";
   let phrase: string | undefined;
   for (const peer of peers) {
@@ -161,9 +163,13 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   if (keepToken && notes.length === 0) note("weave: there is no token to keep: it was for one host, or has ended");
   const awaited = now ? await awaitedAbsentMembers(client, after) : [];
   if (awaited.length > 0) note(`weave: warning: ${takeoverWaitText(awaited)}`);
+  const ejected = after.members.filter(
+    (member) => member.state === "ejected" && peers.some((peer) => findHost(peer, [member]) !== undefined),
+  );
+  const hadAddresses = owners.some(({ id, addresses }) => addresses > 0 && ejected.some((host) => host.id === id));
   print({ json }, { changed, peers }, () => {
     if (!changed) return `ejected ${hosts} already`;
-    return awaited.length > 0 ? `ejected ${hosts}` : ejectionText(hosts, now);
+    return awaited.length > 0 ? `ejected ${hosts}` : ejectionText(hosts, now, hadAddresses);
   });
 }
 
@@ -174,10 +180,12 @@ async function awaitedAbsentMembers(client: WeaveClient, { members }: MembersVie
   return members.filter(({ id, reachable }) => awaited.has(id) && !reachable).map(hostLabels(members));
 }
 
-function ejectionText(hosts: string, now: boolean): string {
+function ejectionText(hosts: string, now: boolean, hadAddresses: boolean): string {
+  const undoAdvice = `If this was a mistake: weave host rm --undo ${hosts}`;
+  if (!hadAddresses) return `ejected ${hosts}. ${undoAdvice}`;
   return now
     ? `ejected ${hosts}. The addresses return to the mesh now`
-    : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. If this was a mistake: weave host rm --undo ${hosts}`;
+    : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. ${undoAdvice}`;
 }
 
 const lockOutAdvice = {

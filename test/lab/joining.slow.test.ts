@@ -1,7 +1,9 @@
 /** All ways to make a mesh of empty hosts: the README's commands, and those of Weave Net's users, with a password or with `--open`. */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
+import { formatToken, parseToken } from "../../mesh/members/invitation.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { follow } from "./remedy.ts";
 import { eventually, failure, stepsOn, underlayOf } from "./steps.ts";
@@ -80,6 +82,59 @@ describe("with invitations", () => {
     await expect.poll(status, { timeout: 30_000 }).toMatch(/172.30.0.0.16 overlaps .* 172.30.9.0/);
     expect(await status()).not.toContain("10.36.0.0");
     await sh("h2", "ip route del 10.36.0.0/16; ip route del 172.30.9.0/24");
+  });
+});
+
+describe("after a mistake", () => {
+  test("a launch as a Kubernetes node outside a pod stores nothing", async () => {
+    await resetAll();
+    const snapshot = () => sh("h1", "ls -A /var/lib/weave; ip -brief link");
+    const before = await snapshot();
+    expect(await tries("h1", "launch", "--kubernetes=primary")).toMatchObject(
+      failure(2, "not running in a Kubernetes pod"),
+    );
+    expect(await snapshot()).toBe(before);
+    await weave("h1", "launch");
+  });
+
+  test("a token that all its addresses refuse is called wrong, but one address of another mesh does no harm", async () => {
+    await weave("h3", "launch");
+    const token = parseToken(await invite("h1"))!;
+    const { addresses } = parseToken(await invite("h3"))!;
+    expect(addresses.length).toBeGreaterThan(1);
+    const refused = await tries("h2", "join", formatToken({ ...token, addresses }));
+    expect(refused).toMatchObject(failure(5, /the token is refused at .*10.99.0.3:6783.*weave invite/));
+    expect(refused.stderr).not.toMatch(/firewall|NAT|HTTPS/);
+
+    await lab.lab("cut", "h1", "h2");
+    const mixed = formatToken({ ...token, addresses: ["h3", "h1"].map((host) => `${underlayOf(host)}:6783`) });
+    const joining = lab.start("h2", "weave", "join", mixed);
+    const dialsAdmin = async () =>
+      (await statusOf("h2").catch(() => undefined))?.connections.some(({ remote }) =>
+        remote.startsWith(underlayOf("h1")),
+      ) === true;
+    await until(dialsAdmin, { what: "h2 to dial h1" });
+    // Longer than a join waits when all addresses refuse the token.
+    await sleep(4_000);
+    await lab.lab("heal", "h1", "h2");
+    expect(await joining.ended, joining.stderr()).toBe(0);
+  });
+
+  test("the launch of an ejected host fails, and host rm speaks of addresses only if the host has some", async () => {
+    const isOwner = async () =>
+      (await statusOf("h1")).ipam.owners.some(({ name, addresses }) => name === "h2" && addresses > 0);
+    await weave("h2", "expose");
+    await eventually(isOwner).toBe(true);
+    expect(await weave("h1", "host", "rm", "h2")).toContain("The addresses return");
+    await eventually(async () => (await statusOf("h2")).router.excluded).toContain("ejected");
+    await weave("h2", "stop");
+    expect(await tries("h2", "launch")).toMatchObject({ ...failure(5, "h1 ejected this host"), stdout: "" });
+
+    await weave("h2", "stop");
+    await weave("h1", "host", "rm", "--now", "h2");
+    await eventually(isOwner).toBe(false);
+    await weave("h1", "host", "rm", "--undo", "h2");
+    expect(await weave("h1", "host", "rm", "h2")).toBe("ejected h2. If this was a mistake: weave host rm --undo h2\n");
   });
 });
 
