@@ -679,8 +679,9 @@ describe("a datagram that comes from elsewhere", () => {
     // Otherwise the host ignores hole punching.
     await until("the path to be dead", () => !isAlive());
     sh(`ip -n ${h1.namespace} route add 169.254.0.0/16 dev e0`);
-    const before = await h1.counters();
+    // Before the counters are read, so that the time covers every probe that they count.
     const began = performance.now();
+    const before = await h1.counters();
     for (let call = 0; call < 200; call++) {
       const places = Array.from({ length: 16 }, (_, i) => {
         const noHosts = [

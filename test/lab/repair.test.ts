@@ -156,6 +156,12 @@ describe("a routed mesh", () => {
     await until(async () => (await lab.ok("h1", "nft", "list", "chains")).includes("tunnels_leaving"), {
       what: "the guard of the tunnels",
     });
+    // A new router guards the VXLAN port until it knows that the mesh is routed. The flood filter follows within 30 s.
+    const floodRules = async () => (await tablesOf(lab)).find(({ id }) => id === "inet weave_flood")?.rules;
+    await until(async () => (await floodRules())?.includes("dport 6784") === false, {
+      what: "the flood filter to leave the VXLAN port",
+      timeoutMs: 60_000,
+    });
     await damageTables(lab, ["inet weave_routed"]);
     await stepsOn(lab).reaches("h2c1", "h1c1");
   });
