@@ -116,7 +116,7 @@ test("--ip and --mac-address hold over restart and reload, and rm frees name and
   await start("host1", `${flags} --name fixed`);
   for (const line of ["true", "podman restart -t0 fixed", "podman network reload fixed"]) {
     await ok("host1", line);
-    expect(await ok("host1", "podman exec fixed ip address show eth0")).toMatch(/02:00:00:00:00:09.*10\.45\.0\.9\/14/s);
+    expect(await ok("host1", "podman exec fixed ip address show eth0")).toMatch(/02:00:00:00:00:09.*10\.38\.0\.9\/15/s);
     await serves("fixed");
   }
   expect(await failure("host2", `podman run --rm --network mesh --ip 10.38.0.9 ${webImage} true`)).toContain(
