@@ -51,6 +51,8 @@ interface Machine {
   /** The key that its router proves in TLS. */
   publicKey: Uint8Array;
   readonly sockets: Map<ConnectionId, Socket>;
+  /** The dials under way. A dial that the router closes sends no more SYNs. */
+  readonly dials: Map<ConnectionId, symbol>;
   nextAccepted: ConnectionId;
   nextPort: number;
 }
@@ -82,6 +84,7 @@ export class Network {
         receiver: undefined,
         publicKey: new Uint8Array(0),
         sockets,
+        dials: new Map(),
         nextAccepted: 2,
         nextPort: 32_768,
       });
@@ -150,6 +153,7 @@ export class Network {
       if (power === "stopped") this.#reset(socket);
     }
     machine.sockets.clear();
+    machine.dials.clear();
     if (power !== "off") return;
     for (let to = 0; to < this.#hosts.length; to++) this.#stalled.delete(this.#placeOf(host, to));
   }
@@ -172,8 +176,11 @@ export class Network {
 
   dial(from: number, connection: ConnectionId, endpoint: Endpoint): void {
     const to = this.addressing.listenerAt(from, endpoint.host);
-    const fail = (reason: string, after: Millis) =>
+    const { dials } = this.#machine(from);
+    const fail = (reason: string, after: Millis) => {
+      dials.delete(connection);
       this.#tell(from, after, { kind: "dial-failed", connection, reason });
+    };
     if (to === undefined) {
       if (this.addressing.isPublicAddress(endpoint.host)) fail("timed out", dialTimeoutMs);
       else fail("no route to host", dialTimeoutMs / 4);
@@ -182,9 +189,11 @@ export class Network {
     const there = this.link(from, to);
     const back = this.link(to, from);
     const machine = this.#machine(to);
-    const { receiver } = this.#machine(from);
+    const dial = Symbol("dial");
+    dials.set(connection, dial);
     const giveUpAt = this.#time.now + there.delayMs + dialTimeoutMs;
     const arrive = () => {
+      if (dials.get(connection) !== dial) return;
       const hasMoved = this.addressing.listenerAt(from, endpoint.host) !== to;
       const silent = there.blocked || back.blocked || machine.power === "off" || machine.asleep || hasMoved;
       if (silent) return fail("timed out", giveUpAt - this.#time.now);
@@ -193,7 +202,8 @@ export class Network {
         return this.#time.after(synRetryMs, arrive);
       }
       if (machine.power === "stopped" || endpoint.port !== routerPort) return fail("refused", back.delayMs);
-      if (this.#machine(from).receiver === receiver) this.#connect(from, connection, to, endpoint);
+      dials.delete(connection);
+      this.#connect(from, connection, to, endpoint);
     };
     this.#time.after(there.delayMs, arrive);
   }
@@ -206,6 +216,7 @@ export class Network {
   }
 
   close(host: number, connection: ConnectionId): void {
+    this.#machine(host).dials.delete(connection);
     const socket = this.#machine(host).sockets.get(connection);
     if (!socket) return;
     this.#machine(host).sockets.delete(connection);

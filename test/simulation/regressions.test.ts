@@ -335,3 +335,11 @@ it("an admin that takes back the ejection of a node whose admission it never saw
   ]);
   expect([outcome.violations, Object.keys(outcome.excused)]).toEqual([[], ["terms: admitted without a token"]]);
 });
+
+it("a dial that a router has given up makes no connection when the clog ends", async () => {
+  const outcome = await outcomeOf({ hosts: alike(3), healAt: 12_000 }, [
+    { at: 0, fault: { kind: "clog", links: { from: 1, to: 2, oneWay: true }, forMs: 6_000 } },
+    { at: 8_000, fault: { kind: "new-address", host: 1 } },
+  ]);
+  expect(outcome.violations).toEqual([]);
+});
