@@ -343,3 +343,12 @@ it("a dial that a router has given up makes no connection when the clog ends", a
   ]);
   expect(outcome.violations).toEqual([]);
 });
+
+it("an ejected host keeps the confinement that the operator had not yet ended", async () => {
+  const outcome = await outcomeOf({ hosts: alike(3), healAt: 10_000 }, [
+    ...attaches(2_000, 2, 1),
+    { at: 3_000, fault: { kind: "confine", host: 2, network: "dmz", forMs: 3_500 } },
+    { at: 7_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
+  ]);
+  expect(outcome.violations).toEqual([]);
+});

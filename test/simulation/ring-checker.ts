@@ -4,7 +4,7 @@
  * ring, its owners' ranges cover the range without overlap, and every container's address is in its host's space.
  */
 
-import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { cidrContains, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
@@ -14,6 +14,7 @@ import { Replica } from "../../ipam-crdt/replica.ts";
 import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
 import { beyondRepair } from "./healing.ts";
 import type { Host } from "./host.ts";
+import { shownOn } from "./operator.ts";
 import type { World } from "./world.ts";
 
 export function checkRings(world: World): void {
@@ -36,15 +37,23 @@ function checkTakeOvers(world: World): void {
 
 /** Each datapath process accepts an address from the host that owns it in its router's ring, unless its confinement forbids it. */
 function checkDatapaths(world: World): void {
-  for (const { router, twin, name } of world.runningHosts)
-    for (const { start, end, owner, isDisputed } of router?.ipamStatus().parts() ?? []) {
+  for (const host of world.runningHosts)
+    for (const { start, end, owner, isDisputed } of host.router?.ipamStatus().parts() ?? []) {
       const isRight = (address: number) => {
-        const users = twin.usersOf(address);
-        if (!world.operator.confinements.permits(owner, address)) return !users.includes(owner);
+        const users = host.twin.usersOf(address);
+        if (!mayUse(world, host, owner, address)) return !users.includes(owner);
         return users.includes(owner) && (isDisputed || users.length === 1);
       };
-      if (!isRight(start) || !isRight(end - 1)) world.violate(`the datapath of ${name} has other owners than its ring`);
+      if (!isRight(start) || !isRight(end - 1))
+        world.violate(`the datapath of ${host.name} has other owners than its ring`);
     }
+}
+
+/** By the operator's will. No command changes the terms of an ejected host, so for it those count that `host` shows. */
+function mayUse(world: World, host: Host, owner: PeerKey, address: Ipv4): boolean {
+  const shown = shownOn(host, owner);
+  if (shown?.state !== "ejected") return world.operator.confinements.permits(owner, address);
+  return shown.terms.networks?.some(({ subnet }) => cidrContains(subnet, address)) ?? true;
 }
 
 /** Checks the status that operators see at each host. */
