@@ -60,7 +60,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
         : []),
       running?.router.fenced
         ? "the other host with this identity stays in the mesh, and recovers by itself"
-        : `if other hosts still list this one, run there: weave host rm ${running?.router.id ?? "HOST"}`,
+        : `other hosts still count this one as a member. If any remain, run on an admin: weave host rm ${running?.router.id ?? "HOST"}`,
     ].join("\n"),
   );
 }

@@ -35,7 +35,10 @@ test("hosts behind different NATs join with a token each", async () => {
     await weave("h1", "invite", `--cancel=${id}`);
   for (const host of ["h2", "h3", "h4"]) {
     const container = `/run/netns/${lab.containers().find(({ name }) => name === `${host}c1`)?.netns}`;
+    const formerId = (await statusOf(host)).router.id;
     await weave(host, "reset", "--force");
+    // Otherwise the former key stays a member, and a restarted admin waits for it before it takes addresses (decision 0146).
+    await weave("h1", "host", "rm", formerId);
     const token = await invite();
     await weave(host, "launch", `--name=${host}`, `--join=${token}`);
     await attach(host, container);
