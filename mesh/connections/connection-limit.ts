@@ -118,8 +118,10 @@ export class ConnectionLimit {
     if (connectionLimit === 0 || connection.outbound) return false;
     const others = neighbours.acceptedPeersBut(peer);
     if (others < connectionLimit || this.#choice.tried.has(peer) || maker.isTarget(peer)) return false;
-    if (others >= connectionLimit + headroomFor(connectionLimit)) return true;
-    if (!known.reaches(peer)) return false;
+    const most = connectionLimit + headroomFor(connectionLimit);
+    // This host never closes a connection to a target. If those counted here, hosts that all name each other would lock a new host out.
+    if (!known.reaches(peer)) return others - this.#connectedTargets() >= most;
+    if (others >= most) return true;
     let idle = 0;
     for (const { ourNeed, theirNeed } of neighbours.active.values())
       if (ourNeed === "none" && theirNeed === "none") idle++;
@@ -130,10 +132,14 @@ export class ConnectionLimit {
   room(): number {
     const { connectionLimit } = this.#options;
     if (connectionLimit === 0) return Number.POSITIVE_INFINITY;
+    return connectionLimit + headroomFor(connectionLimit) - (this.#deps.neighbours.count - this.#connectedTargets());
+  }
+
+  #connectedTargets(): number {
     const { neighbours, maker } = this.#deps;
     let targets = 0;
     for (const peer of neighbours.active.keys()) if (maker.isTarget(peer)) targets++;
-    return connectionLimit + headroomFor(connectionLimit) - (neighbours.count - targets);
+    return targets;
   }
 
   /** The choice is kept until this time, even if peers join or leave. */

@@ -352,3 +352,12 @@ it("an ejected host keeps the confinement that the operator had not yet ended", 
   ]);
   expect(outcome.violations).toEqual([]);
 });
+
+it("a new host joins although every other host has more targets than its connection limit", async () => {
+  const targets = ["h1", "h2", "h3", "h4", "h5", "h6", "h7"];
+  const hosts = targets.map((own) => ({ connectionLimit: 4, targets: targets.filter((target) => target !== own) }));
+  const outcome = await outcomeOf({ hosts: [...hosts, { connectionLimit: 4 }], healAt: 10_000 }, [
+    { at: 8_000, launch: 7 },
+  ]);
+  expect(outcome.violations).toEqual([]);
+});
