@@ -44,7 +44,8 @@ test("the router's pod is refused beside the router of a member or an admin, whi
 
 test("it is also refused after weave stop, and with another state directory, and the policy holds", async () => {
   await sh("h2", "weave stop");
-  const snapshot = () => sh("h2", "sha256sum /var/lib/weave/*; nft --stateless list ruleset; ip -brief link");
+  // Without the elements of sets, because the kernel adds and expires those of rate limits and flows by itself.
+  const snapshot = () => sh("h2", "sha256sum /var/lib/weave/*; nft --stateless --terse list ruleset; ip -brief link");
   const before = await snapshot();
   for (const flags of ["primary", "secondary", `primary --state-dir=${lab.folder}/other-state`])
     await expectRefusal("h2", `--join=${token} --kubernetes=${flags}`, hostIsNoNode);
