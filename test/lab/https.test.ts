@@ -240,11 +240,15 @@ describe("later", () => {
   test("two such hosts on one LAN connect directly", async () => {
     for (const host of ["h2", "h3"]) await sh(host, "nft insert rule inet site in ip saddr 10.99.0.2/31 accept");
     await sh("h3", "weave stop; weave launch");
-    await reaches("h3c1", "h2c1");
     const toH2 = async () =>
       (await lab.client("h3").call("GET /v1/status")).datapath.peers.find(({ name }) => name === "h2");
     const isDirect = (peer?: DatapathPeerView) => peer?.path === "sleeve" && pathTo(peer).path === "direct";
-    await until(async () => isDirect(await toH2()), { what: "a direct path", everyMs: 500 });
+    // Each try sends a packet. The first ones may take the relay, and the status names the path of the last packet.
+    const sendsDirectly = async () => {
+      await reaches("h3c1", "h2c1");
+      return isDirect(await toH2());
+    };
+    await until(sendsDirectly, { what: "a direct path", everyMs: 500 });
   });
 
   test("a route of the mesh does not capture a new proxy", async () => {
