@@ -98,12 +98,14 @@ test("a deleted bridge, and a clock that is off", async () => {
 
 test("a host that was cloned", async () => {
   const original = join(hostNamed(await readLab(lab.name), "h3").folder, "state/identity.json");
+  // The launch exits with 5 if the router learns of the original before the command ends. The router runs either way.
   await shell(
     "h4",
     `weave stop
      mkdir -m 700 /var/lib/weave/copy
      cp -p ${original} /var/lib/weave/copy
-     weave launch --state-dir=/var/lib/weave/copy --identity=keep --join=$(cat ${tokenFile(lab.name)}) 10.99.0.1`,
+     weave launch --state-dir=/var/lib/weave/copy --identity=keep --join=$(cat ${tokenFile(lab.name)}) 10.99.0.1 ||
+       [ $? = 5 ]`,
   );
   for (const host of ["h3", "h4"]) await finds(host, "fail identity");
   await shell("h4", "weave stop; rm /etc/weave/weave.conf");

@@ -40,7 +40,9 @@ test("a copy of h2 that starts first withdraws its names, and gets one new ident
   await lab.lab("kill", "h2");
   await cp(stateOf("h2"), stateOf("h3"), { recursive: true });
   expect(await lab.exec("h3", "weave", "launch", "10.99.0.1")).toMatchObject(failure(5, "--identity new"));
-  await lab.ok("h3", "weave", "launch", "--identity=keep", "--name=h2", "10.99.0.1");
+  // The launch exits with 5 if the router learns of the original before the command ends.
+  const launch = await lab.exec("h3", "weave", "launch", "--identity=keep", "--name=h2", "10.99.0.1");
+  expect([0, 5], launch.stderr).toContain(launch.status);
   await finds("h1c1", "h2c1", "");
   await lab.lab("start", "h2");
   for (const host of ["h2", "h3"])
