@@ -1,4 +1,4 @@
-/** Who may write which shared value. */
+/** Tests which hosts may write each kind of shared value. */
 import { expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";

@@ -41,7 +41,7 @@ export async function ownNetworks(): Promise<readonly Cidr[]> {
   return (await outsideRoutes(undefined)).map(({ to }) => to);
 }
 
-/** What the host has and reaches outside the mesh, in both families, as sorted prefixes. IPv6's link-local ones are left out. */
+/** The host's addresses and networks outside the mesh, as sorted prefixes of both families, without IPv6 link-local ones. */
 export interface OutsideAddresses {
   readonly addresses: readonly string[];
   /** Without default routes and their pieces. */

@@ -26,7 +26,7 @@ import {
 } from "./nftables/rules.ts";
 import { addressType } from "./nftables/types.ts";
 
-/** What the rules know about addresses. The intervals of a list are of both families, and do not overlap. */
+/** The address lists of the source check. The intervals of a list are of both families, and do not overlap. */
 export interface Sources {
   /** The mesh's range. The datapath process checks which host may use these sources (decision 0065). */
   readonly mesh: readonly Interval[];

@@ -1,4 +1,4 @@
-/** What a host may say about its containers: each entry is written straight into its record, as a hostile host would. */
+/** Tests the directory's checks of a host's container entries. Each entry is written into the record, as by a hostile host. */
 import { expect, test } from "vitest";
 import { testVariants } from "../../base/testing/variants.ts";
 import type { GrantedNetwork } from "../../mesh/members/terms.ts";

@@ -1,4 +1,4 @@
-/** Whom a selector matches, and which facts of the directory make an endpoint a subject or a peer. */
+/** Tests which endpoints a selector matches, and which facts of the directory make an endpoint a subject or a peer. */
 import { expect, test } from "vitest";
 import type { LabelExpression, Labels, PodObject } from "../../api/policy-types.ts";
 import { testVariants } from "../../base/testing/variants.ts";

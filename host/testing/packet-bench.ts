@@ -31,7 +31,7 @@ export interface Packet {
   readonly port?: number;
   /** In place of SYN. */
   readonly tcpFlags?: number;
-  /** Of ICMP and IGMP. */
+  /** The message type of an ICMP or IGMP packet. */
   readonly type?: number;
   /** The packet that an ICMP error is about. In UDP it stands at the same place. */
   readonly quotes?: Packet;
@@ -44,7 +44,7 @@ export interface Packet {
   readonly isAuthenticated?: boolean;
   /** A tag with the id 0, which receivers ignore. */
   readonly hasVlanTag?: boolean;
-  /** Of the host's own packet. */
+  /** The firewall mark of a packet that the host itself sends. */
   readonly mark?: number;
 }
 

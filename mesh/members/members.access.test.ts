@@ -1,4 +1,4 @@
-/** Who may sign which membership record, whom a token admits or ejects, and on which terms. Records are forged freely. */
+/** Tests with forged records which keys may sign each membership record, and which hosts a token admits or ejects. */
 import { expect, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { concatBytes } from "../../base/bytes.ts";

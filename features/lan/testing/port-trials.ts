@@ -42,7 +42,7 @@ const ofDevice: Packet = { from: lan, nextHop: tap, source: "192.168.5.9", targe
 const ipv6 = { source: "2001:db8::9", target: "2001:db8::10" };
 const meshIpv6 = ["fd00:77::a20:2", linkLocalOfMac(containerMac), "::ffff:10.32.0.2"];
 
-/** What stays on its side in both directions. */
+/** Trials of the frames that must not cross a LAN port in either direction. */
 function localTrials(from: string, to: string, sharesDhcp: boolean) {
   const frame: Packet = { ...ofDevice, from, nextHop: to };
   const ifShared = sharesDhcp ? to : "dropped";
