@@ -40,8 +40,6 @@ import {
   allowInIptables,
   firewalldTable,
   firewallsRevision,
-  hasAddress,
-  separateBridges,
   usesLegacyTables,
   withdrawForwarding,
 } from "../host/firewall.ts";
@@ -88,12 +86,12 @@ export async function bringUpNetwork(
   await ensureTap(overlayTap, await tapMtu(overlayTap, settings.mtu));
   if (isRouted) {
     await ensureRouted(settings);
-    await allowForwarding(overlayBridge, undefined, true);
+    await allowForwarding();
     return { bridge, fastPath: undefined, isRouted: true };
   }
   await joinBridge(defaultNetwork, isNode);
   const fastPath = unguarded ?? (await ensureFastPathDevices(settings));
-  await allowForwarding(overlayBridge);
+  await allowForwarding();
   return { bridge, fastPath, isRouted: false };
 }
 
@@ -146,7 +144,7 @@ export class HostNetwork {
   readonly name = "host network";
   readonly tasks: readonly Task[] = [{ everyMs: controlPortsEveryMs, run: () => this.#closeControlPorts() }];
   readonly #parts: HostNetworkParts;
-  readonly #allowInFirewalld = coalesced(() => this.allowForwarding(allowInFirewalld));
+  readonly #allowInFirewalld = coalesced(() => allowInFirewalld(this.#parts.hasSeparateNetworks()));
   #firewallsRevision = "";
   /** They stay closed while their hosts are away. */
   readonly #closedPorts = new Map<string, Endpoint>();
@@ -174,10 +172,9 @@ export class HostNetwork {
 
   /** Docker changes its rules for each published port, and that must start no program. */
   async #reconcileFirewalls(): Promise<void> {
-    const needs = [await hasAddress(overlayBridge), this.#parts.hasSeparateNetworks(), this.#parts.isRouted()];
-    const revision = [await firewallsRevision(), ...needs].join();
+    const revision = [await firewallsRevision(), this.#parts.hasSeparateNetworks()].join();
     if (revision === this.#firewallsRevision) return;
-    await this.allowForwarding(allowInIptables);
+    await allowInIptables();
     this.#firewallsRevision = revision;
     // It must not delay the next change of iptables.
     this.#allowInFirewalld().catch(({ message: reason }: Error) => {
@@ -203,9 +200,8 @@ export class HostNetwork {
   }
 
   /** Other firewalls lose or reorder rules when they restart. */
-  async allowForwarding(allow: typeof allowForwarding = allowForwarding): Promise<void> {
-    await allow(overlayBridge, undefined, this.#parts.isRouted());
-    if (this.#parts.hasSeparateNetworks()) await allow(separateBridges);
+  allowForwarding(): Promise<void> {
+    return allowForwarding(this.#parts.hasSeparateNetworks());
   }
 
   async #closeControlPorts(): Promise<void> {
@@ -233,5 +229,5 @@ export async function takeDownNetwork({ endpoints, values, role }: RunPaths): Pr
   // Other interfaces stop forwarding before their guard goes.
   await forwardFrom([], () => removeAllTables());
   // Last, because another program may hold the lock of iptables.
-  for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
+  await withdrawForwarding();
 }

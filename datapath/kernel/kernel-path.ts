@@ -4,8 +4,6 @@
  */
 
 import { event } from "../../base/machine.ts";
-import { overlayBridge } from "../../host/bridge.ts";
-import { allowForwarding } from "../../host/firewall.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { Task } from "../../host/periodic.ts";
 import { userOfUdpPort } from "../../host/port-holder.ts";
@@ -75,7 +73,6 @@ export class KernelPath {
     await guardRouted(settings);
     await this.vxlan.retire();
     await ensureRouted(settings);
-    await allowForwarding(overlayBridge, undefined, true);
     this.#route();
   }
 

@@ -6,8 +6,6 @@
 
 import { type Cidr, formatCidr, subnetOf } from "../../base/address.ts";
 import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";
-import { overlayBridge } from "../../host/bridge.ts";
-import { allowForwarding, separateBridges } from "../../host/firewall.ts";
 import { anyBridge, bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -31,7 +29,6 @@ export interface HeldAddress {
 /** Whether it is the host's own address, which host-address.ts puts on the bridge. */
 export const isOwn = ({ owner }: Pick<HeldAddress, "owner">) => owner.container === hostOwner.container;
 export const isGateway = ({ owner }: HeldAddress) => owner.container === gatewayOwner;
-export const passFirewalls = (bridge: string) => allowForwarding(bridge === overlayBridge ? bridge : separateBridges);
 
 /** The caller runs one `reconcile` or `declare` at a time. */
 export class BridgeAddresses {
@@ -110,7 +107,6 @@ export class BridgeAddresses {
     for (const [bridge, all] of next) {
       if (all.every((address) => this.#declared.get(bridge)?.includes(address))) continue;
       await announceAddresses(bridge);
-      await passFirewalls(bridge);
     }
     this.#declared = next;
   }

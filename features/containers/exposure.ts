@@ -30,7 +30,7 @@ import { oneAtATime } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted } from "./address-requests.ts";
-import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn, passFirewalls } from "./bridge-addresses.ts";
+import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn } from "./bridge-addresses.ts";
 import { forwardsIpv6, type Gateways, gatewaysAt } from "./gateway.ts";
 import { type HostAddress, hostLabel } from "./host-address.ts";
 import { assertOrigins } from "./ingress.ts";
@@ -127,8 +127,6 @@ export class Exposure {
       }
       await bridges.reconcile();
       await this.#deps.hostAddress.releaseIfUnused();
-      // Without an address on the bridge, the host is no longer a gateway.
-      for (const bridge of new Set(hidden.map(({ owner }) => owner.interface))) await passFirewalls(bridge);
     });
     for (const { network } of hidden) await this.#releaseIfHidden(networks.find(network));
     return hidden.map(({ cidr }) => cidr);

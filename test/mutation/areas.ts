@@ -246,6 +246,10 @@ export const areas: Readonly<Record<string, Area>> = {
     code: { "kube/controller/lease.ts": all },
     tests: ["test/kube/lease.access.test.ts"],
   },
+  "iptables-exceptions": {
+    code: { "host/firewall-rules.ts": all },
+    tests: ["host/firewall-rules.access.test.ts"],
+  },
   "api-socket": {
     code: { "api/server/http.ts": ["listenOn", "assertUnanswered", "groupId"] },
     tests: ["api/server/socket.access.test.ts"],

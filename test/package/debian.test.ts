@@ -183,7 +183,7 @@ describe("the Debian package", () => {
 
     test("is purged without a trace", { timeout: 5 * minute }, async () => {
       const [machine] = machines as [Machine];
-      expect(await machine.ok("iptables", "-S", "DOCKER-USER")).toContain("weave");
+      expect(await machine.ok("iptables", "-S", "FORWARD")).toContain("weave");
       expect(await machine.ok("docker", "network", "ls")).toContain("weave");
       // A router of a routed mesh leaves this rule behind.
       await machine.ok(..."ip rule add pref 6782 lookup 6783".split(" "));
@@ -208,7 +208,7 @@ describe("the Debian package", () => {
       ].join("; ");
       const left = await machine.ok("sh", "-c", look);
       expect(left).toContain("DOCKER-USER");
-      expect(left.split("\n").filter((line) => /weave|veth|678[34]/.test(line))).toEqual([]);
+      expect(left.split("\n").filter((line) => /weave|WEAVE|veth|678[34]/.test(line))).toEqual([]);
     });
 
     test("is installed before or after TeX Live, which also has a program weave", async () => {
