@@ -9,6 +9,10 @@ import { resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { figuresText, situations } from "./bad-link/situations.ts";
 import { containerMtu, underlayMtu } from "./ground.ts";
+import { type Column, columns } from "./host-cost/exchange.ts";
+import { measureHostCost } from "./host-cost/measure.ts";
+import { hostCostText } from "./host-cost/report.ts";
+import { costRows } from "./host-cost/rows.ts";
 import { installCommit, installPackaged } from "./install-commit.ts";
 import { type Figure, figures } from "./measure.ts";
 import { measurePolicy, policyText } from "./policy/report.ts";
@@ -28,6 +32,10 @@ interface Options {
   readonly rounds: number;
   readonly json?: string;
   readonly table?: true;
+  readonly hostCost?: true | readonly string[];
+  readonly columns?: readonly Column[];
+  readonly keep?: true;
+  readonly lab?: string;
   readonly badLink?: true | readonly string[];
   readonly policy?: true;
   readonly serverOff?: true | readonly string[];
@@ -80,6 +88,18 @@ const program = new Command("test/bench/run")
   .option("--seconds <n>", "of each figure that takes time", whole, 5)
   .option("--rounds <n>", "each takes every row once, in another order", whole, 5)
   .option("--json <file>", "write all readings there too")
+  .addOption(
+    new Option(
+      "--host-cost [names]",
+      "instead: compare a host with weave with a host with Docker alone in these rows, in 100 rounds by default",
+    )
+      .argParser(someOf("row", namesOf(costRows)))
+      .conflicts(["only", "figures", "against", "table"])
+      .implies({ rounds: 100 }),
+  )
+  .option("--columns <names>", "with --host-cost: measure only these columns", someOf("column", Object.keys(columns)))
+  .option("--keep", "with --host-cost: keep the lab up until a signal comes, and print commands for profiling")
+  .addOption(new Option("--lab <name>", "with --host-cost: measure in the lab that --keep keeps up").conflicts("keep"))
   .option(
     "--bad-link [names]",
     "instead: measure these situations on bad links, separated by commas; all of them take an hour",
@@ -92,6 +112,11 @@ const program = new Command("test/bench/run")
     someOf("network", namesOf(networks)),
   )
   .addHelpText("after", `\nRows:\n${listNamed(rows)}`)
+  .addHelpText("after", `\nRows of --host-cost:\n${listNamed(costRows)}`)
+  .addHelpText(
+    "after",
+    `\nColumns of --host-cost:\n${listNamed(Object.entries(columns).map(([name, { what }]) => ({ name, what })))}`,
+  )
   .addHelpText("after", `\nSituations of --bad-link:\n${listNamed(situations)}`)
   .addHelpText("after", `\nFigures:\n${list(figures)}`)
   .addHelpText(
@@ -103,6 +128,7 @@ binary. A row that fails is named below the table, with the reason.
 Read ratios, not figures: everything runs on this machine at once, and rows of one round share its mood. For a quick
 look: test/bench/run --only vxlan,sleeve-plain,wireguard-go --seconds 3 --rounds 3
 The effect of a change: test/bench/run --only sleeve-aes --against HEAD~ --figures tcp1,rttIdle --seconds 1 --rounds 15
+The cost of the rules for small packets: test/bench/run --host-cost loopback,containers --columns udp
 
 The figures at rest and the failover take minutes, so only --table and --figures measure them.
 
@@ -115,6 +141,9 @@ async function main(): Promise<number> {
   program.parse();
   const options = program.opts<Options>();
   const { figures: wanted, seconds, rounds } = options;
+  if (options.hostCost !== undefined) return compareWithDocker(options);
+  if ((options.columns ?? options.keep ?? options.lab) !== undefined)
+    program.error("error: --columns, --keep and --lab need --host-cost");
   if (options.badLink !== undefined) return measureBadLinks(options);
   if (options.policy === true) return measurePolicies(options);
   if (options.serverOff !== undefined) return measureWithoutServer(options);
@@ -147,6 +176,21 @@ async function chooseRows({ only, against, table }: Options): Promise<readonly R
 async function programOf(version: string): Promise<string> {
   const program = resolve(version, "weave");
   return existsSync(program) ? program : await installCommit(version);
+}
+
+async function compareWithDocker(options: Options): Promise<number> {
+  const { hostCost: wanted = true, columns: measured = Object.keys(columns) as Column[], rounds, lab } = options;
+  const signal = interruption();
+  const chosen = costRows.filter(({ name }) => wanted === true || wanted.includes(name));
+  let status = 130;
+  const request = { rows: chosen, columns: measured, rounds, keep: options.keep === true, lab, signal };
+  await measureHostCost(request, (results) => {
+    if (signal.aborted) return;
+    process.stdout.write(`${machineText}; ${rounds} rounds\n\n${hostCostText(results, measured)}\n`);
+    save(options, { rounds, results });
+    status = Number(results.some(({ problem }) => problem !== undefined));
+  });
+  return status;
 }
 
 /** Prints each situation as soon as it is measured, because all of them take an hour. */

@@ -4,9 +4,10 @@ import type { Results } from "./rounds.ts";
 import { nameBefore } from "./row.ts";
 import { ratioOf, summaryOf } from "./statistics.ts";
 
-const header = (cells: readonly string[]) => [cells, cells.map(() => "---")];
-const markdown = (rows: readonly (readonly string[])[]) => rows.map((cells) => `| ${cells.join(" | ")} |`).join("\n");
-const three = (value: number) => (value >= 100 || value === 0 ? value.toFixed(0) : value.toPrecision(3));
+export const header = (cells: readonly string[]) => [cells, cells.map(() => "---")];
+export const markdown = (rows: readonly (readonly string[])[]) =>
+  rows.map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+export const three = (value: number) => (value >= 100 || value === 0 ? value.toFixed(0) : value.toPrecision(3));
 
 /** A Markdown table for each figure, with ranges and ratios. Then all medians in one table, with a column for each row. */
 export function reportText({ readings, problems }: Results): string {

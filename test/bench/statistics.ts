@@ -34,3 +34,14 @@ export function ratioOf(
   });
   return summaryOf(ratios)?.median;
 }
+
+/**
+ * The 95 % confidence interval of the median, for any distribution. The number of values below the true median is binomial, and the
+ * ranks come from its normal approximation. Undefined for fewer than eight values.
+ */
+export function medianIntervalOf(values: readonly number[]): readonly [low: number, high: number] | undefined {
+  const sorted = values.toSorted((a, b) => a - b);
+  const rank = Math.floor((sorted.length - 1.96 * Math.sqrt(sorted.length)) / 2);
+  const [low, high] = [sorted[rank - 1], sorted[sorted.length - rank]];
+  return low === undefined || high === undefined ? undefined : [low, high];
+}
