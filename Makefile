@@ -37,7 +37,8 @@ flags.datapath/native/aead_boringssl.cc := -isystem build/boringssl/include
 link = @echo "link $@" && mkdir -p $(@D) && \
   $(CXX) $(sanitize) -Wl,-z,relro,-z,now -Wl,--gc-sections $(filter %.o,$^) $1 -o $@.new && mv $@.new $@
 
-all: $(addprefix $(out)/,datapath.node host.node weave-attach weave-cni weave-datapath weave-line compile_commands.json) ; @:
+all: $(addprefix $(out)/,datapath.node host.node weave-attach weave-bpf weave-cni weave-datapath weave-line compile_commands.json) \
+  $(patsubst host/native/%.c,$(out)/%.o,$(wildcard host/native/*.bpf.c)) ; @:
 testing: all datapath ; @:
 
 $(sources:%.cc=$(out)/objects/%.o): $(out)/objects/%.o: %.cc Makefile
@@ -82,7 +83,7 @@ hooks_flags := -shared -Wl,-Bsymbolic -Wl,--exclude-libs,ALL -l:libsodium.a
 $(hooks): $(call object,datapath/native/testing/hooks) $(values) $(thread)
 	$(call link,$(hooks_flags))
 
-$(out)/host.node: $(call objects,host/native,attach.cc bpf.cc)
+$(out)/host.node: $(call objects,host/native,attach.cc bpf_loader.cc)
 	$(call link,-shared)
 # Static: it starts in a third of the time.
 $(out)/weave-attach: $(call object,host/native/attach)
@@ -93,15 +94,13 @@ $(out)/weave-cni: $(call objects,cni/native)
 $(out)/weave-line: $(call objects,weave-cli/lab/native)
 	$(call link)
 
-# Only `weave launch --flood-filter` needs BPF, so a machine without clang or libbpf-dev skips it.
-ifneq ($(and $(shell command -v clang),$(wildcard /usr/include/bpf/libbpf.h)),)
-all: $(out)/bpf.node $(patsubst host/native/%.c,$(out)/%.o,$(wildcard host/native/*.bpf.c))
-endif
-$(out)/bpf.node: $(call object,host/native/bpf)
-	$(call link,-shared -lbpf)
-# libbpf reads the types of maps from the debug information, which must not contain the path of the clone.
-$(out)/%.bpf.o: host/native/%.bpf.c Makefile
-	@echo "compile $<" && clang -target bpf -O2 -g -fdebug-prefix-map="$$PWD"=. -Wall -Wextra -Werror \
+# The only program with libbpf (decision 0153). Newer releases of libelf also need zstd.
+$(out)/weave-bpf: $(call object,host/native/bpf_loader)
+	$(call link,-static -s -lbpf -lelf -lz $(shell grep -qs zstd /usr/lib/*/pkgconfig/libelf.pc && echo -lzstd))
+# libbpf reads types from the debug information, which must not contain the path of the clone. With a later -mcpu, newer releases of
+# clang use atomic instructions that Linux 5.10 lacks.
+$(out)/%.bpf.o: host/native/%.bpf.c $(wildcard host/native/*.bpf.h) host/native/drop_counts.h Makefile
+	@echo "compile $<" && mkdir -p $(@D) && clang -target bpf -mcpu=v2 -O2 -g -fdebug-prefix-map="$$PWD"=. -Wall -Wextra -Werror \
 	  -idirafter /usr/include/$(shell uname -m)-linux-gnu -c $< -o $@.new && mv $@.new $@
 
 # The check vptr makes system calls that the sandbox refuses.

@@ -45,6 +45,10 @@ ethtool ethtool
 procps sysctl
 g++ g++
 make make
+clang clang
+libbpf-dev /usr/include/bpf/libbpf.h
+libelf-dev /usr/include/libelf.h
+zlib1g-dev /usr/include/zlib.h
 libc6-dev /usr/include/stdio.h
 linux-libc-dev /usr/include/linux/if_tun.h
 nlohmann-json3-dev /usr/include/nlohmann/json.hpp
@@ -62,10 +66,8 @@ dnsmasq-base dnsmasq
 dbus-daemon dbus-daemon
 cyclonedds-tools ddsperf
 musl-tools musl-gcc
-clang clang
 clang-format clang-format
 cppcheck cppcheck
-libbpf-dev /usr/include/bpf/libbpf.h
 groff-base groff
 strace strace
 ansible-core ansible-playbook

@@ -51,8 +51,16 @@ interface Addon {
   hasCarrier(socket: number, device: number): number;
   /** A descriptor that does not block and reads the trace messages of nftables, or a negative errno. */
   openTrace(): number;
-  /** A descriptor, or a negative errno. A frame written to it arrives at the interface whose index is in its last four bytes. */
-  openInjector(): number;
+  /** A descriptor, or a negative errno. `program`: the descriptor of native/probe.bpf.c. */
+  openInjector(program: number): number;
+  /** Descriptors by name; a negative errno if the kernel refuses `NAME.bpf.o`; undefined if weave-bpf does not reply. */
+  loadBpf(folder: string, name: string): Readonly<Record<string, number>> | number | undefined;
+  /** These three return 0, or a negative errno. */
+  setBpfElement(map: number, key: Uint8Array, value: Uint8Array): number;
+  readBpfElement(map: number, key: Uint8Array, value: Uint8Array): number;
+  deleteBpfElement(map: number, key: Uint8Array): number;
+  /** A descriptor, or a negative errno. */
+  linkBpf(program: number, device: number, attachType: number, flags: number): number;
   /** Sends an IP packet with its header. 0, or a negative errno. */
   sendPacket(netns: string, packet: Uint8Array): number;
   /** Begins a collection that V8 does in steps, and that also compacts the heap and returns its free pages. */

@@ -220,8 +220,13 @@ async function carryOut(
     ...[...routesToMesh(request), ...(request.routes ?? [])].map(routeLine),
   ];
   try {
-    const [hostMac, ungated] = (await carryOutAttach(lines, hostNetns)).split(" ");
-    return { ...attachment, hostMac, ...(ungated !== undefined && { isUngated: true }) };
+    const [hostMac, ...lacks] = (await carryOutAttach(lines, hostNetns)).split(" ");
+    return {
+      ...attachment,
+      hostMac,
+      ...(lacks.includes("ungated") && { isUngated: true }),
+      ...(lacks.includes("unchecked") && { lacksChecksumGuard: true }),
+    };
   } catch (error) {
     if (!/find the bridge/.test((error as Error).message)) throw error;
     const text = `there is no bridge ${bridge} on this host; run weave launch first`;

@@ -69,6 +69,8 @@ export const AttachmentSchema = v.object({
   waits: flag,
   /** The kernel refused the gate's programs on its port (gate.ts). */
   isUngated: flag,
+  /** The kernel refused the checksum guard on its port, so checksum offload is off (decision 0063). */
+  lacksChecksumGuard: flag,
   /** The same in all attachments of a container. */
   egressInterface: v.optional(EgressInterfaceSchema),
   /** Docker may still give the container an egress interface, so new ports are held. */

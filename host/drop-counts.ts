@@ -16,7 +16,7 @@ type Counted = readonly [reason: DropReason, source: string, packets: number];
 type Totals = Readonly<Record<DropReason, number>>;
 
 const reasons = Object.keys(dropReasons) as readonly DropReason[];
-/** In the order of `Drop` in native/drop_counts.h. */
+/** In the order of `DropReason` in native/drop_counts.h. */
 const reasonsOfPrograms = ["local_only", "rules_missing", "checksum_offload"] as const;
 
 export class DropCounts {

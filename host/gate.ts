@@ -1,6 +1,6 @@
 /**
  * The gate: BPF programs on our bridges and their ports, which drop each frame that the rules have not marked (decision 0117). So if
- * another program deletes the rules, no frame passes. `native/gate_programs.h` has the programs, and `kernel/gate-keeper.ts` the rules.
+ * another program deletes the rules, no frame passes. `native/gate.bpf.c` has the programs, and `kernel/gate-keeper.ts` the rules.
  */
 import { carryOutAttach } from "./attach-program.ts";
 
@@ -19,17 +19,23 @@ const roles = {
   none: ["none", "none"],
 } as const;
 
-/** The devices of this process's namespace on which the kernel refused a program. */
-const ungated = new Set<string>();
+/** The devices of this process's namespace on which the kernel refused a program: one of the gate, or the checksum guard. */
+const lacking = { ungated: new Set<string>(), unchecked: new Set<string>() };
 
 /** Gives a device the programs of its role, in place of earlier ones. The device may be gone. @throws HOST_COMMAND_FAILED */
 export async function gateDevice(name: string, role: keyof typeof roles, netns?: string): Promise<void> {
   const [ingress, egress] = roles[role];
   const answer = await carryOutAttach(["gate", `outside ${name}`, `ingress ${ingress}`, `egress ${egress}`], netns);
-  if (answer === "ungated" && netns === undefined) ungated.add(name);
-  else ungated.delete(name);
+  for (const [lack, devices] of Object.entries(lacking)) {
+    if (answer.split(" ").includes(lack) && netns === undefined) devices.add(name);
+    else devices.delete(name);
+  }
 }
 
 export function ungatedDevices(): readonly string[] {
-  return [...ungated];
+  return [...lacking.ungated];
+}
+
+export function devicesWithoutChecksumGuard(): readonly string[] {
+  return [...lacking.unchecked];
 }

@@ -4,11 +4,15 @@ import { addressesOn } from "../features/containers/endpoint-row.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { isAllowed } from "../host/allowed-address.ts";
 import type { Attachment } from "../host/attachment.ts";
-import { ungatedDevices } from "../host/gate.ts";
+import { devicesWithoutChecksumGuard, ungatedDevices } from "../host/gate.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { rangesOf } from "../ipam-crdt/range.ts";
 
 const namesMax = 3;
+
+function shown(devices: readonly string[]): string {
+  return devices.slice(0, namesMax).join(", ") + (devices.length > namesMax ? " and others" : "");
+}
 
 /** `restorePolicies`: writes the only rules that the reconciler does not keep. */
 export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies: () => Promise<void>): Feature {
@@ -20,13 +24,23 @@ export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies
     warnings() {
       const ports = endpoints.all().flatMap(({ isUngated, hostInterface }) => (isUngated ? hostInterface : []));
       const devices = [...ungatedDevices(), ...ports];
-      const shown = devices.slice(0, namesMax).join(", ") + (devices.length > namesMax ? " and others" : "");
+      const unchecked = [
+        ...endpoints
+          .all()
+          .flatMap(({ lacksChecksumGuard, hostInterface }) => (lacksChecksumGuard ? hostInterface : [])),
+        ...devicesWithoutChecksumGuard(),
+      ];
       const flush = "if another program deletes weave's rules";
       return [
         ...(devices.length === 0
           ? []
           : [
-              `the kernel refuses a BPF program on ${shown}. So ${flush}, forbidden packets pass there until the router has restored the rules. Use a kernel with CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS; with the CNI plugin bandwidth, use Linux 6.6 or later`,
+              `the kernel refuses a BPF program on ${shown(devices)}. So ${flush}, forbidden packets pass there until the router has restored the rules. Use a kernel with CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS; with the CNI plugin bandwidth, use Linux 6.6 or later`,
+            ]),
+        ...(unchecked.length === 0
+          ? []
+          : [
+              `the checksum guard cannot run on ${shown(unchecked)}. So these containers send without offload, which is slower, and a container with CAP_NET_ADMIN, or with CAP_NET_RAW on Docker's egress interface, can change a packet after the rules have accepted it. Use a kernel with CONFIG_DEBUG_INFO_BTF; with the CNI plugin bandwidth, use Linux 6.6 or later`,
             ]),
         ...(kernel.gate.problem === undefined
           ? []

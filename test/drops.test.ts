@@ -17,7 +17,7 @@ test.each([
     ],
   ],
   ['(refuse|policy): "(drop|tcp reset|port unreachable)"', ["host/nftables/rules.ts"]],
-  ["\\bTC_ACT_SHOT\\b", ["host/native/drop_counts.h"]],
+  ["\\bTC_ACT_SHOT\\b", ["host/native/gate.bpf.h"]],
   // It has a counter of its own.
   ["\\bXDP_DROP\\b", ["host/native/flood-filter.bpf.c"]],
 ])("%s", (pattern, files) => {

@@ -1,5 +1,5 @@
 /**
- * The flood filter in the drivers of the underlay's interfaces (`native/flood-filter.bpf.c`), in front of its nftables
+ * The flood filter in the drivers of the underlay's interfaces (`host/native/flood-filter.bpf.c`), in front of its nftables
  * rules. A driver cannot know which packets the host forwards, so here the budgets always hold for packets to the
  * host's own addresses. The program ends with the process, and the rules remain.
  */
@@ -7,10 +7,10 @@
 import { closeSync } from "node:fs";
 import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
+import { attachXdp, deleteElement, loadBpf, readElement, setElement } from "../../host/bpf.ts";
 import type { Limit } from "../../host/nftables/rules.ts";
 import { bytesOf } from "../../host/nftables/types.ts";
 import type { UnderlayDevice } from "../../host/underlay-devices.ts";
-import { attachXdp, deleteElement, loadBpf, readElement, setElement } from "./bpf.ts";
 import { budgets, type FloodPorts, type Known } from "./flood-filter-rules.ts";
 
 const onlyIndex = Buffer.alloc(4);

@@ -53,7 +53,7 @@ bool findIpPayload(const uint8_t *frame, size_t available, size_t length, Transp
 }
 
 // Whether `at` is after the ports of UDP or SCTP, or after the outer headers of a tunnel. The kernel's own paths have the same
-// check (host/native/checksum_guard.h).
+// check (host/native/checksum-guard.bpf.c).
 bool isBehindRules(const uint8_t *frame, size_t length, size_t at) {
   Transport packet;
   if (!findIpPayload(frame, length, length, &packet)) return false;

@@ -19,7 +19,7 @@ fi
 
 umask 022
 mkdir -p "$tree/build" "$tree/deploy" "$tree/man"
-for part in bpf.node datapath.node host.node weave-attach weave-cni weave-datapath weave-line; do
+for part in datapath.node host.node weave-attach weave-bpf weave-cni weave-datapath weave-line; do
   install -m 755 "$native/$part" "$tree/build/"
 done
 cp build/*.bpf.o "$tree/build/"

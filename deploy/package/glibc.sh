@@ -23,12 +23,10 @@ check_file() {
   for library in $(echo "$headers" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'); do
     case $library in
       ld-linux-* | libc.so.6 | libm.so.6 | libdl.so.2 | libpthread.so.0 | libstdc++.so.6 | libgcc_s.so.1) ;;
-      # The router runs without this addon.
-      libbpf.so.1) [ "${file##*/}" = bpf.node ] || refuse "$library" ;;
       *) refuse "$library" ;;
     esac
   done
-  for version in $(echo "$headers" | awk '$2 == "Name:" && $3 !~ /^LIBBPF_/ { print $3 }'); do
+  for version in $(echo "$headers" | awk '$2 == "Name:" { print $3 }'); do
     is_available "$version" || refuse "$version"
     echo "$version"
   done

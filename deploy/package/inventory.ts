@@ -69,6 +69,9 @@ export function linkedParts(): readonly Part[] {
   const linked = [
     ["libsodium-dev", "libsodium", "ISC"],
     ["nlohmann-json3-dev", "JSON for Modern C++", "MIT"],
+    ["libbpf-dev", "libbpf", "LGPL-2.1-only OR BSD-2-Clause"],
+    ["libelf-dev", "libelf", "LGPL-3.0-or-later OR GPL-2.0-or-later"],
+    ["zlib1g-dev", "zlib", "Zlib"],
     ["libc6-dev", "glibc", "LGPL-2.1-or-later"],
     [`libstdc++-${compiler}-dev`, "libstdc++", "GPL-3.0-or-later WITH GCC-exception-3.1"],
   ] as const;

@@ -18,7 +18,6 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= %{glibc}, libstdc++ >= 11
 Requires: gzip, iproute, iputils, procps-ng, tar, util-linux
-Recommends: libbpf
 Suggests: nftables, tcpdump
 
 %description

@@ -129,10 +129,12 @@ export class Attacher {
     const undo = await writer.enforce(row, changes, signal);
     try {
       const request = { ...extras, ...placed, netns, mtu, gateway };
-      const { hostMac, isUngated = existing?.isUngated } = await this.#inKernel(() =>
-        attachContainer(request, attached),
-      );
-      writer.table.change(port, { hostMac, isUngated, isNew: undefined });
+      const {
+        hostMac,
+        isUngated = existing?.isUngated,
+        lacksChecksumGuard = existing?.lacksChecksumGuard,
+      } = await this.#inKernel(() => attachContainer(request, attached));
+      writer.table.change(port, { hostMac, isUngated, lacksChecksumGuard, isNew: undefined });
       return writer.table.get(port) as EndpointRow;
     } catch (error) {
       undo();

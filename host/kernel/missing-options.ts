@@ -6,7 +6,7 @@ import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { release } from "node:os";
 import { resolve } from "node:path";
 import { WeaveError } from "../../base/error.ts";
-import { loadAddon } from "../addon.ts";
+import { openInjector } from "../bpf.ts";
 import { addLink } from "../netlink/link.ts";
 import { listRoutingRules } from "../netlink/routing-rule.ts";
 import type { Family } from "../nftables/compile.ts";
@@ -79,7 +79,7 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
   ingressPrograms: () => {
     if (mayHaveModule("cls_bpf") && mayHaveModule("sch_ingress")) return true;
     // Newer kernels need neither module.
-    const injector = loadAddon().openInjector();
+    const injector = openInjector();
     return injector >= 0 && closeSync(injector);
   },
 };

@@ -60,7 +60,7 @@ const table = {
   fwd: { name: "CONFIG_NFT_FWD_NETDEV", module: "nft_fwd_netdev", loss: noFastPath },
   vxlan: { name: "CONFIG_VXLAN", module: "vxlan", loss: noFastPath },
   ipip: { name: "CONFIG_NET_IPIP", module: "ipip", loss: "a routed mesh cannot use IPIP between segments" },
-  btf: { name: "CONFIG_DEBUG_INFO_BTF", loss: noOffload },
+  btf: { name: "CONFIG_DEBUG_INFO_BTF", loss: `the checksum guard cannot run, and ${noOffload}` },
   ingressPrograms: {
     name: "CONFIG_NET_CLS_BPF or CONFIG_NET_SCH_INGRESS",
     loss: `ports stay open if another program deletes the rules, weave doctor cannot check the firewall, and ${noOffload}`,

@@ -78,6 +78,7 @@ extern uint32_t transactionsPort;  // nftables.cc
 // Calls `act` in the network namespace with this path, or in ours if it is empty. Returns its result, or a negative errno.
 int inNamespace(const std::string &path, const std::function<int()> &act);  // nftables.cc
 
+void defineBpf(napi_env env, napi_value exports);           // bpf.cc
 void defineKernelWatch(napi_env env, napi_value exports);   // kernel_watch.cc
 void defineMemory(napi_env env, napi_value exports);        // memory.cc
 void defineNftables(napi_env env, napi_value exports);      // nftables.cc

@@ -17,16 +17,17 @@
  *   route DESTINATION GATEWAY|- PROTOCOL METRIC MTU       any number; 0: none
  *
  * The order matters: addresses are announced when the bridge lets frames through.
- * The answer is `N done MAC-OF-THE-OUTER-END [ungated]`, or `N failed STEP: REASON`: the caller undoes the partial attach.
+ * The answer is `N done MAC-OF-THE-OUTER-END [LACKS]`, or `N failed STEP: REASON`: the caller undoes the partial attach.
+ * LACKS names the programs that the kernel refused: `ungated` for the gate, `unchecked` for the checksum guard, or both.
  * An attach that takes longer than `kSecondsMax` ends without one.
  *
  * To remove an interface: `id N`, `remove`, `outside NAME`. The answer is `N done removed`, or `N done absent` when there was
  * none.
  *
  * To give an interface the programs of the gate: `id N`, `gate`, `outside NAME`, `ingress PROGRAM`, `egress PROGRAM`, with the names of
- * `Programs` or `none`. The answer is `N done gated`, or `N done ungated` if the kernel refused one.
+ * `Programs` or `none`. The answer is `N done set [LACKS]`.
  *
- * To count the frames that these programs dropped: `id N`, `drops`. The answer is `N done`, and a number for each `Drop`.
+ * To count the frames that these programs dropped: `id N`, `drops`. The answer is `N done`, and a number for each `DropReason`.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -42,16 +43,21 @@
 #include <sys/ioctl.h>
 #include <time.h>
 
+#include <climits>
 #include <cstdio>
 #include <cstdlib>
 #include <map>
+#include <optional>
 
-#include "checksum_guard.h"
+#include "bpf_object.h"
+#include "drop_counts.h"
 #include "netlink.h"
+#include "traffic_program.h"
 
 namespace {
 
-using weave::ChecksumGuard;
+using weave::BpfLoading;
+using weave::BpfObject;
 using weave::Direction;
 using weave::Message;
 using weave::Netlink;
@@ -196,20 +202,55 @@ void configureOutside(Netlink &host, const Words &words, unsigned outside, unsig
   check("configure the port", host.send(port));
 }
 
-struct Programs {
-  const TrafficProgram ingress{"weave_ingress", weave::ingressInstructions()};
-  const TrafficProgram exit{"weave_exit", weave::exitInstructions(false)};
-  const TrafficProgram containerExit{"weave_exit", weave::exitInstructions(true)};
+/** The folder of this program. */
+std::string ownFolder() {
+  char path[PATH_MAX] = {};
+  const char *slash = readlink("/proc/self/exe", path, sizeof path - 1) < 0 ? nullptr : strrchr(path, '/');
+  return slash == nullptr ? "" : std::string(path, slash - path);
+}
 
-  /** Loaded when it is first needed, because that reads all types of the kernel. Call it before a fork, so that it stays. */
-  static const TrafficProgram &containerIngress() {
-    static const ChecksumGuard guard;
-    return guard;
+/** The loaded programs. They are loaded in the main process, so that all forks have them. */
+class Programs {
+ public:
+  /** Loads what the request needs. Returns false if weave-bpf did not reply. The next request then tries again. */
+  bool prepare(bool needsChecksumGuard) {
+    if (!gate_.hasReply) gate_ = BpfLoading(folder_, "gate").finish();
+    if (!gate_.hasReply) return false;
+    // libbpf reads all types of the kernel for the guard. So it starts with the first request, and is ready for the first container.
+    if (!guard_.hasReply && !guardLoading_) guardLoading_.emplace(folder_, "checksum-guard");
+    if (!needsChecksumGuard || guard_.hasReply) return true;
+    guard_ = guardLoading_->finish();
+    guardLoading_.reset();
+    return guard_.hasReply;
   }
+
+  TrafficProgram ingress() const { return {"weave_ingress", gate_}; }
+  TrafficProgram exit() const { return {"weave_exit", gate_}; }
+  TrafficProgram containerIngress() const { return {"weave_checksum", guard_}; }
+  TrafficProgram containerExit() const { return {"weave_strict_exit", gate_}; }
+
+  /** All are zero if the kernel has refused the programs. */
+  DropCounts dropCounts() const {
+    const uint32_t key = 0;
+    DropCounts counts{};
+    bpf_attr request = weave::emptyBpfRequest();
+    request.map_fd = gate_.descriptorOf("drops");
+    request.key = reinterpret_cast<uintptr_t>(&key);
+    request.value = reinterpret_cast<uintptr_t>(&counts);
+    weave::bpf(BPF_MAP_LOOKUP_ELEM, request);
+    return counts;
+  }
+
+ private:
+  const std::string folder_ = ownFolder();
+  BpfObject gate_, guard_;
+  std::optional<BpfLoading> guardLoading_;
 };
 
 struct Guarded {
   bool hasChecksumGuard, hasGate;
+  /** The end of an answer. */
+  std::string lacks() const { return std::string(hasGate ? "" : " ungated") + (hasChecksumGuard ? "" : " unchecked"); }
 };
 
 /** A program is missing if the kernel cannot run it, or if it would take the place that the plugin `bandwidth` needs. */
@@ -219,31 +260,37 @@ Guarded guardContainer(Netlink &host, const Words &words, unsigned outside, cons
     return (words.count("chained") > 0 && program.attachByTcx(outside, direction)) ||
            program.attachByFilter(host, outside, direction);
   };
-  const bool hasChecksumGuard = add(Programs::containerIngress(), Direction::ingress);
-  const bool hasIngress = hasChecksumGuard || add(programs.ingress, Direction::ingress);
-  return {hasChecksumGuard, add(programs.containerExit, Direction::egress) && hasIngress};
+  const bool hasChecksumGuard = add(programs.containerIngress(), Direction::ingress);
+  const bool hasIngress = hasChecksumGuard || add(programs.ingress(), Direction::ingress);
+  return {hasChecksumGuard, add(programs.containerExit(), Direction::egress) && hasIngress};
 }
 
 void gate(const Words &words, const Programs &programs) {
   Netlink host;
   const std::string device = wordOf(words, "outside");
   const unsigned index = if_nametoindex(device.c_str());
+  bool hasChecksumGuard = true;
   const auto put = [&](const std::string &name, Direction direction) {
     const auto add = [&](const TrafficProgram &program) { return program.attachByFilter(host, index, direction); };
-    if (name == "containerIngress") return add(Programs::containerIngress()) || add(programs.ingress);
-    if (name == "containerExit") return add(programs.containerExit);
-    if (name != "none") return add(name == "exit" ? programs.exit : programs.ingress);
+    if (name == "containerIngress") {
+      hasChecksumGuard = add(programs.containerIngress());
+      return hasChecksumGuard || add(programs.ingress());
+    }
+    if (name == "containerExit") return add(programs.containerExit());
+    if (name != "none") return add(name == "exit" ? programs.exit() : programs.ingress());
     TrafficProgram::removeFilter(host, index, direction);
     return true;
   };
   const bool hasIngress = put(wordOf(words, "ingress"), Direction::ingress);
   const bool hasEgress = put(wordOf(words, "egress"), Direction::egress);
-  answer((hasIngress && hasEgress) || if_nametoindex(device.c_str()) == 0 ? "done gated" : "done ungated");
+  const bool isGone = if_nametoindex(device.c_str()) == 0;
+  answer("done set" + (isGone ? "" : Guarded{hasChecksumGuard, hasIngress && hasEgress}.lacks()));
 }
 
-void answerDrops() {
+void answerDrops(const Programs &programs) {
+  const DropCounts counts = programs.dropCounts();
   std::string text = "done";
-  for (uint64_t count : weave::readDropCounts()) text += " " + std::to_string(count);
+  for (uint64_t count : counts.frames) text += " " + std::to_string(count);
   answer(text);
 }
 
@@ -333,7 +380,7 @@ void answerDone(Netlink &host, unsigned outside, const Guarded &guarded) {
   const auto *byte = address == nullptr ? none : static_cast<const unsigned char *>(RTA_DATA(address));
   char text[32];
   snprintf(text, sizeof text, "%02x:%02x:%02x:%02x:%02x:%02x", byte[0], byte[1], byte[2], byte[3], byte[4], byte[5]);
-  answer("done " + std::string(text) + (guarded.hasGate ? "" : " ungated"));
+  answer("done " + std::string(text) + guarded.lacks());
 }
 
 void remove(const Words &words) {
@@ -393,7 +440,7 @@ void attach(const Words &words, const Programs &programs) {
 
 int main() {
   signal(SIGCHLD, SIG_IGN);
-  const Programs programs;
+  Programs programs;
   std::string input;
   Words words;
   char chunk[65536];
@@ -408,7 +455,12 @@ int main() {
         continue;
       }
       id = wordOf(words, "id");
-      if (words.count("make") > 0 || wordOf(words, "ingress") == "containerIngress") Programs::containerIngress();
+      const bool needsChecksumGuard = words.count("make") > 0 || wordOf(words, "ingress") == "containerIngress";
+      if (words.count("remove") == 0 && !programs.prepare(needsChecksumGuard)) {
+        answer("failed load the BPF programs: weave-bpf ended without a reply. Install weave again");
+        words.clear();
+        continue;
+      }
       const pid_t child = fork();
       if (child == 0) {
         alarm(kSecondsMax);
@@ -417,7 +469,7 @@ int main() {
         else if (words.count("gate") > 0)
           gate(words, programs);
         else if (words.count("drops") > 0)
-          answerDrops();
+          answerDrops(programs);
         else
           attach(words, programs);
         return 0;

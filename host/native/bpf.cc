@@ -1,86 +1,61 @@
-// build/bpf.node, for datapath/flood-filter/bpf.ts only: the calls of libbpf. An addon of its own, so that a router that uses no BPF program does not
-// load libbpf, and runs where it is missing. A negative number in answer is an errno.
-#include <bpf/bpf.h>
-#include <bpf/libbpf.h>
-#include <fcntl.h>
-
-#include <cerrno>
-
+// BPF programs and their maps, for host/bpf.ts. A negative number as a result is an errno.
 #include "addon.h"
+#include "bpf_object.h"
 
 namespace weave {
 namespace {
 
+// loadBpf(folder, name): an object with the descriptors by name, an errno, or undefined if weave-bpf did not reply.
+napi_value loadBpf(napi_env env, napi_callback_info info) {
+  const BpfObject object = BpfLoading(textArgument<0>(env, info), textArgument<1>(env, info)).finish();
+  if (!object.hasReply) return nullptr;
+  if (object.error != 0) return integer(env, -object.error);
+  napi_value result = nullptr;
+  napi_create_object(env, &result);
+  for (const auto &[name, descriptor] : object.descriptors)
+    napi_set_named_property(env, result, name.c_str(), integer(env, descriptor));
+  return result;
+}
+
 // The kernel reads and writes the map's key and value sizes, regardless of the buffers' lengths. Per-CPU maps never fit.
 bool fits(int map, const Bytes &key, const Bytes *value) {
-  bpf_map_info about{};
-  uint32_t length = sizeof about;
-  if (bpf_obj_get_info_by_fd(map, &about, &length) != 0) return false;
+  const bpf_map_info about = describeMap(map);
   const bool isPlain = about.type == BPF_MAP_TYPE_HASH || about.type == BPF_MAP_TYPE_ARRAY || about.type == BPF_MAP_TYPE_LRU_HASH;
   return isPlain && key.length == about.key_size && (value == nullptr || value->length == about.value_size);
 }
 
-// load(bytes of an object file): the descriptors of its programs and maps, by name.
-napi_value load(napi_env env, napi_callback_info info) {
-  const Bytes file = bytesArgument<0>(env, info);
-  bpf_object *object = bpf_object__open_mem(file.start, file.length, nullptr);
-  if (object == nullptr) return integer(env, -errno);
-  const int error = bpf_object__load(object);
-  napi_value result = integer(env, error);
-  if (error == 0) {
-    napi_create_object(env, &result);
-    const auto keep = [&](const char *name, int descriptor) {
-      napi_set_named_property(env, result, name, integer(env, fcntl(descriptor, F_DUPFD_CLOEXEC, 0)));
-    };
-    bpf_program *program = nullptr;
-    bpf_object__for_each_program(program, object) keep(bpf_program__name(program), bpf_program__fd(program));
-    bpf_map *map = nullptr;
-    bpf_object__for_each_map(map, object) keep(bpf_map__name(map), bpf_map__fd(map));
-  }
-  bpf_object__close(object);
-  return result;
-}
-
-// setElement(map, key, value)
-napi_value setElement(napi_env env, napi_callback_info info) {
+// setBpfElement(map, key, value), readBpfElement(map, key, room for the value) and deleteBpfElement(map, key)
+template <bpf_cmd command>
+napi_value onElement(napi_env env, napi_callback_info info) {
+  constexpr bool hasValue = command != BPF_MAP_DELETE_ELEM;
   const int map = argument<0>(env, info);
-  const Bytes key = bytesArgument<1>(env, info), value = bytesArgument<2>(env, info);
-  return integer(env, fits(map, key, &value) ? bpf_map_update_elem(map, key.start, value.start, BPF_ANY) : -EINVAL);
+  const Bytes key = bytesArgument<1>(env, info), value = hasValue ? bytesArgument<2>(env, info) : Bytes{};
+  if (!fits(map, key, hasValue ? &value : nullptr)) return integer(env, -EINVAL);
+  bpf_attr request = emptyBpfRequest();
+  request.map_fd = map;
+  request.key = reinterpret_cast<uintptr_t>(key.start);
+  request.value = reinterpret_cast<uintptr_t>(value.start);
+  return integer(env, bpf(command, request));
 }
 
-// readElement(map, key, room for the value)
-napi_value readElement(napi_env env, napi_callback_info info) {
-  const int map = argument<0>(env, info);
-  const Bytes key = bytesArgument<1>(env, info), value = bytesArgument<2>(env, info);
-  return integer(env, fits(map, key, &value) ? bpf_map_lookup_elem(map, key.start, value.start) : -EINVAL);
-}
-
-// deleteElement(map, key)
-napi_value deleteElement(napi_env env, napi_callback_info info) {
-  const int map = argument<0>(env, info);
-  const Bytes key = bytesArgument<1>(env, info);
-  return integer(env, fits(map, key, nullptr) ? bpf_map_delete_elem(map, key.start) : -EINVAL);
-}
-
-// link(program, interface index, bpf_attach_type, flags): a descriptor.
-napi_value link(napi_env env, napi_callback_info info) {
-  bpf_link_create_opts options{};
-  options.sz = sizeof options;
-  options.flags = static_cast<uint32_t>(argument<3>(env, info));
-  const auto type = static_cast<bpf_attach_type>(argument<2>(env, info));
-  return integer(env, bpf_link_create(argument<0>(env, info), argument<1>(env, info), type, &options));
+// linkBpf(program, interface index, bpf_attach_type, flags): a descriptor.
+napi_value linkBpf(napi_env env, napi_callback_info info) {
+  bpf_attr request = emptyBpfRequest();
+  request.link_create.prog_fd = argument<0>(env, info);
+  request.link_create.target_ifindex = argument<1>(env, info);
+  request.link_create.attach_type = argument<2>(env, info);
+  request.link_create.flags = argument<3>(env, info);
+  return integer(env, bpf(BPF_LINK_CREATE, request));
 }
 
 }  // namespace
-}  // namespace weave
 
-NAPI_MODULE_INIT() {
-  // Its messages would land between the lines of the router's log. `bpftool prog load` shows them.
-  libbpf_set_print(nullptr);
-  weave::define(env, exports, "load", weave::load);
-  weave::define(env, exports, "setElement", weave::setElement);
-  weave::define(env, exports, "readElement", weave::readElement);
-  weave::define(env, exports, "deleteElement", weave::deleteElement);
-  weave::define(env, exports, "link", weave::link);
-  return exports;
+void defineBpf(napi_env env, napi_value exports) {
+  define(env, exports, "loadBpf", loadBpf);
+  define(env, exports, "setBpfElement", onElement<BPF_MAP_UPDATE_ELEM>);
+  define(env, exports, "readBpfElement", onElement<BPF_MAP_LOOKUP_ELEM>);
+  define(env, exports, "deleteBpfElement", onElement<BPF_MAP_DELETE_ELEM>);
+  define(env, exports, "linkBpf", linkBpf);
 }
+
+}  // namespace weave

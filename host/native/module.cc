@@ -2,6 +2,7 @@
 #include "addon.h"
 
 NAPI_MODULE_INIT() {
+  weave::defineBpf(env, exports);
   weave::defineKernelWatch(env, exports);
   weave::defineMemory(env, exports);
   weave::defineNftables(env, exports);

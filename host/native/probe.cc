@@ -7,10 +7,7 @@
 #include <netinet/ip6.h>
 #include <sys/ioctl.h>
 
-#include <cstddef>
-
 #include "addon.h"
-#include "bpf_assembler.h"
 #include "traffic_program.h"
 
 namespace weave {
@@ -28,24 +25,10 @@ napi_value openTrace(napi_env env, napi_callback_info) {
   return integer(env, isBound ? descriptor : closeWith(descriptor, errno));
 }
 
-// Moves a frame to the ingress of the interface whose index is in its last four bytes, big-endian. IP takes them for padding.
-std::vector<bpf_insn> redirectInstructions() {
-  BpfAssembler to;
-  // BPF_IND reads the frame that register 6 points to.
-  to.withRegister(BPF_MOV, BPF_REG_6, BPF_REG_1);
-  to.load(BPF_W, BPF_REG_7, BPF_REG_6, offsetof(__sk_buff, len));
-  to.withValue(BPF_SUB, BPF_REG_7, 4);
-  to.put(BPF_LD | BPF_IND | BPF_W, 0, BPF_REG_7, 0, 0);
-  to.withRegister(BPF_MOV, BPF_REG_1, BPF_REG_0);
-  to.withValue(BPF_MOV, BPF_REG_2, BPF_F_INGRESS);
-  to.call(BPF_FUNC_redirect);
-  to.put(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
-  return to.instructions();
-}
-
-// openInjector(): the descriptor of a TAP device with that program, or a negative errno. The device ends with the descriptor.
-napi_value openInjector(napi_env env, napi_callback_info) {
-  static const TrafficProgram program("weave_probe", redirectInstructions());
+// openInjector(the program of probe.bpf.c): the descriptor of a TAP device with that program, or a negative errno. The device ends
+// with the descriptor.
+napi_value openInjector(napi_env env, napi_callback_info info) {
+  const TrafficProgram program("weave_probe", argument<0>(env, info));
   const int tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
   if (tap < 0) return integer(env, -errno);
   ifreq request{};

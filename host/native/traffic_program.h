@@ -1,46 +1,33 @@
-/** Loads a BPF program for traffic control, and attaches it to the ingress or the egress of interfaces. */
+/** Attaches a BPF program for traffic control to the ingress or the egress of interfaces. */
 #pragma once
 
 #include <arpa/inet.h>
-#include <linux/bpf.h>
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>
 #include <linux/pkt_sched.h>
-#include <sys/syscall.h>
 
-#include <vector>
-
+#include "bpf_object.h"
 #include "netlink.h"
 
 namespace weave {
 
 enum class Direction { ingress, egress };
 
-/** The loaded program. An interface keeps it until the interface is deleted. */
+/** A loaded program. An interface keeps it until the interface is deleted. */
 class TrafficProgram {
  public:
-  /** If the kernel refuses the program, both ways to attach it fail. */
-  TrafficProgram(const char *name, const std::vector<bpf_insn> &instructions) : name_(name) {
-    bpf_attr request;
-    memset(&request, 0, sizeof request);
-    request.prog_type = BPF_PROG_TYPE_SCHED_CLS;
-    request.insns = reinterpret_cast<uintptr_t>(instructions.data());
-    request.insn_cnt = instructions.size();
-    // The kernel lets only programs with such a licence read its memory.
-    request.license = reinterpret_cast<uintptr_t>("Dual BSD/GPL");
-    strncpy(request.prog_name, name, sizeof request.prog_name - 1);
-    program_ = syscall(SYS_bpf, BPF_PROG_LOAD, &request, sizeof request);
-  }
+  /** `descriptor` is negative if the kernel has refused the program. Then both ways to attach it fail. */
+  TrafficProgram(const char *name, int descriptor) : name_(name), program_(descriptor) {}
+  TrafficProgram(const char *name, const BpfObject &object) : TrafficProgram(name, object.descriptorOf(name)) {}
 
   /** Since Linux 6.6. It leaves the ingress queueing discipline to other programs, but deleting the interface takes longer. */
   bool attachByTcx(unsigned interface, Direction direction) const {
     constexpr uint32_t tcxIngress = 46, tcxEgress = 47;  // BPF_TCX_*, which the headers of Debian 12 lack.
-    bpf_attr request;
-    memset(&request, 0, sizeof request);
+    bpf_attr request = emptyBpfRequest();
     request.target_fd = interface;
     request.attach_bpf_fd = program_;
     request.attach_type = direction == Direction::ingress ? tcxIngress : tcxEgress;
-    return program_ >= 0 && syscall(SYS_bpf, BPF_PROG_ATTACH, &request, sizeof request) == 0;
+    return program_ >= 0 && bpf(BPF_PROG_ATTACH, request) == 0;
   }
 
   /** Replaces our earlier filter at this place, without a moment in which there is none. */
@@ -79,7 +66,7 @@ class TrafficProgram {
   }
 
   const char *name_;
-  int program_ = -1;
+  int program_;
 };
 
 }  // namespace weave

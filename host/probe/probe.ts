@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { familyOf } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../addon.ts";
+import { openInjector } from "../bpf.ts";
 import { hostError } from "../error.ts";
 import { missingOptions } from "../kernel/missing-options.ts";
 import { removeTable } from "../kernel/tables.ts";
@@ -107,7 +108,7 @@ export async function sendProbes<One extends Probe>(
     // The trace shows a failure to send, and has the better reason.
     if ("netns" in origin) loadAddon().sendPacket(origin.netns, ipPacket(packet));
     else {
-      injector ??= hold(held, loadAddon().openInjector(), "create a TAP device with a BPF program for test packets");
+      injector ??= hold(held, openInjector(), "create a TAP device with a BPF program for test packets");
       await inject(injector, packet, origin);
     }
     collect();

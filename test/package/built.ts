@@ -123,7 +123,7 @@ export function expectInventory(tree: string, billFile: string, licensesFile: st
   expect(bundled).toContain("commander");
   const packages = join(tree, "node_modules");
   const installed = existsSync(packages) ? readdirSync(packages) : [];
-  const linked = ["BoringSSL", "glibc", "libsodium", "libstdc++"];
+  const linked = ["BoringSSL", "glibc", "libbpf", "libelf", "libsodium", "libstdc++", "zlib"];
   const listed = new Set(components.map(({ name }) => name));
   expect([...bundled, "tweetnacl", ...installed, ...linked].filter((name) => !listed.has(name))).toEqual([]);
   const texts = readFileSync(licensesFile, "utf8").split(/^={80}\n/m);

@@ -34,8 +34,7 @@ mv "$tree.new" "$tree"`;
  * so it is kept in `build/machines` for later runs. Do not write to it.
  */
 export function machineFiles(release: DebianRelease, extraPackages: readonly string[] = []): Promise<string> {
-  const available = dependencies().filter((name) => release > 11 || name !== "libbpf1");
-  return treeOf(release, [...available, ...extraPackages], []);
+  return treeOf(release, [...dependencies(), ...extraPackages], []);
 }
 
 /**

@@ -1,0 +1,114 @@
+// Drops frames whose offloaded checksum would overwrite bytes that rules read (decision 0063).
+//
+// A sender may leave a checksum to the network card, and names the offset at which to write it (`CHECKSUM_PARTIAL`). A packet
+// socket or a virtual machine can name any offset, and chooses the value by padding. The write happens after all rules, so it
+// could change an address or a port. nftables cannot see the offset. This program reads it from the kernel's `sk_buff`, at the
+// ingress of a container's port. There it also does the work of the gate's ingress program (gate.bpf.c).
+//
+// It is an object of its own because it needs the kernel's BTF. Without BTF the gate's programs still load.
+#include "gate.bpf.h"
+// These need the types of the header above.
+#include <bpf/bpf_core_read.h>
+#include <linux/in.h>
+#include <linux/ip.h>
+#include <linux/ipv6.h>
+
+// The kernel lets only programs with such a licence read its memory.
+char licence[] SEC("license") = "Dual BSD/GPL";
+
+// The members that this program reads, in the kernel's order. libbpf replaces their offsets by those of the running kernel.
+struct sk_buff {
+  __u8 ip_summed : 2;
+  // `csum_start` and `mac_header` count bytes from the start of the buffer, and `csum_offset` from `csum_start`.
+  __u16 csum_start, csum_offset, mac_header;
+} __attribute__((preserve_access_index));
+
+#define LAYOUT(member, fact) __builtin_preserve_field_info(((struct sk_buff *)0)->member, fact)
+#define OFFSET_OF(member) LAYOUT(member, BPF_FIELD_BYTE_OFFSET)
+
+enum { checksumPartial = 3, fragmentBits = 0x3fff, extensionHeadersMax = 4 };
+// The bytes of a transport header that rules read: of TCP all before its checksum, and of other protocols the ports.
+enum { tcpBytesRead = 16, portBytes = 4 };
+// No offset of a checksum is as large as this.
+enum { nowhere = 1 << 30 };
+
+// Returns the address of `length` bytes at `offset` of the frame, or NULL if the frame is too short. Bytes outside the frame's
+// linear part are copied to `copy`, which is slower.
+static __always_inline const void *bytesAt(struct __sk_buff *frame, __u32 offset, void *copy, __u32 length) {
+  const void *start = (void *)(long)frame->data + offset;
+  if (start + length <= (void *)(long)frame->data_end) return start;
+  return bpf_skb_load_bytes(frame, offset, copy, length) == 0 ? copy : NULL;
+}
+
+// Returns the first offset in the frame that no rule reads, for a transport header at `offset`.
+static __always_inline int behindTransport(__u8 protocol, int offset) {
+  if (protocol == IPPROTO_TCP) return offset + tcpBytesRead;
+  if (protocol == IPPROTO_UDP || protocol == IPPROTO_SCTP) return offset + portBytes;
+  // A tunnel offloads the checksum of its inner packet.
+  if (protocol == IPPROTO_GRE || protocol == IPPROTO_IPIP || protocol == IPPROTO_IPV6) return offset + portBytes;
+  return nowhere;
+}
+
+static __always_inline int behindIpv4(struct __sk_buff *frame) {
+  struct iphdr copy;
+  const struct iphdr *ip = bytesAt(frame, ETH_HLEN, &copy, sizeof copy);
+  if (!ip) return nowhere;
+  // An honest fragment never has an offloaded checksum.
+  if (ip->frag_off & bpf_htons(fragmentBits)) return nowhere;
+  if (ip->ihl < 5) return nowhere;
+  return behindTransport(ip->protocol, ETH_HLEN + ip->ihl * 4);
+}
+
+static __always_inline int behindIpv6(struct __sk_buff *frame) {
+  __u8 protocolCopy;
+  const __u8 *first = bytesAt(frame, ETH_HLEN + offsetof(struct ipv6hdr, nexthdr), &protocolCopy, sizeof protocolCopy);
+  if (!first) return nowhere;
+  __u8 protocol = *first;
+  int offset = ETH_HLEN + sizeof(struct ipv6hdr);
+#pragma unroll
+  for (int skipped = 0; skipped < extensionHeadersMax; skipped++) {
+    if (protocol != IPPROTO_HOPOPTS && protocol != IPPROTO_ROUTING && protocol != IPPROTO_DSTOPTS) break;
+    struct ipv6_opt_hdr extension;
+    if (bpf_skb_load_bytes(frame, offset, &extension, sizeof extension) != 0) return nowhere;
+    protocol = extension.nexthdr;
+    offset += (extension.hdrlen + 1) * 8;
+  }
+  return behindTransport(protocol, offset);
+}
+
+// Returns the first offset in the frame at which a checksum may be written, or `nowhere`.
+static __always_inline int behindHeaders(struct __sk_buff *frame) {
+  if (frame->protocol == bpf_htons(ETH_P_IP)) return behindIpv4(frame);
+  if (frame->protocol == bpf_htons(ETH_P_IPV6)) return behindIpv6(frame);
+  return nowhere;
+}
+
+static __always_inline bool hasHarmlessChecksum(struct __sk_buff *frame) {
+  // The verifier shows a program only `__sk_buff`, but `frame` is the address of the kernel's `sk_buff`. Each call of a helper
+  // costs time, so a single call copies the aligned words from the first member to the last: about 56 bytes. If they did not
+  // fit in `copy`, the verifier would refuse the program.
+  union {
+    __u64 firstWord;
+    __u16 shorts[64];
+  } copy;
+  const __u64 from = OFFSET_OF(ip_summed) & ~7, to = (OFFSET_OF(mac_header) | 7) + 1;
+  if (bpf_probe_read_kernel(&copy, to - from, (void *)frame + from) != 0) return false;
+
+  // Extracts the bit field as `BPF_CORE_READ_BITFIELD` does, on a little-endian machine.
+  const __u64 bits = copy.firstWord >> (OFFSET_OF(ip_summed) - from) * 8;
+  const __u64 state = bits << LAYOUT(ip_summed, BPF_FIELD_LSHIFT_U64) >> LAYOUT(ip_summed, BPF_FIELD_RSHIFT_U64);
+  if (state != checksumPartial) return true;
+
+  const int start = copy.shorts[(OFFSET_OF(csum_start) - from) / 2];
+  const int offset = copy.shorts[(OFFSET_OF(csum_offset) - from) / 2];
+  const int frameStart = copy.shorts[(OFFSET_OF(mac_header) - from) / 2];
+  return start + offset - frameStart >= behindHeaders(frame);
+}
+
+SEC("classifier")
+int weave_checksum(struct __sk_buff *frame) {
+  frame->tc_index = gateTag;
+  if (bypassesBridge(frame)) return drop(dropLocalOnly);
+  if (!hasHarmlessChecksum(frame)) return drop(dropChecksumOffload);
+  return pass();
+}
