@@ -9,6 +9,7 @@
 
 import { namePrefix } from "./attachment.ts";
 import { linkLocalAddress, misaddressedPriority, overlayBridge, uTurnPriority } from "./bridge.ts";
+import { dnsPort, excessZone } from "./dns-ports.ts";
 import { type EgressPorts, egressFrames, egressPackets } from "./egress-rules.ts";
 import { chainsFrom, type TableSpec } from "./kernel/state.ts";
 import { anyBridge, egressBridge, meshPorts, separateBridgePrefix } from "./network-devices.ts";
@@ -273,7 +274,7 @@ const floodedRules: readonly Rule[] = [anyBridge, egressBridge].map((bridge) => 
   match("fib daddr type", "!=", ["broadcast", "multicast"]),
   assign("meta priority", misaddressedPriority),
 ]);
-const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", 53)];
+const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", dnsPort)];
 const dnsClients: NamedSet = { name: "dns_clients", key: "ipv4_addr", timeoutMs: 10_000, ...filledByPackets };
 /** Bounds the processor time that one container costs the server. */
 const dnsClientLimit = limitPerSecond({ packets: 12_000, burst: 128, isOver: true });
@@ -295,11 +296,21 @@ const dnsRules: readonly Rule[] = [
   [drop("local_only")],
 ];
 
+const dnsShares: NamedSet = { ...dnsClients, name: "dns_shares" };
+/** A socket holds about 2,500 queries, so one client does not fill it even while a busy host stalls the server for seconds. */
+const beyondShare = limitPerSecond({ packets: 100, burst: 32, isOver: true });
+/** Only the mesh's bridges check source addresses. Containers elsewhere can forge theirs, so they have one share together. */
+const dnsShareRules: readonly Rule[] = [
+  [match("iifname", "==", anyBridge), update(dnsShares.name, "ip saddr", beyondShare)],
+  [match("iifname", "!=", anyBridge), match("iifname", "!=", "lo"), beyondShare],
+].map((isBeyond) => [match("udp dport", "==", dnsPort), ...isBeyond, assign("ct original zone", excessZone)]);
+
 /** `elementsOf`: the elements of each set of identities. `sources` undefined: as they are. */
 export function spoofTables(
   elementsOf: (set: keyof typeof identitySets) => readonly Element[],
   egressPorts: EgressPorts,
   sources: Sources | undefined,
+  countsDnsShares = false,
 ): readonly TableSpec[] {
   const identities = Object.values(identitySets).map((one) => ({ ...one, elements: elementsOf(one.name) }));
   const [frames, packets] = [egressFrames(egressPorts, "checked"), egressPackets(egressPorts)];
@@ -310,14 +321,14 @@ export function spoofTables(
     returning: [...chains.returning, ...frames.between],
   };
   const packetRules = {
-    dns: dnsRules,
+    dns: [...(countsDnsShares ? dnsShareRules : []), ...dnsRules],
     flooded: floodedRules,
     ports: [...packets.arriving, ...packetSources.arriving, ...portRules],
   };
   return [
     {
       ...portTable,
-      sets: [dnsClients, ...packets.sets, ...packetSources.sets],
+      sets: [dnsClients, ...(countsDnsShares ? [dnsShares] : []), ...packets.sets, ...packetSources.sets],
       chains: [...chainsFrom(packetRules, { ports: arriving }), ...packets.chains, ...packetSources.chains],
     },
     {

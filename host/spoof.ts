@@ -47,6 +47,7 @@ const portsByNetns = new Map<string, Map<string, PortElements>>();
 const egressPortsByNetns = new Map<string, EgressPorts>();
 const sourcesByNetns = new Map<string, Sources>();
 const elementsByEgressInterface = new WeakMap<EgressInterface, PortElements>();
+let countsDnsShares = false;
 
 function portsIn(netns = ""): Map<string, PortElements> {
   return getOrCreate(portsByNetns, netns, () => new Map<string, PortElements>());
@@ -90,6 +91,12 @@ export function guardSources(sources: Sources, netns?: string): Promise<void> {
   return declare(netns);
 }
 
+/** From now on queries beyond a client's share go to a socket of their own. It needs connection tracking zones. @throws HOST_NFTABLES_REFUSED */
+export function countDnsShares(): Promise<void> {
+  countsDnsShares = true;
+  return declare(undefined);
+}
+
 /** Each once, because the attachments of a container share theirs. */
 export function egressInterfacesOf(attached: readonly Attachment[]): readonly EgressInterface[] {
   const all = attached.flatMap(({ egressInterface }) => egressInterface ?? []);
@@ -107,7 +114,12 @@ function declare(netns: string | undefined): Promise<void> {
   const egressPorts = egressPortsByNetns.get(netns ?? "") ?? { ours: [], foreign: [] };
   const open = egressPorts.ours.filter(({ addresses }) => addresses.length > 0);
   const ports = [...portsIn(netns).values(), ...open.map(elementsOfEgressInterface)];
-  const tables = spoofTables((set) => ports.flatMap((port) => port[set]), egressPorts, sourcesByNetns.get(netns ?? ""));
+  const tables = spoofTables(
+    (set) => ports.flatMap((port) => port[set]),
+    egressPorts,
+    sourcesByNetns.get(netns ?? ""),
+    countsDnsShares,
+  );
   return kernelOf(netns).set("anti-spoofing", { protection: "the anti-spoofing rules", tables });
 }
 

@@ -16,7 +16,7 @@ import { coalesced } from "./serialize.ts";
 /** IPCTNL_MSG_CT_* of linux/netfilter/nfnetlink_conntrack.h, with their subsystem. */
 const [CT_GET, CT_DELETE] = [0x101, 0x102];
 const CTA = { TUPLE_ORIG: 1, TUPLE_REPLY: 2, TUPLE_IP: 1, IP_V4_SRC: 1, IP_V4_DST: 2, IP_V6_SRC: 3, LABELS: 22 };
-const CTA_PROTO = { TUPLE: 2, NUM: 1, DST_PORT: 3 };
+const CTA_PROTO = { TUPLE: 2, NUM: 1, SRC_PORT: 2, DST_PORT: 3 };
 
 const socket = new NetlinkSocket(NETLINK_NETFILTER);
 const waiting = new Set<string>();
@@ -48,9 +48,9 @@ export function forgetUnlabelled(label: number, isMeant: (address: string) => bo
   return forget((connection) => !hasLabel(connection) && sendersOf(connection).some(isMeant));
 }
 
-/** The IPv4 address and the port that a client asked for, and the address that answers after destination NAT. */
+/** The IPv4 address and the port that a client asked for, and the address and port that answer after destination NAT. */
 export type Destination = Readonly<
-  Record<"protocol" | "port", number | undefined> & Record<"address" | "server", string | undefined>
+  Record<"protocol" | "port" | "serverPort", number | undefined> & Record<"address" | "server", string | undefined>
 >;
 
 /** Deletes the connections with such a destination. @throws HOST_NETLINK_REFUSED */
@@ -60,7 +60,11 @@ export function forgetByDestination(isMeant: (destination: Destination) => boole
     const ports = original?.nested(CTA_PROTO.TUPLE);
     const [protocol, port] = [ports?.number(CTA_PROTO.NUM), ports?.number(CTA_PROTO.DST_PORT)];
     const address = decodeIp(original?.nested(CTA.TUPLE_IP)?.bytes(CTA.IP_V4_DST));
-    return isMeant({ protocol, port, address, server: sendersOf(connection)[1] });
+    const serverPort = connection.attributes
+      .nested(CTA.TUPLE_REPLY)
+      ?.nested(CTA_PROTO.TUPLE)
+      ?.number(CTA_PROTO.SRC_PORT);
+    return isMeant({ protocol, port, address, server: sendersOf(connection)[1], serverPort });
   });
 }
 

@@ -1,6 +1,6 @@
 /**
  * Keeps local users from answering at the router's ports (decision 0121). Any user can bind a free port above 1023, so the rules drop what
- * such a socket answers. They stay while no router runs. The DNS server has its own rule (features/dns/dns-address.ts).
+ * such a socket answers. They stay while no router runs.
  */
 import { defaultMetricsPort } from "../api/defaults.ts";
 import { type Endpoint, formatEndpoint } from "../base/address.ts";
@@ -9,6 +9,8 @@ import { jsonIn } from "../base/fields.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { familyOf, isLoopback } from "../base/ip.ts";
 import type { FeatureContext } from "../features/feature.ts";
+import { linkLocalAddress } from "../host/bridge.ts";
+import { dnsPort, excessPort, socketPort } from "../host/dns-ports.ts";
 import type { TableSpec } from "../host/kernel/state.ts";
 import { vxlanPortOf } from "../host/network-devices.ts";
 import { accept, drop, match, type Rule } from "../host/nftables/rules.ts";
@@ -77,6 +79,15 @@ function sourcesOf(host: string): readonly Rule[] {
   return host === "0.0.0.0" || host === "::" ? [[]] : [isFrom(host)];
 }
 
+/** For hosts on which `ip_unprivileged_port_start` lets all users bind the DNS server's ports. */
+const dnsResponseOfUser: Rule = [
+  match("ip saddr", "==", linkLocalAddress),
+  match("meta l4proto", "==", ["tcp", "udp"]),
+  match("th sport", "==", [dnsPort, socketPort, excessPort]),
+  match("meta skuid", "!=", 0),
+  drop("forged_source"),
+];
+
 function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[]): TableSpec {
   // Not a connection that a user opens, which may get any free port.
   const accepts = (at: number) => [
@@ -90,6 +101,7 @@ function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[])
     [match("udp sport", "==", port)],
   ];
   const rules = [
+    dnsResponseOfUser,
     // A packet of VXLAN has any source port, and still belongs to the socket of its content.
     [match("udp dport", "==", vxlanPortOf(port)), accept],
     ...answers.map((isAnswer) => [...isAnswer, match("meta skuid", "!=", 0), drop("forged_source")]),

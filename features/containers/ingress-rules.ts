@@ -9,6 +9,7 @@
 import { familyOf, parseNetwork } from "../../base/ip.ts";
 import { namePrefix } from "../../host/attachment.ts";
 import { linkLocalAddress, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
+import { dnsPort, uncountedQueryRules } from "../../host/dns-ports.ts";
 import { type ChainSpec, filterChain, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { anyBridge } from "../../host/network-devices.ts";
@@ -26,7 +27,6 @@ import {
   type Rule,
   resetTcp,
   set,
-  translateTo,
 } from "../../host/nftables/rules.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 import { uTurnChains } from "./u-turn-rules.ts";
@@ -338,17 +338,12 @@ const tailscaleLoopRule: Rule = [
 
 /** Origins have a route to the mesh's range, but none to the DNS server's link-local address. */
 function dnsChains({ origins, dnsAddresses }: IngressGuard): readonly ChainSpec[] {
-  const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", 53)];
   const rules = (origins[overlayBridge] ?? [])
     .filter((origin) => !isNetwork(origin) || protocolOf(origin) === "ip")
     .flatMap((origin) =>
-      dnsAddresses.map((address) => [
-        isOutside,
-        isFromOrigin(origin),
-        isTo(address),
-        ...isDns,
-        translateTo(linkLocalAddress),
-      ]),
+      dnsAddresses.flatMap((address) =>
+        uncountedQueryRules([isOutside, isFromOrigin(origin), isTo(address), match("th dport", "==", dnsPort)]),
+      ),
     );
   // Before Docker's, which may publish port 53.
   return rules.length === 0 ? [] : [{ name: "dns", hook: { type: "nat", hook: "prerouting", priority: -101 }, rules }];

@@ -1,12 +1,14 @@
 /** DNS: the names of containers, and the address at which containers reach the DNS server. */
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { withReading } from "../../base/metric.ts";
+import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
+import { countDnsShares } from "../../host/spoof.ts";
 import type { ContainerNames } from "../containers/container-names.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { dnsAddressState, dnsPortTable } from "./dns-address.ts";
+import { dnsAddressState, dnsPortTable, forgetUntranslatedQueries } from "./dns-address.ts";
 import { addName, namesHandlers } from "./handlers.ts";
 import { MeshNames, type NamesOptions } from "./mesh-names.ts";
 import { namesMetrics } from "./metrics.ts";
@@ -40,20 +42,27 @@ export function dnsAddressFeature(
 ): Feature {
   // Before that the segments are incomplete, and routes of the earlier router would be removed.
   let hasBegun = false;
+  let hasZones = false;
+  const isNeeded = listenAt.length > 0;
   const declare = async () => {
     if (!hasBegun) return;
-    const isNeeded = listenAt.length > 0;
     const segments = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
-    const tables = [dnsPortTable(isNeeded)];
+    const tables = [dnsPortTable(isNeeded, hasZones)];
     await context.kernel.set("DNS address", { ...dnsAddressState(isNeeded ? segments : []), tables });
   };
+  const forgetQueries = () => forgetUntranslatedQueries().catch(() => ignoreError("dns-flow-expires"));
   networks.watch(declare);
   // A host that joins learns the range with the owners. The reconciler reports a failure.
   return {
     name: "DNS address",
-    begin() {
+    async begin() {
+      hasZones = (await missingOptions(["zones"])).length === 0;
       hasBegun = true;
-      return declare();
+      await declare();
+      if (!isNeeded) return;
+      if (hasZones) await countDnsShares();
+      await forgetQueries();
+      context.kernel.watch(({ ownTables }) => (ownTables ? forgetQueries() : undefined));
     },
     prepare: declare,
     ownersChanged: () => void declare().catch(() => ignoreError("dns-address-is-retried")),

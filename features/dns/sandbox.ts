@@ -9,13 +9,13 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../../host/addon.ts";
+import { dnsPort } from "../../host/dns-ports.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
 import { commitBy, openOwner } from "../../host/nftables/kernel.ts";
-import { discard, drop, match, type NamedSet, set, update } from "../../host/nftables/rules.ts";
+import { assign, discard, drop, match, type NamedSet, set, update } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { datagramSocketOn } from "./datagram-socket.ts";
-import { changePort, dnsPort } from "./dns-address.ts";
 import type { HeldSockets } from "./held-sockets.ts";
 
 export const dockersResolver = "127.0.0.11";
@@ -159,8 +159,8 @@ function diversion(ports: Readonly<Record<"udp" | "tcp", number>>): Transaction 
     // Here, because the container's own rules may change the mark later.
     transaction.addRule("queries", [...isFromServer, match("meta mark", "!=", ownMark), drop("forged_source")]);
     if (protocol === "udp") transaction.addRule("queries", [...isHeartbeat, update(alive.name, "ip daddr"), discard]);
-    transaction.addRule("queries", [...isForServer, ...changePort("to", dockersResolver, dnsPort, port)]);
-    transaction.addRule("responses", [isIn, ...changePort("from", dockersResolver, port, dnsPort)]);
+    transaction.addRule("queries", [...isForServer, match("th dport", "==", dnsPort), assign("th dport", port)]);
+    transaction.addRule("responses", [...isFromServer, assign("th sport", dnsPort)]);
   }
   return transaction;
 }

@@ -10,6 +10,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { excessPort } from "../../host/dns-ports.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { chainsFrom } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
@@ -91,7 +92,8 @@ export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDn
   };
   const chains = [
     ...(hasZones ? chainsOf("zone_", assign("ct original zone", zone), { type: "filter", priority: -300 }) : []),
-    ...chainsOf("", translateTo(linkLocalAddress), { type: "nat", priority: -101 }),
+    // The rules do not count the shares of these clients, so a flood of theirs must not fill the main socket.
+    ...chainsOf("", translateTo(linkLocalAddress, excessPort), { type: "nat", priority: -101 }),
   ];
   return kernelOf().set("Docker's DNS", { tables: [{ ...table, chains }] });
 }

@@ -21,7 +21,7 @@ const rules: readonly Rule[] = [
 
 const published: readonly Rule[] = [
   ...proxied.map((name) => [match("iifname", "==", name), accept]),
-  // The DNS server, while a container publishes port 53.
+  // The DNS server, while a container publishes the port of its socket.
   [match("ip daddr", "==", linkLocalAddress), accept],
   [drop("policy_ingress")],
 ];

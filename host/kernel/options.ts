@@ -34,6 +34,7 @@ const table = {
   fib: { name: "CONFIG_NFT_FIB_INET", module: "nft_fib_inet", isRequired: true, loss: unprotected },
   reject: { name: "CONFIG_NFT_REJECT_INET", module: "nft_reject_inet", isRequired: true, loss: unprotected },
   limit: { name: "CONFIG_NFT_LIMIT", module: "nft_limit", isRequired: true, loss: "a container could flood the mesh" },
+  nat: { name: "CONFIG_NFT_NAT", module: "nft_nat", isRequired: true, loss: "containers cannot reach the DNS server" },
 
   bridgeFilter: { name: "CONFIG_BRIDGE_NETFILTER", module: "br_netfilter", loss: "policies and Services do not work" },
   ctNetlink: {
@@ -41,7 +42,10 @@ const table = {
     module: "nf_conntrack_netlink",
     loss: "policies cannot end the connections of a removed container",
   },
-  nat: { name: "CONFIG_NFT_NAT", module: "nft_nat", loss: "routes, gateways and the redirection of DNS do not work" },
+  zones: {
+    name: "CONFIG_NF_CONNTRACK_ZONES",
+    loss: "a container that floods the DNS server can make other containers lose queries",
+  },
   masq: { name: "CONFIG_NFT_MASQ", module: "nft_masq", loss: "this host cannot offer routes or be a gateway" },
   ownedTables: {
     name: "nftables tables with an owner",

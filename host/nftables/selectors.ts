@@ -98,6 +98,7 @@ const table = {
   "ct reply ip6 saddr": tracked("ipv6_addr", "ip6", reply),
   "ct reply ip6 daddr": tracked("ipv6_addr", "ip6Destination", reply),
   "ct original proto-dst": tracked("inet_service", "protoDst", original),
+  "ct original zone": tracked("zone", "zone", original),
   "ct reply proto-src": tracked("inet_service", "protoSrc", reply),
   /** NFT_RT_NEXTHOP4 */
   "rt ip nexthop": { type: "ipv4_addr", of: "ip", load: { name: "rt", key: 1 } },

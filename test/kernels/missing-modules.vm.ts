@@ -16,11 +16,11 @@ const required = {
   nft_fib_inet: "NFT_FIB_INET",
   nft_reject_inet: "NFT_REJECT_INET",
   nft_limit: "NFT_LIMIT",
+  nft_nat: "NFT_NAT",
 };
 const optional = {
   br_netfilter: "BRIDGE_NETFILTER",
   nf_conntrack_netlink: "NF_CT_NETLINK",
-  nft_nat: "NFT_NAT",
   nft_masq: "NFT_MASQ",
   nft_socket: "NFT_SOCKET",
   nft_fwd_netdev: "NFT_FWD_NETDEV",

@@ -133,12 +133,31 @@ test("another program can have port 53 of all addresses, and its NAT does not ta
   const rules = `table ip other {
     chain a { type nat hook prerouting priority -100; ${publish}; }
     chain b { type nat hook output priority -100; ${publish}; }
-    chain c { type filter hook input priority 0; ct state invalid drop; ct state established accept; ip daddr ${server} th dport != 53 drop; }
+    chain c { type filter hook input priority 0; ct state invalid drop; ct state established accept; ip daddr ${server} meta l4proto { tcp, udp } ct original proto-dst != 53 drop; }
   }`;
   await lab.ok("h1", "nft", rules);
   for (const from of ["h1c1", "h1"])
     for (const transport of ["+notcp", "+tcp"]) expect(await dig(`${transport} h1c1`, from)).toBe(lab.address("h1c1"));
   await sh("h1", "nft delete table ip other");
+});
+
+test("a client that keeps its source port is answered again after a flush", async () => {
+  // As Docker's NAT does, this rule keeps connection tracking on while weave's rules are missing.
+  const flush = "flush ruleset; table ip other { chain a { type nat hook output priority 0; ct state new accept; }; }";
+  const query = "-b 127.0.0.1#5301 +time=1 +tries=1 h1c1";
+  const [pid] = (await lab.pidsOf("h1")) as [number];
+  process.kill(pid, "SIGSTOP");
+  try {
+    await lab.ok("h1", "nft", flush);
+    expect((await lab.exec("h1", "sh", "-c", `dig @${server} ${query}`)).status).not.toBe(0);
+  } finally {
+    process.kill(pid, "SIGCONT");
+  }
+  await soon(async () => (await lab.exec("h1", "sh", "-c", `dig +short @${server} ${query}`)).stdout).toContain(
+    lab.address("h1c1"),
+  );
+  await sh("h1", "nft delete table ip other");
+  await soon(() => dig("h2c1")).toBe(lab.address("h2c1"));
 });
 
 test("the DNS server answers neither the underlay nor containers of other hosts", async () => {

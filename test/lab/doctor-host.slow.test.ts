@@ -111,7 +111,7 @@ test("with ufw a public host needs only its port, and a host behind a NAT nothin
   await until(works, { what: "the router's exceptions", timeoutMs: 12_000 });
   expect(await problemsAt(lab, "h1")).toEqual([]);
 
-  await shellOf("h3")("ufw deny 6783; ufw deny 53");
+  await shellOf("h3")("ufw deny 6783; ufw deny 293");
   expect(await findsName("h3c1")).toBe(false);
   await cure(lab, "h3", "firewall-tcp-input", /rule \d+ of ip6? filter ufw6?-user-input/);
   await cure(lab, "h3", "firewall-dns", /ufw-user-input/);
@@ -128,7 +128,7 @@ test("each obstacle to packets is named in the order of causes, and its remedy w
     iptables -A OUTPUT -p tcp --dport 6783 --syn -j REJECT
     iptables-legacy -P FORWARD DROP
     nft 'table inet site { chain passing { type filter hook forward priority 0; ip6 saddr ${near} ip6 daddr ${beside} drop; }; }'
-    nft 'table inet site { chain out { type filter hook output priority 0; udp sport 53 drop; }; }'`);
+    nft 'table inet site { chain out { type filter hook output priority 0; udp sport 293 drop; }; }'`);
   const reached = () =>
     Promise.all([findsName("h4c1"), connects("h4c1", beside), connects("h4c1", lab.address("h2c1"))]);
   expect(await reached()).toEqual([false, false, false]);

@@ -255,7 +255,7 @@ for one, (place, _) in places.items():
       expect(await forgedAt("h1", [...ofHost, ...atDns(53), other])).toEqual([other]);
       expect(await forgedAt("h1c1", atDns(53))).toEqual([]);
 
-      await lab.ok("h1", "nft", "delete table inet weave_listeners; delete table ip weave_dns");
+      await lab.ok("h1", "nft", "delete table inet weave_listeners");
       expect(await forgedAt("h1", [...ofHost, ...atDns(53)])).toEqual([...ofHost, ...atDns(53)]);
     });
 

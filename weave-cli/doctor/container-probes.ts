@@ -130,8 +130,8 @@ function dnsProbes(container: Container): readonly ContainerProbe[] {
   const opening = {
     nft: `ip daddr ${linkLocalAddress}`,
     iptables: `-d ${linkLocalAddress}`,
-    ufw: `allow in to ${linkLocalAddress} port 53`,
-    ufwFirst: `prepend allow in on ${bridge.name} to ${linkLocalAddress} port 53`,
+    ufw: `allow in to ${linkLocalAddress}`,
+    ufwFirst: `prepend allow in on ${bridge.name} to ${linkLocalAddress}`,
     firewalld: trusting(bridge.name),
   };
   const origin = { device, fromMac: mac, toMac: bridge.mac };
@@ -147,7 +147,7 @@ const answersOpening: Opening = {
   nft: `oifname '"${overlayBridge}*"'`,
   iptables: `-o ${overlayBridge}+`,
   ufw: `allow out from ${linkLocalAddress}`,
-  ufwFirst: `prepend allow out from ${linkLocalAddress} port 53`,
+  ufwFirst: `prepend allow out from ${linkLocalAddress}`,
 };
 
 function dnsFindings(results: readonly Result[]): readonly Finding[] {
