@@ -131,8 +131,9 @@ bool Delivery::isOwnData(const Peer &source, uint16_t network, const uint8_t *fr
          !hasOthersBridge(source, frame) && !exceedsConfinement(source, network, addresses);
 }
 
-// Only the default network has routes. The other checks of a confined host's networks are in receiver.cc.
+// Only the default network has routes. receiver.cc has checked the network, but a frame may have waited while the host lost it.
 bool Delivery::exceedsConfinement(const Peer &source, uint16_t network, const FrameAddresses &addresses) const {
+  if (!source.mayJoin(network)) return true;
   return source.networks.has_value() && network == defaultNetwork && ownership_.usesClosedRoute(addresses, source.key);
 }
 

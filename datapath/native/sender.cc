@@ -75,6 +75,9 @@ void Sender::sendPending(Peer &peer) {
   for (const PendingFrame &frame : peer.pending.take()) {
     if (frame.flood) {
       sendFloodFragment(peer, frame.bytes.data(), frame.bytes.size(), frame.since);
+    } else if (!peer.mayJoin(frame.network)) {
+      // The peer lost the network while the frame waited.
+      counters_.drop(Counter::dropConfined, peer.drops);
     } else {
       sendUnicast(peer, frame.network, frame.bytes.data(), frame.bytes.size(), frame.since);
     }
