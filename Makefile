@@ -3,6 +3,7 @@
 #   make             the parts that ship, and build/compile_commands.json for clangd
 #   make testing     also the parts that only tests use, in build/testing
 #   make sanitized   the datapath, its test hooks and fuzzers with AddressSanitizer and UndefinedBehaviorSanitizer, in build/sanitized
+#   make mutated     the thread bench with the mutants that ./test/mutate has written to build/mutation
 #   make format      formats C and C++
 #   make lint        checks their format, and runs cppcheck
 
@@ -16,7 +17,7 @@ else
 
 MAKEFLAGS += --no-builtin-rules
 .DELETE_ON_ERROR:
-.PHONY: all testing sanitized datapath fuzzers format lint always
+.PHONY: all testing sanitized mutated datapath fuzzers format lint always
 
 out := build
 optimize := -O2 -fstack-protector-strong -D_FORTIFY_SOURCE=2
@@ -67,7 +68,7 @@ $(out)/objects/cipher: always
 main := $(call object,datapath/native/main)
 values := $(call object,datapath/native/addon_values)
 hooks := $(out)/testing/hooks.node $(out)/testing/hooks-openssl.node
-datapath: $(addprefix $(out)/,weave-datapath testing/weave-datapath-openssl testing/confine) $(hooks) ; @:
+datapath: $(addprefix $(out)/,weave-datapath testing/weave-datapath-openssl testing/confine testing/thread-bench) $(hooks) ; @:
 $(out)/weave-datapath: $(main) $(thread) $(cipher) $(out)/objects/cipher
 	$(call link,-l:libsodium.a $(linkage))
 $(out)/datapath.node: $(foreach name,addon descriptors socket_holder tap_handover tap_device,$(call object,datapath/native/$(name))) $(values)
@@ -76,6 +77,15 @@ $(out)/testing/weave-datapath-openssl: $(main) $(thread) $(openssl)
 	$(call link,-l:libsodium.a -lcrypto)
 $(out)/testing/confine: $(call object,datapath/native/testing/confine) $(call object,datapath/native/sandbox)
 	$(call link)
+bench := $(call object,datapath/native/testing/thread_bench) $(thread) $(openssl)
+$(out)/testing/thread-bench: $(bench)
+	$(call link,-l:libsodium.a -lcrypto)
+# The first definition of a function counts, so the mutated ones replace those in the other objects.
+mutated: build/mutation/thread-bench ; @:
+build/mutation/thread-bench: build/mutation/mutated.o $(bench)
+	$(call link,-z muldefs -l:libsodium.a -lcrypto)
+build/mutation/mutated.o: build/mutation/mutated.cc test/mutation/switches.h
+	@echo "compile $<" && $(CXX) -std=c++17 -fPIC -fvisibility=hidden -include test/mutation/switches.h -c $< -o $@
 $(out)/testing/hooks.node: $(cipher) $(out)/objects/cipher
 $(out)/testing/hooks-openssl.node: $(openssl)
 # -Bsymbolic binds libsodium and BoringSSL inside the addon. Node has functions of the same names.

@@ -15,11 +15,11 @@ constexpr uint8_t vnetUdp = 5;
 constexpr uint8_t vnetEcn = 0x80;
 
 constexpr uint8_t tcpFlagCwr = 0x80;
-constexpr unsigned extensionHeadersMax = 4;
+constexpr unsigned offloadedExtensionsMax = 4;
 
 // Skips the IPv6 extension headers that may precede TCP or UDP in an unfragmented packet.
 bool skipExtensions(const uint8_t *frame, size_t available, size_t *at, uint8_t *next) {
-  for (unsigned i = 0; i < extensionHeadersMax; i++) {
+  for (unsigned i = 0; i < offloadedExtensionsMax; i++) {
     if (*next != 0 && *next != 43 && *next != 60) return true;
     if (*at + 8 > available) return false;
     *next = frame[*at];

@@ -5,7 +5,7 @@
 import type { Functions } from "./mutants.ts";
 
 interface Area {
-  /** By file. */
+  /** By file. The mutants of a C++ header take effect only in the listed `.cc` files, so some of those have an empty list. */
   readonly code: Readonly<Record<string, Functions>>;
   readonly tests: readonly string[];
 }
@@ -240,6 +240,48 @@ export const areas: Readonly<Record<string, Area>> = {
       "router/membership.test.ts",
       "router/core-members.access.test.ts",
       "router/role.test.ts",
+    ],
+  },
+  "packet-thread": {
+    code: {
+      "datapath/native/address.h": ["operator=="],
+      "datapath/native/assembler.cc": ["decode"],
+      "datapath/native/authenticator.cc": ["open"],
+      "datapath/native/datapath.cc": ["setPeer"],
+      "datapath/native/delivery.cc": { except: ["isTcp", "write", "expireHeld", "noteDelivered"] },
+      "datapath/native/flooder.cc": ["sendCopies"],
+      "datapath/native/forwarder.cc": [
+        "isForRules",
+        "asksForOwnHost",
+        "forward",
+        "receiverOf",
+        "forwardGroupFrame",
+        "sendZeroCopy",
+      ],
+      "datapath/native/frame_addresses.cc": all,
+      "datapath/native/frame_addresses.h": all,
+      "datapath/native/mac_learning.cc": ["ownerOf", "bridgeOwnerOf", "forget", "forgetMoved"],
+      "datapath/native/offload.cc": ["isBehindRules"],
+      "datapath/native/ownership.cc": all,
+      "datapath/native/peer.h": ["mayJoin"],
+      "datapath/native/peers.cc": ["isLinked", "mayFlood"],
+      "datapath/native/probes.cc": ["receive"],
+      "datapath/native/reassembly.cc": [],
+      "datapath/native/reassembly.h": ["matches"],
+      "datapath/native/receiver.cc": { except: ["sourceMacOf"] },
+      "datapath/native/relay.cc": ["forward", "takeFree"],
+      "datapath/native/run.h": ["continues"],
+      "datapath/native/seal.h": ["open"],
+      "datapath/native/sender.cc": ["send", "sendFloodFragment", "sendPending"],
+      "datapath/native/sessions.cc": ["set", "chooseCurrent"],
+      "datapath/native/used_keys.h": ["take"],
+      "datapath/native/window.h": all,
+      "datapath/native/wire.h": all,
+    },
+    tests: [
+      "datapath/native/sessions.access.test.ts",
+      "datapath/native/receiving.access.test.ts",
+      "datapath/native/sending.access.test.ts",
     ],
   },
   "controller-lease": {

@@ -2,6 +2,8 @@
  * The mutants that no test can kill, or that change nothing about access, by file and by the name that `./test/mutate` prints.
  * Prefer a test to an entry here.
  */
+import { harmlessCpp } from "./harmless-cpp.ts";
+
 const shortcut = "Only saves work: without it the result is the same.";
 const result = "The operand is the result, and not a condition. It is never false.";
 const narrows = "Only tells the type checker. The next condition implies it.";
@@ -17,6 +19,7 @@ const throwsLater =
   "Passes no byte: it throws in a callback, which fails an ordinary run of the tests but not this one.";
 
 export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  ...harmlessCpp,
   "features/containers/stored-containers.ts": {
     "leaseKeyFor: leaseKeyOf({ ...facts, ...withLabels(facts, labelledIn(description)) }… -> true": result,
     "keep: addresses.some((address) => leases.get(address) !== leaseKey) -> true": shortcut,

@@ -18,6 +18,25 @@ test("each listed function, test file and harmless mutant exists", () => {
   expect(tests.filter((file) => !existsSync(new URL(`../../${file}`, import.meta.url)))).toEqual([]);
 });
 
+test("the conditions of C++ are found, but no template, reference, loop or comment", () => {
+  const source = `namespace n { bool Table::has(std::vector<int> &&list, int a) const {
+    for (int i = 0; i < a; i++) use(list);  // a && b
+    if (Peer *peer = find(a)) return peer->isUp ? !(a > 1 || a == 0) && ok() : false;
+  } }`;
+  const mutants: Mutant[] = [];
+  instrument("example.cc", source, ["has"], mutants);
+  expect(mutants.map(({ name }) => name.replace("has: ", ""))).toEqual([
+    "peer->isUp -> true",
+    "peer->isUp -> false",
+    "!(a > 1 || a == 0) && ok() -> false",
+    "!(a > 1 || a == 0) -> true",
+    "a > 1 || a == 0 -> true",
+    "a > 1 -> false",
+    "a == 0 -> false",
+    "ok() -> true",
+  ]);
+});
+
 test("each mutant changes one fact, and without one the code does what it did", () => {
   const source = `function keyOf(a, b) { return a > 0 && b > 0 ? [a, b].join() : \`\${a}/none\`; }`;
   const mutants: Mutant[] = [];

@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { areas } from "./areas.ts";
+import { buildMutatedCpp } from "./cpp-build.ts";
 import { harmless } from "./harmless.ts";
 import type { Mutant } from "./mutants.ts";
 import { instrumented, type Order, type Outcome } from "./order.ts";
@@ -22,7 +23,8 @@ const idOf = ({ file, name }: Mutant) => `${file} ${name}`;
 
 /** Prints the area's results. False: something is wrong. */
 function judge(area: string, onlySurvivors: boolean): boolean {
-  const { mutants } = instrumented(area);
+  const { mutants, sources } = instrumented(area);
+  buildMutatedCpp(sources);
   const killedFile = `${folder}/${area}.killed`;
   const before = new Set(onlySurvivors && existsSync(killedFile) ? readFileSync(killedFile, "utf8").split("\n") : []);
   const indexesOf = (has: (mutant: Mutant) => boolean) => [...mutants.keys()].filter((index) => has(mutants[index]!));

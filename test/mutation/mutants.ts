@@ -7,10 +7,12 @@
  * - one part of a key is dropped: of a template without prose, or of a list that is joined or turned into JSON;
  * - one `match` of an nftables rule is dropped;
  * - a call of a function whose name begins with `assert` is dropped.
+ *
+ * C++ has only the first two kinds (cpp-sites.ts).
  */
 import { parseAst } from "rolldown/parseAst";
-
-type Change = "true" | "false" | "dropped";
+import { cppSitesIn, isCpp } from "./cpp-sites.ts";
+import type { Change, Site } from "./site.ts";
 
 export interface Mutant {
   readonly file: string;
@@ -46,14 +48,6 @@ interface Node {
   readonly quasis?: readonly Node[];
 }
 
-/** A place in the source, and how its mutants change it. */
-interface Site {
-  readonly node: Node;
-  readonly owner: string;
-  readonly kind: "condition" | "text" | "item" | "statement";
-  readonly changes: readonly Change[];
-}
-
 const comparisons = new Set(["===", "!==", "<", "<=", ">", ">="]);
 const takesPredicate = new Set(["filter", "find", "findLast", "findIndex", "some", "every"]);
 const functionTypes = new Set(["FunctionDeclaration", "FunctionExpression", "ArrowFunctionExpression"]);
@@ -66,7 +60,9 @@ const codeLengthMax = 70;
  * @throws if the file has no function with one of the names
  */
 export function instrument(file: string, source: string, functions: Functions, mutants: Mutant[]): string {
-  const all = sitesIn(parseAst(source, { lang: "ts" }, file) as unknown as Node, source, []);
+  const all = isCpp(file)
+    ? cppSitesIn(source)
+    : sitesIn(parseAst(source, { lang: "ts" }, file) as unknown as Node, source, []);
   const names = "except" in functions ? functions.except : functions;
   const missing = names.filter((name) => !all.some(({ owner }) => owner === name));
   if (missing.length > 0) throw new Error(`${file} has no function ${missing.join(", ")} with a mutant`);
@@ -83,6 +79,7 @@ export function instrument(file: string, source: string, functions: Functions, m
     return mutants.push({ file, line, name: count > 1 ? `${name} (${count})` : name }) - 1;
   };
   const wrapperOf = (site: Site): readonly [before: string, after: string] => {
+    if (isCpp(file)) return [` mutantSwitch(${add(site, "true")}, ${add(site, "false")}, static_cast<bool>(`, "))"];
     if (site.kind === "condition") return [` $switches.condition(${add(site, "true")}, ${add(site, "false")}, `, ")"];
     const isDropped = `$switches.isDropped(${add(site, "dropped")})`;
     if (site.kind === "text") return [`${isDropped} ? "" : (`, ")"];

@@ -7,6 +7,8 @@ import { registerHooks } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { type RunnerTestCase, type RunnerTestSuite, TestRunner } from "vitest";
+import { CppSwitches } from "./cpp-build.ts";
+import { isCpp } from "./cpp-sites.ts";
 import type { Switches } from "./mutants.ts";
 import { instrumented, type Order, type Outcome } from "./order.ts";
 
@@ -14,6 +16,8 @@ const order = JSON.parse(process.env["WEAVE_MUTATION"] ?? "") as Order;
 const { mutants, sources } = instrumented(order.area);
 const outcome: Outcome = { reached: [], killed: [], timedOut: [], unrepeatable: [], cpuMs: {} };
 const alive = new Set([...mutants.keys()].filter((index) => !order.skipped.includes(index)));
+
+const cppSwitches = mutants.some(({ file }) => isCpp(file)) ? new CppSwitches(mutants.length) : undefined;
 
 /** The mutant that is switched on. */
 let active: number | undefined;
@@ -49,7 +53,9 @@ export default class MutatingRunner extends TestRunner {
     const [startedAt, cpuBefore] = [performance.now(), process.cpuUsage()];
     reached.clear();
     steps = 0;
+    cppSwitches?.reset(undefined);
     await TestRunner.getTestFn(test)();
+    for (const mutant of cppSwitches?.reached() ?? []) reached.add(mutant);
     const limits = { ms: 10_000 + 10 * (performance.now() - startedAt), steps: 100_000 + 20 * steps };
     const candidates = [...alive.intersection(reached)];
     outcome.reached.push(...candidates);
@@ -95,6 +101,7 @@ async function repeat(
 
   const ended = new AbortController();
   [active, steps, stepsMax] = [mutant, 0, limits.steps];
+  cppSwitches?.reset(mutant);
   try {
     const run = async () => TestRunner.getTestFn(test)();
     return await Promise.race([run().then(() => "passed" as const), sleep(limits.ms, "timed out" as const, ended)]);
