@@ -98,7 +98,7 @@ test("a router that comes back finds what is attached, and removes what an inter
   // Another path to the namespace has another reconciler, as a new router would.
   expect(await reconcileAttachments([attached, gone], `/.${host.path}`)).toEqual([gone]);
   expect(await getLink(half, host.path)).toBeUndefined();
-  expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).toContain(attached.mac);
+  expect((await host.run("nft", "list", "set", "bridge", "weave", "spoofing.macs")).stdout).toContain(attached.mac);
   // And an attach of the half-made one works, without a router in between too.
   await host.run("ip", "link", "add", half, "type", "veth", "peer", "name", "ethwe", "netns", b.path);
   await attachOn(host, requestFor(b, 2));

@@ -7,11 +7,12 @@
  */
 import { familyOf } from "../base/ip.ts";
 import { gateDevice } from "./gate.ts";
+import { sectionOf } from "./kernel/state.ts";
 import { listAddresses } from "./netlink/address.ts";
 import { addLink, deleteLink, getLink, getLinkOfKind, type Link, setLink } from "./netlink/link.ts";
 import { replaceMacEntries } from "./netlink/neighbour.ts";
 import { localTable, type Route } from "./netlink/route.ts";
-import { hasTable } from "./nftables/listing.ts";
+import { hasChain } from "./nftables/listing.ts";
 import { carriesIpv6, releaseSysctlsOf, switchOffIpv6, writeSysctls } from "./sysctl.ts";
 
 export const overlayBridge = "weave";
@@ -98,8 +99,10 @@ export async function ensureBridge(options: BridgeOptions, netns?: string): Prom
   return (await getLink(name, netns)) as Link;
 }
 
-/** On a host with this table, its rules close the bridges, and IPv6 stays on (features/networks/reverse-path.ts). */
-export const ipv6GuardTable = { family: "ip6", name: "weave_reverse_path" } as const;
+/** On a host with this section, its rules close the bridges, and IPv6 stays on (features/networks/reverse-path.ts). */
+export const ipv6GuardTable = sectionOf("inet", "reverse_path");
+
+export const hasIpv6Guard = (netns?: string): Promise<boolean> => hasChain(ipv6GuardTable, "input_access", netns);
 
 /**
  * Where the bridge has no address, the host takes nothing from containers, whichever of its addresses they send to: in IPv4
@@ -108,7 +111,7 @@ export const ipv6GuardTable = { family: "ip6", name: "weave_reverse_path" } as c
  */
 export async function closeWithoutAddress(name: string, netns?: string): Promise<void> {
   await writeSysctls({ [`net/ipv4/conf/${name}/rp_filter`]: "1" }, netns);
-  if (await hasTable(ipv6GuardTable, netns)) return;
+  if (await hasIpv6Guard(netns)) return;
   const { mtu } = (await getLink(name, netns)) as Link;
   const hasIpv6Address = (await listAddresses(name, netns)).some(({ address }) => familyOf(address) === "IPv6");
   if (carriesIpv6(mtu) && !hasIpv6Address) await writeSysctls({ [`net/ipv6/conf/${name}/disable_ipv6`]: "1" }, netns);

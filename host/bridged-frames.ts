@@ -98,7 +98,7 @@ export function physdevRule(): Transaction {
   // struct xt_physdev_info: four interface names, `invert`, and `bitmask` with XT_PHYSDEV_OP_BRIDGED; padded to 8 bytes.
   const info = new Uint8Array(72);
   info[65] = 0x04;
-  const to = new Transaction("ip", "weave_probe");
+  const to = new Transaction({ family: "ip", name: "weave_probe" });
   to.addTable();
   to.addChain("forward", { type: "filter", hook: "forward", priority: 0 });
   to.addRule("forward", [{ extension: "physdev", info }]);

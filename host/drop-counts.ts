@@ -8,6 +8,7 @@ import { attributesOf, dump, struct } from "./netlink/rtnetlink.ts";
 import { isOverlayDevice } from "./network-devices.ts";
 import { listAllCounters } from "./nftables/listing.ts";
 import { dropCounter } from "./nftables/rules.ts";
+import { splitFullName } from "./nftables/transaction.ts";
 import { oneAtATime } from "./serialize.ts";
 import { readText } from "./text-file.ts";
 
@@ -47,8 +48,10 @@ export class DropCounts {
 async function ofRules(): Promise<readonly Counted[]> {
   const byCounter = new Map(reasons.map((reason) => [dropCounter(reason), reason]));
   return (await listAllCounters()).flatMap(({ table, name, packets }): readonly Counted[] => {
-    const reason = byCounter.get(name);
-    return reason !== undefined && isOwnTable(table.name) ? [[reason, `${table.family} ${table.name}`, packets]] : [];
+    const reason = byCounter.get(splitFullName(name).name);
+    return reason !== undefined && isOwnTable(table.name)
+      ? [[reason, `${table.family} ${table.name} ${name}`, packets]]
+      : [];
   });
 }
 

@@ -5,7 +5,7 @@
  */
 import { familyOf, type IpFamily } from "../base/ip.ts";
 import { type EgressInterface, namePrefix } from "./attachment.ts";
-import { type ChainSpec, filterChain, type SetSpec, setOf, type TableSpec } from "./kernel/state.ts";
+import { type ChainSpec, type SetSpec, sectionOf, setOf, stageChains, type TableSpec } from "./kernel/state.ts";
 import { egressBridge } from "./network-devices.ts";
 import { accept, drop, goto, masquerade, match, type NamedSet, type Rule, set } from "./nftables/rules.ts";
 
@@ -14,15 +14,21 @@ export interface EgressPorts {
   readonly foreign: readonly string[];
 }
 
-/** The part of a table. `arriving` belongs to its chain in the hook `prerouting`, and `between` to that for frames from port to port. */
+/** The part of a section. `arriving` belongs to its source check. */
 interface Part {
   readonly sets: readonly SetSpec[];
   readonly chains: readonly ChainSpec[];
   readonly arriving: readonly Rule[];
-  readonly between: readonly Rule[];
 }
 
-const nothing: Part = { sets: [], chains: [], arriving: [], between: [] };
+interface FramePart extends Part {
+  /** For frames from port to port. */
+  readonly between: readonly Rule[];
+  /** For frames to the host with the source 0.0.0.0. */
+  readonly unaddressed: readonly Rule[];
+}
+
+const nothing: FramePart = { sets: [], chains: [], arriving: [], between: [], unaddressed: [] };
 const ports: NamedSet = { name: "egress_ports", key: "ifname" };
 const foreignPorts: NamedSet = { name: "foreign", key: "ifname" };
 const macs: NamedSet = { name: "egress_macs", key: "ether_addr" };
@@ -48,7 +54,7 @@ function commonSets(ours: readonly EgressInterface[]): readonly SetSpec[] {
 }
 
 /** For the family `bridge`. `checked`: the chain that lets a port send only with its own addresses. */
-export function egressFrames({ ours, foreign }: EgressPorts, checked: string): Part {
+export function egressFrames({ ours, foreign }: EgressPorts, checked: string): FramePart {
   if (ours.length === 0) return nothing;
   const forged = [
     match("ether saddr", "==", set(macs.name)),
@@ -70,11 +76,10 @@ export function egressFrames({ ours, foreign }: EgressPorts, checked: string): P
         [match("icmpv6 type", "==", "nd-neighbor-advert"), match("@th,64,128", "==", ours6), drop("forged_source")],
       ],
     },
-    {
-      name: "sent",
-      hook: { type: "filter", hook: "output", priority: -300 },
-      rules: misled.map((destination) => [toForeign, destination, drop("misaddressed")]),
-    },
+    ...stageChains({
+      frame_from_host:
+        foreign.length === 0 ? [] : misled.map((destination) => [toForeign, destination, drop("misaddressed")]),
+    }),
   ];
   const macsOfOurs = ours.map(({ mac }) => mac);
   return {
@@ -82,7 +87,7 @@ export function egressFrames({ ours, foreign }: EgressPorts, checked: string): P
     chains,
     arriving: [
       [match("iifname", "==", set(ports.name)), goto(checked)],
-      [match("iifname", "==", set(foreignPorts.name)), goto("foreign")],
+      ...(foreign.length === 0 ? [] : [[match("iifname", "==", set(foreignPorts.name)), goto("foreign")]]),
     ],
     // A frame that was for the host is on its way to a published port: br_netfilter bridges it after the translation.
     between: (["iifname", "oifname"] as const).map((port) => [
@@ -90,11 +95,12 @@ export function egressFrames({ ours, foreign }: EgressPorts, checked: string): P
       match("meta pkttype", "!=", "host"),
       drop("isolated"),
     ]),
+    unaddressed: [[match("iifname", "==", set(ports.name)), drop("local_only")]],
   };
 }
 
 /** For the family `inet`. The rules of `arriving` come before connection tracking. */
-export function egressPackets({ ours }: EgressPorts): Omit<Part, "between"> {
+export function egressPackets({ ours }: EgressPorts): Part {
   if (ours.length === 0) return nothing;
   const forwarded: readonly Rule[] = [
     [match("oifname", "!=", egressBridge), accept],
@@ -113,18 +119,15 @@ export function egressPackets({ ours }: EgressPorts): Omit<Part, "between"> {
     source,
     masquerade(),
   ]);
-  const fromElsewhere = [egressBridge, "lo"].map((name) => match("iifname", "!=", name));
+  const fromElsewhere = match("iifname", "!=", egressBridge);
   return {
     sets: commonSets(ours),
-    chains: [
-      { name: "egress_ports", hook: { type: "filter", hook: "forward", priority: -40 }, rules: forwarded },
-      { name: "neighbours", hook: { type: "nat", hook: "postrouting", priority: 99 }, rules: toNeighbour },
-    ],
+    chains: stageChains({ forward_isolation: forwarded, snat_routes: toNeighbour }),
     arriving: [
       [match("iifname", "==", "veth*"), match("iifname", "==", set(ports.name)), drop("misaddressed")],
       ...[match("ip saddr", "==", ours4), match("ip6 saddr", "==", ours6)].map((source) => [
-        ...fromElsewhere,
         source,
+        fromElsewhere,
         drop("forged_source"),
       ]),
     ],
@@ -142,19 +145,15 @@ const frameKinds = ["host", "broadcast", "multicast", "other"];
 export function heldPortsTable(known: readonly string[] | undefined, nowMs: number): TableSpec {
   const held: NamedSet = { name: "held", key: "pkt_type", flags: ["timeout"] };
   const isHeld = (port: "iifname" | "oifname"): Rule => [
-    match(port, "!=", `${namePrefix}*`),
     match(port, "==", "veth*"),
+    match(port, "!=", `${namePrefix}*`),
     match(port, "!=", set("known")),
     match("meta pkttype", "==", set(held.name)),
     drop("labels_unknown"),
   ];
-  const chains = [
-    filterChain("prerouting", -320, [isHeld("iifname")]),
-    filterChain("postrouting", -320, [isHeld("oifname")]),
-  ];
+  const chains = stageChains({ frame_hold: [isHeld("iifname")], frame_delivery: [isHeld("oifname")] });
   return {
-    family: "bridge",
-    name: "weave_held",
+    ...sectionOf("bridge", "held"),
     sets: [
       setOf({ name: "known", key: "ifname" }, known ?? []),
       { ...held, elements: frameKinds.map((key) => ({ key, timeoutMs: holdMs })) },

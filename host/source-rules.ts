@@ -134,13 +134,13 @@ export function sourceFrames(sources: Sources | undefined): Part {
       { ...publishedPorts, elements: ports },
       { ...publishedContainers, elements: containers },
     ],
-    chains: chainsFrom(frameChains, {}),
+    chains: chainsFrom(frameChains),
     arriving: [
       [match("iifname", "==", "weave-*"), jump("sources")],
       // A LAN port gives its frames this priority (features/lan/lan-rules.ts).
       [match("meta priority", "==", priorityFor(sleeveMark)), jump("sources")],
       // spoof-rules.ts checks the sources of containers. But a container must not reach a host that has no route back to it.
-      [isForHost, match("iifname", "==", `${namePrefix}*`), addToMark(forHostMark)],
+      [match("iifname", "==", `${namePrefix}*`), isForHost, addToMark(forHostMark)],
     ],
   };
 }
@@ -181,7 +181,7 @@ const packetChains: Readonly<Record<string, readonly Rule[]>> = {
 export function sourcePackets(sources: Sources | undefined): Part {
   return {
     sets: [addressSet(sources, "mesh", "IPv4"), addressSet(sources, "routed", "IPv4")],
-    chains: chainsFrom(packetChains, {}),
+    chains: chainsFrom(packetChains),
     arriving: [[match("iifname", "==", anyBridge), jump("sources")]],
   };
 }

@@ -8,10 +8,17 @@
  */
 
 import { namePrefix } from "./attachment.ts";
-import { linkLocalAddress, misaddressedPriority, overlayBridge, uTurnPriority } from "./bridge.ts";
+import {
+  linkLocalAddress,
+  misaddressedPriority,
+  overlayBridge,
+  priorityFor,
+  sleeveMark,
+  uTurnPriority,
+} from "./bridge.ts";
 import { dnsPort, excessZone } from "./dns-ports.ts";
 import { type EgressPorts, egressFrames, egressPackets } from "./egress-rules.ts";
-import { chainsFrom, type TableSpec } from "./kernel/state.ts";
+import { chainsFrom, sectionOf, stageChains, type TableSpec } from "./kernel/state.ts";
 import { anyBridge, egressBridge, meshPorts, separateBridgePrefix } from "./network-devices.ts";
 import {
   accept,
@@ -30,12 +37,11 @@ import {
   update,
 } from "./nftables/rules.ts";
 import type { Selector } from "./nftables/selectors.ts";
-import type { Hook } from "./nftables/transaction.ts";
 import { type Sources, sourceFrames, sourcePackets } from "./source-rules.ts";
 
-export const spoofTable = { family: "bridge", name: "weave" } as const;
+export const spoofTable = sectionOf("bridge", "spoofing");
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
-export const portTable = { family: "inet", name: "weave" } as const;
+export const portTable = sectionOf("inet", "spoofing");
 
 /** The addresses that each port may use. */
 export const identitySets = {
@@ -81,6 +87,8 @@ const isAt = (field: Selector, operator: "==" | "!=", { name }: NamedSet) =>
 const overlayPorts = "weave-*";
 const fromOverlay = match("iifname", "==", overlayPorts);
 const fromPort = match("iifname", "==", `${namePrefix}*`);
+/** A LAN port gives its frames this priority (features/lan/lan-rules.ts). */
+const fromLan = match("meta priority", "==", priorityFor(sleeveMark));
 const isIpv4 = match("ether type", "==", "ip");
 const isArp = match("ether type", "==", "arp");
 const isIpv6 = match("ether type", "==", "ip6");
@@ -103,7 +111,8 @@ const chains = {
   arriving: [
     [fromOverlay, goto("remote")],
     [
-      match("meta pkttype", "==", "other"),
+      match("meta pkttype", "!=", "broadcast"),
+      match("meta pkttype", "!=", "multicast"),
       isIpv4,
       fromOwnMac,
       mayUse("ip saddr", addresses4),
@@ -111,8 +120,9 @@ const chains = {
       match("meta l4proto", ">", "igmp"),
       accept,
     ],
-    claimsLinkLocal,
+    [fromPort, ...claimsLinkLocal],
     [fromPort, goto("checked")],
+    [fromLan, ...claimsLinkLocal],
   ],
   /** From other hosts. */
   remote: [
@@ -206,6 +216,7 @@ const chains = {
     [match("oifname", "==", `${namePrefix}*`), goto("received")],
     // On a node the bridge itself would send the mesh's frames back into it, and broadcasts would circle.
     [
+      fromOverlay,
       match("iifname", "==", meshPorts),
       match("oifname", "==", meshPorts),
       match("meta priority", "!=", uTurnPriority),
@@ -245,16 +256,14 @@ const chains = {
     [match("meta priority", "==", misaddressedPriority), drop("misaddressed")],
     [fromOverlay, isArp, match("arp daddr ip", "==", linkLocalAddress), drop("local_only")],
     [fromOverlay, isIpv4, toLinkLocal, drop("local_only")],
-    // This source passes the reverse-path filter, so a broadcast would reach the UDP services of a host without an address.
-    [match("ip saddr", "==", "0.0.0.0"), match("meta l4proto", "!=", "igmp"), drop("local_only")],
+    [match("ip saddr", "==", "0.0.0.0"), match("meta l4proto", "!=", "igmp"), goto("unaddressed4")],
   ],
+  /**
+   * The source 0.0.0.0 passes the reverse-path filter, so a broadcast would reach the UDP services of a host without an address. Virtual
+   * machines on other bridges need this source for the host's DHCP server.
+   */
+  unaddressed4: [fromPort, fromOverlay, fromLan].map((isOurPort) => [isOurPort, drop("local_only")]),
 } satisfies Record<string, readonly Rule[]>;
-const arriving: Hook = { type: "filter", hook: "prerouting", priority: -300 };
-const hooks: Readonly<Record<string, Hook>> = {
-  arriving,
-  returning: { ...arriving, hook: "forward" },
-  delivered: { ...arriving, hook: "input" },
-};
 
 const loopback = "127.0.0.0/8";
 const isNotToLocal = [loopback, linkLocalAddress].map((local) => match("ip daddr", "!=", local));
@@ -279,7 +288,6 @@ const dnsClients: NamedSet = { name: "dns_clients", key: "ipv4_addr", timeoutMs:
 /** Bounds the processor time that one container costs the server. */
 const dnsClientLimit = limitPerSecond({ packets: 12_000, burst: 128, isOver: true });
 const dnsRules: readonly Rule[] = [
-  [match("iifname", "==", "lo"), accept],
   // Only the mesh's bridges check source addresses. From elsewhere a forger could use up a container's share.
   [
     match("iifname", "==", anyBridge),
@@ -302,7 +310,7 @@ const beyondShare = limitPerSecond({ packets: 100, burst: 32, isOver: true });
 /** Only the mesh's bridges check source addresses. Containers elsewhere can forge theirs, so they have one share together. */
 const dnsShareRules: readonly Rule[] = [
   [match("iifname", "==", anyBridge), update(dnsShares.name, "ip saddr", beyondShare)],
-  [match("iifname", "!=", anyBridge), match("iifname", "!=", "lo"), beyondShare],
+  [match("iifname", "!=", anyBridge), beyondShare],
 ].map((isBeyond) => [match("udp dport", "==", dnsPort), ...isBeyond, assign("ct original zone", excessZone)]);
 
 /** `elementsOf`: the elements of each set of identities. `sources` undefined: as they are. */
@@ -315,26 +323,25 @@ export function spoofTables(
   const identities = Object.values(identitySets).map((one) => ({ ...one, elements: elementsOf(one.name) }));
   const [frames, packets] = [egressFrames(egressPorts, "checked"), egressPackets(egressPorts)];
   const [frameSources, packetSources] = [sourceFrames(sources), sourcePackets(sources)];
-  const frameRules = {
-    ...chains,
-    arriving: [...frameSources.arriving, ...chains.arriving, ...frames.arriving],
-    returning: [...chains.returning, ...frames.between],
-  };
-  const packetRules = {
-    dns: [...(countsDnsShares ? dnsShareRules : []), ...dnsRules],
-    flooded: floodedRules,
-    ports: [...packets.arriving, ...packetSources.arriving, ...portRules],
-  };
+  const { arriving, returning, delivered, ...others } = chains;
+  const frameRules = { ...others, unaddressed4: [...others.unaddressed4, ...frames.unaddressed] };
+  const frameStages = stageChains({
+    frame_source: [...frameSources.arriving, ...arriving, ...frames.arriving],
+    switch_destination: [...returning, ...frames.between],
+    frame_to_host: delivered,
+  });
+  const packetRules = { dns: [...(countsDnsShares ? dnsShareRules : []), ...dnsRules], flooded: floodedRules };
+  const packetStages = stageChains({ source_check: [...packets.arriving, ...packetSources.arriving, ...portRules] });
   return [
     {
       ...portTable,
       sets: [dnsClients, ...(countsDnsShares ? [dnsShares] : []), ...packets.sets, ...packetSources.sets],
-      chains: [...chainsFrom(packetRules, { ports: arriving }), ...packets.chains, ...packetSources.chains],
+      chains: [...packetStages, ...chainsFrom(packetRules), ...packets.chains, ...packetSources.chains],
     },
     {
       ...spoofTable,
       sets: [...identities, storms, ...Object.values(refusedMaps), ...frames.sets, ...frameSources.sets],
-      chains: [...chainsFrom(frameRules, hooks), ...frames.chains, ...frameSources.chains],
+      chains: [...frameStages, ...chainsFrom(frameRules), ...frames.chains, ...frameSources.chains],
     },
   ];
 }

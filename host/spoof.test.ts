@@ -354,6 +354,8 @@ test("a port whose record is damaged sends nothing, and the others' entries are 
     ["vethwepl-good", good],
   ]);
   await restorePorts(ports, host.path);
-  expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).toContain("vethwepl-good");
-  expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).not.toContain("vethwepl-bad");
+  expect((await host.run("nft", "list", "set", "bridge", "weave", "spoofing.macs")).stdout).toContain("vethwepl-good");
+  expect((await host.run("nft", "list", "set", "bridge", "weave", "spoofing.macs")).stdout).not.toContain(
+    "vethwepl-bad",
+  );
 });

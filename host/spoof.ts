@@ -1,7 +1,7 @@
 /**
  * Anti-spoofing: a container sends only with the MAC and the addresses it was given (IPv4, ARP, IPv6 with the link-local
  * address of its MAC, duplicate address detection; DHCP asks without an address) or was allowed besides
- * (allowed-address.ts), and nothing but IPv4, ARP and IPv6. The rules are in spoof-rules.ts, nftables' table `bridge weave`.
+ * (allowed-address.ts), and nothing but IPv4, ARP and IPv6. The rules are in spoof-rules.ts, the section `spoofing` of the shared tables.
  * It also receives no unicast for other addresses.
  *
  * Storm protection starts here: broadcast and multicast frames of one port beyond 10,000 a second (bursts of 20,000)
@@ -13,8 +13,8 @@
  * host's frames (duplicate address detection without RFC 7527; multicast received twice).
  *
  * Each port is an interface of the host with an IP stack. The bridge hands it frames for the addresses that no bridge forwards
- * (IEEE 802.1Q, 8.6.3), some before any hook of the family `bridge`, and everything once the bridge is gone. The table `inet
- * weave` drops those packets. Bridged ones come there as the bridge's.
+ * (IEEE 802.1Q, 8.6.3), some before any hook of the family `bridge`, and everything once the bridge is gone. The rules of the
+ * family `inet` drop those packets. Bridged ones come there as the bridge's.
  */
 
 import { type Cidr, cidrSize, formatIpv4, networkOf, parseAddressWithPrefix } from "../base/address.ts";

@@ -10,7 +10,7 @@ import { parseTarget } from "../base/dial-target.ts";
 import { familyOf, isIp } from "../base/ip.ts";
 import { parseAsIpv4 } from "../base/ipv6.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
-import type { TableSpec } from "../host/kernel/state.ts";
+import { sectionOf, stageChains, type TableSpec } from "../host/kernel/state.ts";
 import { routeTo } from "../host/netlink/route.ts";
 import { anyBridge, isOverlayDevice, vxlanPortOf } from "../host/network-devices.ts";
 import { accept, drop, match } from "../host/nftables/rules.ts";
@@ -34,11 +34,7 @@ export function ownTrafficRules(port: number): TableSpec {
     // A routed mesh probes its tunnels from inside, at this port.
     [match("oifname", "!=", "weave-*"), match("udp dport", "==", vxlanPortOf(port)), drop("loop")],
   ];
-  return {
-    family: "inet",
-    name: "weave_own_traffic",
-    chains: [{ name: "leaving", hook: { type: "filter", hook: "output", priority: -300 }, rules }],
-  };
+  return { ...sectionOf("inet", "own_traffic"), chains: stageChains({ output_access: rules }) };
 }
 
 /** Resolves the proxy's name. Routes must leave out its addresses before the first connection, or there will be none. */

@@ -11,7 +11,7 @@ import { familyOf, isLoopback } from "../base/ip.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import { linkLocalAddress } from "../host/bridge.ts";
 import { dnsPort, excessPort, socketPort } from "../host/dns-ports.ts";
-import type { TableSpec } from "../host/kernel/state.ts";
+import { sectionOf, stageChains, type TableSpec } from "../host/kernel/state.ts";
 import { vxlanPortOf } from "../host/network-devices.ts";
 import { accept, drop, match, type Rule } from "../host/nftables/rules.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -91,14 +91,14 @@ const dnsResponseOfUser: Rule = [
 function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[]): TableSpec {
   // Not a connection that a user opens, which may get any free port.
   const accepts = (at: number) => [
+    match("th sport", "==", at),
     match("tcp flags", "==", "syn"),
     match("tcp flags", "==", "ack"),
-    match("th sport", "==", at),
   ];
   const answers: readonly Rule[] = [
     ...[port, ...(tlsPort === undefined ? [] : [tlsPort])].map(accepts),
     ...servers.flatMap(({ host, port: at }) => sourcesOf(host).map((isFrom) => [...accepts(at), ...isFrom])),
-    [match("udp sport", "==", port)],
+    [match("th sport", "==", port), match("meta l4proto", "==", "udp")],
   ];
   const rules = [
     dnsResponseOfUser,
@@ -106,9 +106,5 @@ function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[])
     [match("udp dport", "==", vxlanPortOf(port)), accept],
     ...answers.map((isAnswer) => [...isAnswer, match("meta skuid", "!=", 0), drop("forged_source")]),
   ];
-  return {
-    family: "inet",
-    name: "weave_listeners",
-    chains: [{ name: "answers", hook: { type: "filter", hook: "output", priority: -300 }, rules }],
-  };
+  return { ...sectionOf("inet", "listeners"), chains: stageChains({ output_access: rules }) };
 }

@@ -2,16 +2,16 @@
  * The nftables rules of the flood filter (decision 0055). A packet to one of weave's ports is from a *stranger* unless it names
  * one of this host's sessions (the sleeve), or comes from a peer's address (control connections and VXLAN).
  *
- * - `arriving` sees only packets that are delivered to this host. When strangers send too much, it adds the destination to
+ * - The stage `input_limit` sees only packets that are delivered to this host. When strangers send too much, it adds the destination to
  *   `flooded`.
- * - `early` runs before connection tracking and routing. It gives strangers a budget for a flooded address, and drops the rest.
+ * - The stage `flood_limit` runs before connection tracking and routing. It gives strangers a budget for a flooded address, and drops the rest.
  *   It exists only during a flood, because with br_netfilter each packet of a container would pass it three times.
  *
  * So nothing is dropped without a flood, and nothing that the host only forwards to another address.
  */
 
 import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
-import { chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { chainsFrom, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import {
   accept,
   counterNamed,
@@ -26,10 +26,9 @@ import {
   set,
   update,
 } from "../../host/nftables/rules.ts";
-import type { Hook, Table } from "../../host/nftables/transaction.ts";
 import { addressType } from "../../host/nftables/types.ts";
 
-export const floodTable: Table = { family: "inet", name: "weave_flood" };
+export const floodTable = sectionOf("inet", "flood");
 /** `excess`: packets beyond `budgets.flood`. */
 export const floodCounters = { dropped: dropCounter("flood"), excess: "excess" } as const;
 
@@ -89,8 +88,6 @@ const isSyn = match("tcp flags", "==", "syn");
 /** The first test of a rule, because it is the cheapest. */
 const isPort = (port: number) => match("th dport", "==", port);
 const numbersOf = ({ control, vxlan }: FloodPorts) => (vxlan === undefined ? [control] : [vxlan, control]);
-/** After the reassembly of fragments (-400), before other programs' raw tables and the fast path's guard (-300). */
-const hookAt = (hook: Hook["hook"]): Hook => ({ type: "filter", hook, priority: -350 });
 
 /** Sends strangers' packets to `chain`. The rules for containers' traffic come first. */
 function strangersTo(chain: string, { control, vxlan }: FloodPorts): readonly Rule[] {
@@ -129,16 +126,18 @@ function budgetRules(): readonly Rule[] {
   ];
 }
 
-/** The whole filter; with `isDropping` also the chain `early`. */
+/** The whole filter; with `isDropping` also the stage `flood_limit`. */
 export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean): TableSpec {
   const toFlooded = (port: number) =>
     families.map(({ ip, flooded }) => [isPort(port), match(`${ip} daddr`, "==", set(flooded.name)), goto("sort")]);
-  const dropping = {
-    budget: budgetRules(),
-    sort: strangersTo("budget", ports),
-    early: numbersOf(ports).flatMap(toFlooded),
-  };
-  const rules = { detect: detectRules(), arriving: strangersTo("detect", ports), ...(isDropping && dropping) };
+  const detecting = [
+    ...chainsFrom({ detect: detectRules() }),
+    ...stageChains({ input_limit: strangersTo("detect", ports) }),
+  ];
+  const dropping = [
+    ...chainsFrom({ budget: budgetRules(), sort: strangersTo("budget", ports) }),
+    ...stageChains({ flood_limit: numbersOf(ports).flatMap(toFlooded) }),
+  ];
   const peersOf = (family: IpFamily) => [...known.peers].filter((address) => familyOf(address) === family);
   return {
     ...floodTable,
@@ -148,6 +147,6 @@ export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean)
       setOf(sessions, known.sessions),
       ...families.flatMap((one) => [setOf(one.peers, peersOf(one.family)), one.flooded, one.syns, one.segments]),
     ],
-    chains: chainsFrom(rules, { arriving: hookAt("input"), early: hookAt("prerouting") }),
+    chains: isDropping ? [...detecting, ...dropping] : detecting,
   };
 }

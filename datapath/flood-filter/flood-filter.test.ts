@@ -108,7 +108,7 @@ describe.each(["nftables", "xdp"])("%s", (filter) => {
       expect(await program.ask("flooded()")).toEqual([]);
       await expectDrops("udp", stranger, control);
       // The flood goes on for the rest of the test.
-      const set = `inet weave_flood ${family === "ipv4" ? "flooded" : "flooded6"}`;
+      const set = `inet weave flood.${family === "ipv4" ? "flooded" : "flooded6"}`;
       await run("nft", [`flush set ${set}; add element ${set} { ${prefix}${own} timeout 1h }`], { netns: host.path });
       await expectSpared();
       expect(await drops("udp", stranger, control, { index: session, length: 2_000 })).toBe(0);
@@ -134,7 +134,7 @@ test("rules whose lease has ended see no flood", async () => {
   await join(host, outside);
   using program = scratchProgram(host, filterProgram);
   await program.ask("filters.nftables.begin()");
-  const lease = ["set", "inet", "weave_flood", "leased_ports"];
+  const lease = ["set", "inet", "weave", "flood.leased_ports"];
   expect((await host.run("nft", "list", ...lease)).stdout).toContain(`${control} expires`);
   await host.run("nft", "flush", ...lease);
   await outside.run("python3", "-Sc", senderProgram, "udp", "10.7.0.3", "10.7.0.1", String(control), "9", "40");

@@ -22,7 +22,7 @@ import {
   vxlanDevicesOf,
 } from "../../host/network-devices.ts";
 import { commit } from "../../host/nftables/kernel.ts";
-import { type Counts, hasTable, type ListedElement, listElements } from "../../host/nftables/listing.ts";
+import { type Counts, hasChain, type ListedElement, listElements } from "../../host/nftables/listing.ts";
 import type { Element, NamedSet } from "../../host/nftables/rules.ts";
 import { type Table, Transaction } from "../../host/nftables/transaction.ts";
 import { guardTable, live, macsOf, setsOf, steeringTable } from "./fast-path-rules.ts";
@@ -100,7 +100,7 @@ export async function countSteered(netns?: string): Promise<ReadonlyMap<number, 
 
 /** Undefined while the table is not there. */
 export async function countFastPath(netns?: string): Promise<FastPathCounters | undefined> {
-  if (!(await hasTable(guardTable, netns))) return undefined;
+  if (!(await hasChain(guardTable, "input_tunnels", netns))) return undefined;
   return {
     sent: countsOf<string>(await guardElements("receivers", netns)),
     received: countsOf<string>(await guardElements("senders", netns)),
@@ -138,7 +138,7 @@ async function changeElements(
   netns: string | undefined,
 ): Promise<void> {
   if (elements.length === 0) return;
-  const changes = new Transaction(table.family, table.name);
+  const changes = new Transaction(table);
   for (const own of Map.groupBy(elements, ([{ name }]) => name).values())
     changes[how](
       (own[0] as SetElement)[0],

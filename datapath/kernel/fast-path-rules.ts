@@ -9,7 +9,7 @@
 import type { Endpoint } from "../../base/address.ts";
 import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
 import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
-import { type ChainSpec, chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { defaultNetwork, separateBridgePrefix, tapOf } from "../../host/network-devices.ts";
 import {
   accept,
@@ -27,13 +27,13 @@ import {
   set,
   update,
 } from "../../host/nftables/rules.ts";
-import type { Hook, Table } from "../../host/nftables/transaction.ts";
+import type { Table } from "../../host/nftables/transaction.ts";
 import { addressType } from "../../host/nftables/types.ts";
 
-export const guardTable: Table = { family: "inet", name: "weave_fast_path" };
+export const guardTable = sectionOf("inet", "fast_path");
 export const steeringTable: Table = { family: "netdev", name: "weave_fast_path" };
 /** In a bridged mesh. A routed mesh has its own guard (routed-rules.ts). */
-export const hostPortsTable: Table = { family: "inet", name: "weave_host_ports" };
+export const hostPortsTable = sectionOf("inet", "host_ports");
 
 const guarded = (name: string, family: IpFamily): NamedSet => ({
   name,
@@ -74,8 +74,6 @@ const flipEtherType = 0x88b6;
  */
 const steeredPriority = 0x6783_0000;
 
-export const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
-
 /** The port comes first, because it is cheaper to test than the protocol. */
 const isUdpTo = (port: number): Rule => [match("th dport", "==", port), match("meta l4proto", "==", "udp")];
 
@@ -106,8 +104,8 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
   const toOtherHost = (ip: "ip" | "ip6") => match([`${ip} daddr`, "th dport"], "==", set(otherControlPorts[ip].name));
   const bridges = [overlayBridge, `${separateBridgePrefix}*`];
   const rules = {
-    arriving: bridges.map((name) => [match("iifname", "==", name), ...toHosts]),
-    forwarded: bridges.flatMap((name) =>
+    input_access: bridges.map((name) => [match("iifname", "==", name), ...toHosts]),
+    forward_isolation: bridges.flatMap((name) =>
       [
         [match("oifname", "==", name), accept],
         toHosts,
@@ -115,12 +113,7 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
         [isTcpOrUdp, toOtherHost("ip6"), drop("loop")],
       ].map((rest) => [match("iifname", "==", name), ...rest]),
     ),
-    translated: [[...isUdpTo(vxlanPort), ...isMasqueraded, drop("loop")]],
-  };
-  const hooks = {
-    arriving: filter("input", -300),
-    forwarded: filter("forward", -300),
-    translated: filter("postrouting", 200),
+    after_snat: [[...isUdpTo(vxlanPort), ...isMasqueraded, drop("loop")]],
   };
   const elementsOf = (family: IpFamily) =>
     others?.filter(({ host }) => familyOf(host) === family).map(({ host, port }) => ({ key: [host, port] }));
@@ -128,7 +121,7 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
     { ...otherControlPorts.ip, elements: elementsOf("IPv4") },
     { ...otherControlPorts.ip6, elements: elementsOf("IPv6") },
   ];
-  return { ...hostPortsTable, sets, chains: chainsFrom(rules, hooks) };
+  return { ...hostPortsTable, sets, chains: stageChains(rules) };
 }
 
 /**
@@ -144,12 +137,12 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
   const ofVxlan = (...rules: readonly Rule[]) => rules.map((rule) => [...isUdpTo(port), ...rule]);
   const rules = {
     // The sets come last, because they count.
-    arriving: ofVxlan(
+    input_tunnels: ofVxlan(
       [...hasReturnRoute, match("ip saddr", "==", set(ipv4.senders.name)), accept],
       [...hasReturnRoute, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
       [drop("stranger")],
     ),
-    leaving: ofVxlan(
+    output_tunnels: ofVxlan(
       [...isOfUser, drop("unconsented")],
       [match("ip daddr", "==", set(ipv4.receivers.name)), accept],
       [match("ip6 daddr", "==", set(ipv6.receivers.name)), accept],
@@ -160,7 +153,7 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
   return {
     ...guardTable,
     sets: forgetPeers ? sets.map((one) => setOf(one, [])) : sets,
-    chains: chainsFrom(rules, { arriving: filter("input", -300), leaving: filter("output", -300) }),
+    chains: stageChains(rules),
   };
 }
 
@@ -215,5 +208,9 @@ function steeringChain(devices: SteeredNetwork): ChainSpec {
     ]),
     [addToMark(acceptedMark)],
   ];
-  return { name: `leaving${suffixOf(network)}`, hook: { ...filter("egress", 0), device: tapOf(network) }, rules };
+  return {
+    name: `leaving${suffixOf(network)}`,
+    hook: { type: "filter", hook: "egress", priority: 0, device: tapOf(network) },
+    rules,
+  };
 }

@@ -93,7 +93,7 @@ test("the device is a port that learns nothing and is flooded with nothing, and 
   await removeFastPath(host.path);
   await removeFastPath(host.path);
   expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
-  expect((await host.run("nft", "list", "ruleset")).stdout).not.toContain("weave_fast_path");
+  expect((await host.run("nft", "list", "ruleset")).stdout).not.toContain("fast_path");
 });
 
 test("entries are listed as they were written, and go without a trace", async () => {
@@ -204,7 +204,7 @@ test("other hosts' control ports stay closed after each repair", async () => {
   await ensureFastPath(settings, host.path);
   await host.run("nft", "flush", "ruleset");
   await kernelOf(host.path).restore(everythingChanged);
-  expect((await host.run("nft", "list", "set", "inet", "weave_host_ports", "control_ports")).stdout).toContain("7000");
+  expect((await host.run("nft", "list", "set", "inet", "weave", "host_ports.control_ports")).stdout).toContain("7000");
 });
 
 test("no VXLAN of another network of the host leaves with the host's address, whatever the fast path's mode", async () => {
@@ -260,7 +260,7 @@ test("another program's port is left to it, without a guard that would drop its 
     const taken = { unusable: "another program of this host uses UDP port 6784" };
     expect(await guardFastPath(settings, host.path)).toEqual(taken);
     expect(await ensureFastPath(settings, host.path)).toEqual(taken);
-    expect((await host.run("nft", "list", "ruleset")).stdout).not.toContain("weave_fast_path");
+    expect((await host.run("nft", "list", "ruleset")).stdout).not.toContain("fast_path");
   } finally {
     taker.kill();
   }

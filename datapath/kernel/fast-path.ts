@@ -2,9 +2,9 @@
  * The kernel's own way to other hosts: a VXLAN device (RFC 7348) for each family of the underlay, `weave-vxlan` and
  * `weave-vxlan6`, and the nftables tables around them (fast-path-rules.ts).
  *
- * - The *guard* (`inet weave_fast_path`): VXLAN datagrams leave to, and are taken from, hosts with which it was agreed; all
+ * - The *guard* (the section `fast_path`): VXLAN datagrams leave to, and are taken from, hosts with which it was agreed; all
  *   others are dropped and counted. It stands before anything could send.
- * - What keeps containers from hosts' own ports (`inet weave_host_ports`) stands in every mode.
+ * - What keeps containers from hosts' own ports (the section `host_ports`) stands in every mode.
  * - The *steering* (`netdev weave_fast_path`, at the egress of the TAP device): the bridge sends everything for remote
  *   containers to the TAP; a frame whose destination is in a map `macs`, and whose peer's mark is in the set `live`,
  *   goes to a VXLAN device instead. The maps are the router's. `live` is changed by frames that the datapath process sends
@@ -128,8 +128,9 @@ async function guard(settings: FastPathSettings, netns: string | undefined): Pro
   await declare(guardRules(port, false, mode !== "guarded"), netns);
 }
 
-/** Each of the three tables may fail alone, so each has an owner of its own. */
-const ownerOf = (table: Table) => (table.name === hostPortsTable.name ? "hosts' ports" : `fast path (${table.family})`);
+/** Each of the three parts may fail alone, so each has an owner of its own. */
+const ownerOf = (table: Table) =>
+  table.section === hostPortsTable.section ? "hosts' ports" : `fast path (${table.family})`;
 const declare = (table: TableSpec, netns?: string) => kernelOf(netns).set(ownerOf(table), { tables: [table] });
 const remove = (table: Table, netns?: string) => declare({ ...table, chains: [] }, netns);
 

@@ -8,12 +8,11 @@
  */
 
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { type ChainSpec, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, counterNamed, drop, match, type NamedSet, set } from "../../host/nftables/rules.ts";
 import { overlayTap } from "../../host/tap.ts";
-import { filter } from "./fast-path-rules.ts";
 
-export const routedTable = { family: "inet", name: "weave_routed" } as const;
+export const routedTable = sectionOf("inet", "routed");
 
 const blocksOf = (name: string): NamedSet => ({ name, key: "ipv4_addr", flags: ["interval", "timeout"], size: 65_536 });
 
@@ -54,55 +53,43 @@ function guardChains(port: number): readonly ChainSpec[] {
   const toAgreedHop = match(["oifname", "rt ip nexthop"], "==", set(nextHops.name));
   const isFrom = ({ name }: NamedSet) => match("ip saddr", "==", set(name));
   const refused = [drop("stranger")];
-  return [
-    {
-      name: "forwarded",
-      hook: filter("forward", -300),
-      rules: [
-        [fromContainers, match("oifname", "!=", overlayBridge), counterNamed("sent")],
-        [fromContainers, match("oifname", "==", ours), accept],
-        [fromContainers, match("ip daddr", "==", set(blocks.name)), toAgreedHop, accept],
-        [fromContainers, toTunnel, match("ip daddr", "==", set(tunnelBlocks.name)), toAgreedHop, accept],
-        [fromContainers, match("ip daddr", "==", set(outside.name)), accept],
-        [fromContainers, drop("unconsented")],
-        [fromOtherHosts, toContainers, accept],
-        [fromOtherHosts, ...refused],
-        [isFrom(blocks), fromSegment, toContainers, accept],
-        [isFrom(formerBlocks), fromSegment, toContainers, accept],
-        [isFrom(outside), toContainers, accept],
-        [isFrom(blocks), ...refused],
-        [match("oifname", "==", ours), ...refused],
-        [toTunnel, ...refused],
+  return stageChains({
+    forward_source: [
+      [fromContainers, match("oifname", "!=", overlayBridge), counterNamed("sent")],
+      [fromContainers, match("oifname", "==", ours), accept],
+      [fromContainers, match("ip daddr", "==", set(blocks.name)), toAgreedHop, accept],
+      [fromContainers, toTunnel, match("ip daddr", "==", set(tunnelBlocks.name)), toAgreedHop, accept],
+      [fromContainers, match("ip daddr", "==", set(outside.name)), accept],
+      [fromContainers, drop("unconsented")],
+      [fromOtherHosts, toContainers, accept],
+      [fromOtherHosts, ...refused],
+      [isFrom(blocks), fromSegment, toContainers, accept],
+      [isFrom(formerBlocks), fromSegment, toContainers, accept],
+      [isFrom(outside), toContainers, accept],
+      [isFrom(blocks), ...refused],
+      [match("oifname", "==", ours), ...refused],
+      [toTunnel, ...refused],
+    ],
+    input_access: [
+      // spoof-rules.ts has dropped all but DNS.
+      [fromContainers, match("ip daddr", "==", linkLocalAddress), accept],
+      [match("iifname", "==", ours), drop("not_exposed")],
+      [isFrom(hosts), match("udp dport", "==", port), accept],
+      [fromOtherHosts, drop("not_exposed")],
+      [isFrom(blocks), ...refused],
+      [isFrom(formerBlocks), ...refused],
+    ],
+    output_access: [
+      [toContainers, match("icmp type", "==", "redirect"), drop("local_only")],
+      // A local user can bind the port of probes while the router restarts.
+      [
+        match("th sport", "==", port),
+        match("udp dport", "==", port),
+        match("meta skuid", "!=", 0),
+        drop("forged_source"),
       ],
-    },
-    {
-      name: "arriving",
-      hook: filter("input", -300),
-      rules: [
-        // spoof-rules.ts has dropped all but DNS.
-        [fromContainers, match("ip daddr", "==", linkLocalAddress), accept],
-        [match("iifname", "==", ours), drop("not_exposed")],
-        [isFrom(hosts), match("udp dport", "==", port), accept],
-        [fromOtherHosts, drop("not_exposed")],
-        [isFrom(blocks), ...refused],
-        [isFrom(formerBlocks), ...refused],
-      ],
-    },
-    {
-      name: "leaving",
-      hook: filter("output", -300),
-      rules: [
-        [toContainers, match("icmp type", "==", "redirect"), drop("local_only")],
-        // A local user can bind the port of probes while the router restarts.
-        [
-          match("udp sport", "==", port),
-          match("udp dport", "==", port),
-          match("meta skuid", "!=", 0),
-          drop("forged_source"),
-        ],
-      ],
-    },
-  ];
+    ],
+  });
 }
 
 /** `tunnelChains`: routed-tunnels.ts has them. The router fills the sets by transactions of its own; `forget` empties the agreements. */

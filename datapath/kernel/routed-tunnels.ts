@@ -8,14 +8,14 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import type { ChainSpec } from "../../host/kernel/state.ts";
+import { type ChainSpec, stageChains } from "../../host/kernel/state.ts";
 import { addLink, deleteLink, getLink, getLinkOfKind, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import { switchOffIpv6, writeSysctls } from "../../host/sysctl.ts";
 import { overlayVni, vxlanOptions } from "./fast-path.ts";
-import { filter, isMasqueraded } from "./fast-path-rules.ts";
+import { isMasqueraded } from "./fast-path-rules.ts";
 import { agreed } from "./routed-rules.ts";
 import type { KernelSettings } from "./settings.ts";
 
@@ -29,9 +29,12 @@ export const tunnelProtocols = { ipip: 4, vxlan: 17 } as const;
 /** Outer packets of the tunnels in `present` pass only between this host and peers that agreed on that tunnel. `port`: of VXLAN. */
 export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: number): readonly ChainSpec[] {
   if (present.length === 0) return [];
-  const selected = { ipip: match("meta l4proto", "==", tunnelProtocols.ipip), vxlan: match("udp dport", "==", port) };
+  const selected = {
+    ipip: [match("meta l4proto", "==", tunnelProtocols.ipip)],
+    vxlan: [match("th dport", "==", port), match("meta l4proto", "==", "udp")],
+  };
   const ofTunnels = (...rest: Rule) =>
-    present.map((tunnel) => [match("meta nfproto", "==", "ipv4"), selected[tunnel], ...rest]);
+    present.map((tunnel) => [match("meta nfproto", "==", "ipv4"), ...selected[tunnel], ...rest]);
   const isPeer = (end: "ip saddr" | "ip daddr", { name }: NamedSet) => match([end, "meta l4proto"], "==", set(name));
   const refused = [drop("stranger")];
   return [
@@ -45,30 +48,24 @@ export function tunnelChains(present: readonly Tunnel[], range: Cidr, port: numb
         refused,
       ],
     },
-    {
-      // A container in another network of this host can forge a peer's address. Before Linux 5.19 only this hook can
+    ...stageChains({
+      // A container in another network of this host can forge a peer's address. Before Linux 5.19 only the hook `prerouting` can
       // check the reverse path.
-      name: "tunnels_forged",
-      hook: filter("prerouting", -300),
-      rules: ofTunnels(match("fib saddr . iif oif", "==", 0), match("fib daddr type", "==", "local"), ...refused),
-    },
-    { name: "tunnels_arriving", hook: filter("input", -300), rules: ofTunnels(goto("tunnel_senders")) },
-    {
-      name: "tunnels_leaving",
-      hook: filter("output", -300),
-      rules: [
+      source_check: ofTunnels(
+        match("fib saddr . iif oif", "==", 0),
+        match("fib daddr type", "==", "local"),
+        ...refused,
+      ),
+      input_tunnels: ofTunnels(goto("tunnel_senders")),
+      output_tunnels: [
         // Any user can send UDP. Forwarded packets have no socket, and the router's probes are root's.
         ...ofTunnels(match("meta skuid", "!=", 0), drop("unconsented")),
         ...ofTunnels(isPeer("ip daddr", agreed.tunnelPeers), accept),
         ...ofTunnels(drop("unconsented")),
       ],
-    },
-    {
       // Docker gives its containers' packets the host's address.
-      name: "tunnels_translated",
-      hook: filter("postrouting", 200),
-      rules: ofTunnels(...isMasqueraded, drop("unconsented")),
-    },
+      after_snat: ofTunnels(...isMasqueraded, drop("unconsented")),
+    }),
   ];
 }
 

@@ -24,7 +24,7 @@ async function ground(label: string): Promise<ScratchNamespace> {
 
 test("what was agreed outlives a launch with the same consent, and no other", async () => {
   await using host = await ground("consent");
-  const elements = async () => (await host.run("nft", "list", "set", "inet", "weave_routed", "next_hops")).stdout;
+  const elements = async () => (await host.run("nft", "list", "set", "inet", "weave", "routed.next_hops")).stdout;
   await guardRouted(settings, host.path);
   await ensureRouted(settings, host.path);
   await setRoutedConsent(
@@ -32,7 +32,7 @@ test("what was agreed outlives a launch with the same consent, and no other", as
     undefined,
     host.path,
   );
-  const former = async () => (await host.run("nft", "list", "set", "inet", "weave_routed", "former_blocks")).stdout;
+  const former = async () => (await host.run("nft", "list", "set", "inet", "weave", "routed.former_blocks")).stdout;
   await guardRouted(settings, host.path);
   expect(await elements()).toContain("10.0.0.2");
   // A router that starts has no agreements yet, and may end soon.
@@ -52,7 +52,7 @@ test("what was agreed for a while ends by itself, unless it is renewed", async (
     blocks: new Set(["10.36.0.0/14"]),
     hosts: new Set(["10.36.0.1"]),
   };
-  const listed = async () => (await host.run("nft", "list", "table", "inet", "weave_routed")).stdout;
+  const listed = async () => (await host.run("nft", "list", "table", "inet", "weave")).stdout;
   await setRoutedConsent(agreed, 2_000, host.path);
   await setRoutedConsent(agreed, 60_000, host.path);
   await sleep(2_500);
@@ -70,7 +70,7 @@ test("what the kernel does not take leaves nothing agreed, rather than what was"
   const overlapping = new Set(["10.36.0.0/14", "10.36.0.0/15"]);
   const failing = setRoutedConsent({ nextHops: [], blocks: overlapping, hosts: new Set() }, undefined, host.path);
   await expect(failing).rejects.toMatchObject({ code: "HOST_NFTABLES_REFUSED" });
-  expect((await host.run("nft", "list", "table", "inet", "weave_routed")).stdout).not.toMatch(/10\.(0|40)\.0/);
+  expect((await host.run("nft", "list", "table", "inet", "weave")).stdout).not.toMatch(/10\.(0|40)\.0/);
 });
 
 test("the host's own networks keep their routes, older or newer than ours, and ours go without a trace", async () => {

@@ -100,7 +100,7 @@ async function blocksIn(set: "blocks" | "formerBlocks", netns?: string) {
 }
 
 function changes(): Transaction {
-  return new Transaction(routedTable.family, routedTable.name);
+  return new Transaction(routedTable);
 }
 
 /** The rest; the guard, bridge and TAP device are there. @throws HOST_NETLINK_REFUSED */

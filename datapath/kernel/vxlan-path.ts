@@ -29,7 +29,7 @@ import {
   listFastPathEntries,
   noFastPathEntries,
 } from "./fast-path-entries.ts";
-import { guardTable } from "./fast-path-rules.ts";
+import { guardTable, steeringTable } from "./fast-path-rules.ts";
 import { splitMac } from "./network-mac.ts";
 import type { KernelPathParts } from "./settings.ts";
 
@@ -70,8 +70,7 @@ export class FastPathShell {
   /** Restores the devices and the entries. The reconciler has restored the rules, unless the kernel refuses them. */
   restore(changed: KernelChanges): Promise<void> {
     const { settings } = this.#parts;
-    // The steering's table has the same name.
-    const isTableChanged = changed.table(guardTable.name);
+    const isTableChanged = changed.table(guardTable.name) || changed.table(steeringTable.name);
     return this.#serialize(async () => {
       const devices = this.#devices;
       if (this.#isRetired || devices === undefined || !(isTableChanged || changed.devices)) return;

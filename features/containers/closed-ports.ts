@@ -2,13 +2,11 @@
  * Keeps the port of a container closed until its labels are known, so that its policies and routes hold from the first packet
  * (decision 0079). ARP is dropped too: the container's kernel then holds its first packets back, and does not lose them.
  */
-import { filterChain, type KernelState, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { type KernelState, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
-/** Before the anti-spoofing rules, which would report the packets. */
-const priority = -320;
 const mld = ["mld-listener-query", "mld-listener-report", "mld-listener-done", "mld2-listener-report"] as const;
 /**
  * No policy forbids these. A program joins its groups at its start, and the kernel reports that for a second only. Without the
@@ -20,14 +18,16 @@ const memberships: readonly Rule[] = [
 ];
 
 export function closedPortsState(rows: readonly EndpointRow[]): KernelState {
-  const chain = (hook: "prerouting" | "postrouting", port: "iifname" | "oifname") =>
-    filterChain(hook, priority, [...memberships, [match(port, "==", set(closed.name)), drop("labels_unknown")]]);
+  const rulesOf = (port: "iifname" | "oifname") => [
+    ...memberships,
+    [match(port, "==", set(closed.name)), drop("labels_unknown")],
+  ];
   const ports = rows.filter(({ isPending }) => isPending).map(({ hostInterface }) => hostInterface);
   const table: TableSpec = {
-    family: "bridge",
-    name: "weave_closed",
+    ...sectionOf("bridge", "closed"),
     sets: [setOf(closed, ports)],
-    chains: ports.length === 0 ? [] : [chain("prerouting", "iifname"), chain("postrouting", "oifname")],
+    chains:
+      ports.length === 0 ? [] : stageChains({ frame_hold: rulesOf("iifname"), frame_delivery: rulesOf("oifname") }),
   };
   return { protection: "the rules that close the ports of starting containers", tables: [table] };
 }

@@ -1,6 +1,6 @@
 /**
  * The host as a neighbour of its containers: addresses of its own on the bridge, by which it reaches containers, they
- * reach it, and, if it is their gateway, the networks beyond it. Two kinds of translation, in a table of our own that is
+ * reach it, and, if it is their gateway, the networks beyond it. Two kinds of translation, whose rules are
  * replaced in one transaction:
  *
  *   leaving    packets from these subnets that leave the mesh get the address of the outgoing interface
@@ -12,11 +12,10 @@
 
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { familyOf, ipOf } from "../../base/ip.ts";
-import type { KernelState, TableSpec } from "../../host/kernel/state.ts";
+import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import type { Address } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
 import { masquerade, match, type Rule } from "../../host/nftables/rules.ts";
-import type { Table } from "../../host/nftables/transaction.ts";
 import { carriesIpv6, readSysctl } from "../../host/sysctl.ts";
 
 /** An address or a subnet in both families; `ipv6` has its prefix length and is undefined where there is none. */
@@ -40,7 +39,7 @@ export interface Translation {
   readonly isNode: boolean;
 }
 
-const table: Table = { family: "inet", name: "weave_nat" };
+const table = sectionOf("inet", "gateway");
 
 /**
  * Gives bridges these addresses besides those that they have, and lets a gateway of containers forward IPv4. IPv6 forwarding is
@@ -71,11 +70,9 @@ export async function forwardsIpv6(mtu: number): Promise<boolean> {
   return carriesIpv6(mtu) && (await readSysctl("net/ipv6/conf/all/forwarding")) === "1";
 }
 
-/** Without a rule there is no table. */
+/** Without a rule there is no section. */
 export function translationTable(bridge: string, wanted: Translation): TableSpec {
-  const rules = rulesOf(bridge, wanted);
-  const hook = { type: "nat", hook: "postrouting", priority: 100 } as const;
-  return { ...table, chains: rules.length === 0 ? [] : [{ name: "leaving", hook, rules }] };
+  return { ...table, chains: stageChains({ snat_gateway: rulesOf(bridge, wanted) }) };
 }
 
 const noUser = 0xffff_ffff;

@@ -10,7 +10,7 @@ import { familyOf, parseNetwork } from "../../base/ip.ts";
 import { namePrefix } from "../../host/attachment.ts";
 import { linkLocalAddress, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
 import { dnsPort, uncountedQueryRules } from "../../host/dns-ports.ts";
-import { type ChainSpec, filterChain, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { anyBridge } from "../../host/network-devices.ts";
 import {
@@ -28,12 +28,11 @@ import {
   resetTcp,
   set,
 } from "../../host/nftables/rules.ts";
-import type { Table } from "../../host/nftables/transaction.ts";
 import { uTurnChains } from "./u-turn-rules.ts";
 
-export const ingressTable: Table = { family: "inet", name: "weave_ingress" };
+export const ingressTable = sectionOf("inet", "ingress");
 /** Only rules of this family see the port by which a packet came. */
-export const markingTable: Table = { family: "bridge", name: "weave_gateway" };
+export const markingTable = sectionOf("bridge", "ingress");
 export const openedSet: NamedSet = { name: "opened", key: "ifname" };
 
 interface BridgeAddress {
@@ -142,7 +141,6 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
   return [
     [fromMesh, accept],
     ...guard.ranges.map((range) => [isNot("saddr", range), isNot("daddr", range), accept]),
-    [match("iifname", "==", "lo"), accept],
     ...guard.ranges.flatMap((range) =>
       guard.delegated.length === 0
         ? [[isFrom(range), hasNoReturnRoute, forged]]
@@ -161,9 +159,9 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
 }
 
 /** Marks for the later chains. They are set after VPNs have overwritten the mark, and before destination NAT. */
-function markingChains(guard: IngressGuard): readonly ChainSpec[] {
+function markingRules(guard: IngressGuard): readonly Rule[] {
   const ofOwnContainer = [fromMesh, match("meta priority", "==", priorityFor(ownContainerMark))];
-  const rules = [
+  return [
     ...(guard.gateways.length > 0 ? [[...ofOwnContainer, addToMark(ownContainerMark)]] : []),
     // The packet came by its plugin's interface.
     ...Array.from(Map.groupBy(guard.delegated, protocolOf), ([protocol, addresses]) => [
@@ -173,9 +171,6 @@ function markingChains(guard: IngressGuard): readonly ChainSpec[] {
       addToMark(sleeveMark),
     ]),
   ];
-  return rules.length === 0
-    ? []
-    : [{ name: "marks", hook: { type: "filter", hook: "prerouting", priority: -120 }, rules }];
 }
 
 function forwardedRules(guard: IngressGuard): readonly Rule[] {
@@ -185,7 +180,9 @@ function forwardedRules(guard: IngressGuard): readonly Rule[] {
     [fromMesh, goto("leaving")],
     // With br_netfilter, bridged frames pass this hook too.
     ...guard.openedBridges.map((name) => [match("iifname", "==", name), match("oifname", "==", name), accept]),
-    [isIpv4, match("iifname", "==", set(openedSet.name)), toOutside, notExposed],
+    ...(guard.opened.length === 0
+      ? []
+      : [[isIpv4, match("iifname", "==", set(openedSet.name)), toOutside, notExposed]]),
     [toOutside, accept],
     ...guard.ranges.flatMap((range) =>
       delegatedIn(range).length === 0
@@ -258,18 +255,17 @@ function leavingRules(guard: IngressGuard): readonly Rule[] {
  * reply by their gateway or by a route, which `leavingRules` admits without connection tracking.
  */
 function masqueradedReplyRules({ origins, hidden, exposed, gateways }: IngressGuard): readonly Rule[] {
-  if (Object.values(origins).flat().length === 0) return [];
   const own = new Set([...hidden, ...[...exposed, ...gateways].map(({ address }) => address)]);
-  return Array.from(Map.groupBy(own, protocolOf), ([protocol, addresses]) => [
-    match("ct direction", "==", "reply"),
-    match(`ct reply ${protocol} daddr`, "==", addresses),
-    jump("to_origins"),
-  ]);
-}
-
-function toOriginRules(guard: IngressGuard): readonly Rule[] {
-  return Object.entries(guard.origins).flatMap(([bridge, origins]) =>
-    origins.map((origin) => [match("iifname", "==", bridge), isToOrigin(origin), accept]),
+  const toOrigins = Object.entries(origins).flatMap(([bridge, named]) =>
+    named.map((origin) => [match("iifname", "==", bridge), isToOrigin(origin)]),
+  );
+  return [...Map.groupBy(own, protocolOf)].flatMap(([protocol, addresses]) =>
+    toOrigins.map((toOrigin) => [
+      match("ct direction", "==", "reply"),
+      match(`ct reply ${protocol} daddr`, "==", addresses),
+      ...toOrigin,
+      accept,
+    ]),
   );
 }
 
@@ -318,11 +314,7 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
 function sentRules({ ranges, delegated }: IngressGuard): readonly Rule[] {
   const elsewhere = [toOutside, match("oifname", "!=", "lo"), match("meta l4proto", "==", "tcp")];
   const ipv6 = delegated.length > 0 ? [] : ranges.filter((range) => protocolOf(range) === "ip6");
-  // After the translation of a Service's address, this hook still sees the interface of the first route.
-  return ipv6.flatMap((range) => [
-    [isTo(range), isTranslated, accept],
-    [isTo(range), ...elsewhere, resetTcp("not_exposed")],
-  ]);
+  return ipv6.map((range) => [isTo(range), ...elsewhere, resetTcp("not_exposed")]);
 }
 
 /**
@@ -330,23 +322,21 @@ function sentRules({ ranges, delegated }: IngressGuard): readonly Rule[] {
  * through that tunnel. Its datagrams have this mark.
  */
 const tailscaleLoopRule: Rule = [
-  match("meta mark", "==", 0x8_0000),
   match("oifname", "==", anyBridge),
+  match("meta mark", "==", 0x8_0000),
   match("meta l4proto", "==", "udp"),
   drop("loop"),
 ];
 
 /** Origins have a route to the mesh's range, but none to the DNS server's link-local address. */
-function dnsChains({ origins, dnsAddresses }: IngressGuard): readonly ChainSpec[] {
-  const rules = (origins[overlayBridge] ?? [])
+function dnsRules({ origins, dnsAddresses }: IngressGuard): readonly Rule[] {
+  return (origins[overlayBridge] ?? [])
     .filter((origin) => !isNetwork(origin) || protocolOf(origin) === "ip")
     .flatMap((origin) =>
       dnsAddresses.flatMap((address) =>
         uncountedQueryRules([isOutside, isFromOrigin(origin), isTo(address), match("th dport", "==", dnsPort)]),
       ),
     );
-  // Before Docker's, which may publish port 53.
-  return rules.length === 0 ? [] : [{ name: "dns", hook: { type: "nat", hook: "prerouting", priority: -101 }, rules }];
 }
 
 export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
@@ -354,22 +344,22 @@ export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
   const uTurns = guard.isNode ? uTurnChains(guard.mac, [...own, ...guard.approved].map(wasTo)) : undefined;
   const chains = [
     { name: "errors", rules: errorRules(guard) },
-    { name: "to_origins", rules: toOriginRules(guard) },
     { name: "leaving", rules: leavingRules(guard) },
-    filterChain("prerouting", -300, arrivingRules(guard)),
-    // Before route-guard.ts, policies and iptables.
-    filterChain("forward", -30, forwardedRules(guard)),
-    filterChain("input", -30, deliveredRules(guard)),
-    filterChain("output", -30, [[isIpv4, toOutside, accept], tailscaleLoopRule, ...sentRules(guard)]),
-    ...markingChains(guard),
-    ...dnsChains(guard),
+    ...stageChains({
+      source_check: arrivingRules(guard),
+      route_marks: markingRules(guard),
+      dnat_dns: dnsRules(guard),
+      forward_access: forwardedRules(guard),
+      input_access: deliveredRules(guard),
+      output_access: [tailscaleLoopRule, ...sentRules(guard)],
+    }),
     ...(uTurns?.packets ?? []),
   ];
   // With br_netfilter the hook `prerouting` has run already, and the mark counts. Otherwise the priority does.
   const mark = [addToMark(ownContainerMark), assign("meta priority", priorityFor(ownContainerMark))];
-  const marking = filterChain("input", 0, [[match("iifname", "==", `${namePrefix}*`), ...mark]]);
+  const marking = stageChains({ frame_to_host: [[match("iifname", "==", `${namePrefix}*`), ...mark]] });
   return [
-    { ...markingTable, chains: guard.gateways.length > 0 ? [marking, ...(uTurns?.frames ?? [])] : [] },
+    { ...markingTable, chains: guard.gateways.length > 0 ? [...marking, ...(uTurns?.frames ?? [])] : [] },
     { ...ingressTable, sets: [setOf(openedSet, guard.opened)], chains },
   ];
 }

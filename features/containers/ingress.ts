@@ -12,7 +12,7 @@ import { listAddresses } from "../../host/netlink/address.ts";
 import { listLinks } from "../../host/netlink/link.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
-import { hasTable } from "../../host/nftables/listing.ts";
+import { hasChain } from "../../host/nftables/listing.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -153,7 +153,7 @@ export class Ingress {
 
   /** A router that lost its state does not know the addresses that the bridges still have. */
   async #removeUnlessAddressed(): Promise<void> {
-    const networks = (await hasTable(ingressTable)) ? this.#deps.networks.here() : [];
+    const networks = (await hasChain(ingressTable, "input_access")) ? this.#deps.networks.here() : [];
     for (const network of networks) if ((await listAddresses(bridgeOf(network))).length > 0) return;
     const tables = [ingressTable, markingTable].map((table) => ({ ...table, chains: [] }));
     await forwardFrom([], () => this.#deps.kernel.set(this.name, { tables }));

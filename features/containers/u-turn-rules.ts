@@ -4,7 +4,7 @@
  * node's TAP device has hairpin (router/network.ts), and host/spoof-rules.ts drops each such frame that lacks `uTurnPriority`.
  */
 import { sleeveMark, uTurnPriority } from "../../host/bridge.ts";
-import type { ChainSpec } from "../../host/kernel/state.ts";
+import { type ChainSpec, stageChains } from "../../host/kernel/state.ts";
 import { meshPorts } from "../../host/network-devices.ts";
 import { accept, addToMark, assign, drop, match, type Rule } from "../../host/nftables/rules.ts";
 import { overlayTap } from "../../host/tap.ts";
@@ -18,10 +18,10 @@ export function uTurnChains(
   destinations: readonly Rule[],
 ): Record<"frames" | "packets", readonly ChainSpec[]> {
   const choose = [
+    match("oifname", "==", overlayTap),
     // Only a translation makes the bridge pass on a frame that was for the host.
     match("meta pkttype", "==", "host"),
     match("iifname", "==", meshPorts),
-    match("oifname", "==", overlayTap),
     assign("meta priority", uTurnPriority),
     // Other hosts would learn that the sender's MAC is here.
     assign("ether saddr", mac),
@@ -33,10 +33,5 @@ export function uTurnChains(
     ...destinations.map((wasTo) => [match("ct status", "==", "snat"), ...wasTo, accept]),
     [drop("loop")],
   ];
-  return {
-    // Before spoof-rules.ts.
-    frames: [{ name: "u_turns", hook: { type: "filter", hook: "forward", priority: -310 }, rules: [choose] }],
-    // After source NAT.
-    packets: [{ name: "u_turns", hook: { type: "filter", hook: "postrouting", priority: 200 }, rules: check }],
-  };
+  return { frames: stageChains({ switch_u_turn: [choose] }), packets: stageChains({ after_snat: check }) };
 }

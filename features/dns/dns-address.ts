@@ -8,7 +8,7 @@
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { linkLocalAddress, linkLocalRoute } from "../../host/bridge.ts";
 import { dnsPort, excessPort, excessZone, socketPort } from "../../host/dns-ports.ts";
-import { chainsFrom, type KernelState, type TableSpec } from "../../host/kernel/state.ts";
+import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { match, translateTo } from "../../host/nftables/rules.ts";
 import { forgetByDestination } from "../../host/tracked-connections.ts";
@@ -52,14 +52,8 @@ export function dnsPortTable(isServing: boolean, hasZones: boolean): TableSpec {
   ];
   const toServer = [...isQuery, translateTo(linkLocalAddress, socketPort)];
   const toExcess = [...isQuery, match("ct original zone", "==", excessZone), translateTo(linkLocalAddress, excessPort)];
-  const chains = chainsFrom(
-    { arriving: [...(hasZones ? [toExcess] : []), toServer], own: [toServer] },
-    {
-      arriving: { type: "nat", hook: "prerouting", priority: -101 },
-      own: { type: "nat", hook: "output", priority: -101 },
-    },
-  );
-  return { family: "ip", name: "weave_dns", chains: isServing ? chains : [] };
+  const chains = stageChains({ dnat_dns: [...(hasZones ? [toExcess] : []), toServer], output_dnat_dns: [toServer] });
+  return { ...sectionOf("inet", "dns"), chains: isServing ? chains : [] };
 }
 
 /**

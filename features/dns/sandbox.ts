@@ -94,7 +94,7 @@ export class Sandbox {
 
   /** Gives the queries back to Docker's resolver, and closes. */
   async leave(): Promise<void> {
-    const transaction = new Transaction("ip", tableName);
+    const transaction = new Transaction({ family: "ip", name: tableName });
     transaction.deleteTable(true);
     // Else it would last until the datapath process has closed its copy, and the container might join again before that.
     await commitBy(this.#descriptors.nftables, transaction).catch(() => ignoreError("dns-table-ends-with-its-socket"));
@@ -142,7 +142,7 @@ function open(netns: string, isStream: boolean, address: string, peer = ""): num
 }
 
 function diversion(ports: Readonly<Record<"udp" | "tcp", number>>): Transaction {
-  const transaction = new Transaction("ip", tableName);
+  const transaction = new Transaction({ family: "ip", name: tableName });
   transaction.addTable(true);
   transaction.addSet(alive);
   // A heartbeat cannot be sent before the loopback interface is up.

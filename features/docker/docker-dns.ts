@@ -12,7 +12,7 @@ import { parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { excessPort } from "../../host/dns-ports.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import { chainsFrom } from "../../host/kernel/state.ts";
+import { chainsFrom, sectionOf, stageChains } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import {
   assign,
@@ -24,7 +24,6 @@ import {
   translateTo,
   transportHas,
 } from "../../host/nftables/rules.ts";
-import type { Hook, Table } from "../../host/nftables/transaction.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { resolvedConf } from "../../host/resolved.ts";
 
@@ -37,7 +36,7 @@ export interface DockerDns {
   readonly cgroup: number | undefined;
 }
 
-const table: Table = { family: "ip", name: "weave_docker_dns" };
+const table = sectionOf("inet", "docker_dns");
 /**
  * NAT judges only a connection's first packet, and a query may get the source port of a recent one for another name. A zone of
  * connection tracking keeps the redirected ones apart.
@@ -72,28 +71,25 @@ function ownCgroupOf(pid: number): number | undefined {
 
 /** `hasZones`: false for a kernel without CONFIG_NF_CONNTRACK_ZONES. @throws HOST_NFTABLES_REFUSED */
 export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDns, hasZones = true): Promise<void> {
-  const isDns = match("udp dport", "==", 53);
+  const isDns = [match("th dport", "==", 53), match("meta l4proto", "==", "udp"), match("meta nfproto", "==", "ipv4")];
   // A container with `--dns` keeps its server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
   // A container with the route `default` asks through the mesh's bridge, which also carries queries between containers.
   const inputBridges = servers.length === 0 ? bridges : [...bridges, overlayBridge];
-  const ofDockerd = (id: number, next: string) =>
-    cgroupLevels.map((level) => [isDns, fromCgroup(id, level), goto(next)]);
-  const chainsOf = (prefix: string, action: Statement, hook: Pick<Hook, "type" | "priority">) => {
-    const [names, containers, dockerd] = [`${prefix}names`, `${prefix}containers`, `${prefix}dockerd`];
-    return chainsFrom(
-      {
-        [names]: nameRules(domain, action),
-        [containers]: [[isDns, match("iifname", "==", inputBridges), ...toHostsServers, goto(names)]],
-        ...(cgroup !== undefined && { [dockerd]: ofDockerd(cgroup, names) }),
-      },
-      { [containers]: { ...hook, hook: "prerouting" }, [dockerd]: { ...hook, hook: "output" } },
-    );
-  };
+  const ofContainers = (next: string) => [
+    [...isDns, match("iifname", "==", inputBridges), ...toHostsServers, goto(next)],
+  ];
+  const ofDockerd = (next: string) =>
+    cgroup === undefined ? [] : cgroupLevels.map((level) => [...isDns, fromCgroup(cgroup, level), goto(next)]);
+  const zoning = [
+    ...chainsFrom({ zoned: nameRules(domain, assign("ct original zone", zone)) }),
+    ...stageChains({ tracking_zone: ofContainers("zoned"), output_zone: ofDockerd("zoned") }),
+  ];
   const chains = [
-    ...(hasZones ? chainsOf("zone_", assign("ct original zone", zone), { type: "filter", priority: -300 }) : []),
+    ...(hasZones ? zoning : []),
     // The rules do not count the shares of these clients, so a flood of theirs must not fill the main socket.
-    ...chainsOf("", translateTo(linkLocalAddress, excessPort), { type: "nat", priority: -101 }),
+    ...chainsFrom({ redirected: nameRules(domain, translateTo(linkLocalAddress, excessPort)) }),
+    ...stageChains({ dnat_dns: ofContainers("redirected"), output_dnat_dns: ofDockerd("redirected") }),
   ];
   return kernelOf().set("Docker's DNS", { tables: [{ ...table, chains }] });
 }

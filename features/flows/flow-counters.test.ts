@@ -1,6 +1,7 @@
 /** The kernel counts the flows between containers on a bridge: initiator, replies and duration. */
 
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { namePrefix } from "../../host/attachment.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { type CountedFlow, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
 import { versions } from "./flow-rules.ts";
@@ -15,7 +16,7 @@ beforeAll(async () => {
   await host.run("ip", "link", "set", "weave", "up");
   [a, b] = await Promise.all(["a", "b"].map((name) => scratchNamespace(name)));
   for (const [at, container] of [a!, b!].entries()) {
-    const port = `port${at + 1}`;
+    const port = `${namePrefix}${at + 1}`;
     await host.run("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", container.path);
     await host.run("ip", "link", "set", port, "master", "weave", "up");
     await container.run("ip", "address", "add", `10.32.0.${at + 1}/24`, "dev", "eth0");

@@ -1,5 +1,5 @@
 /**
- * Which addresses communicate on this host, as the kernel counts it (`flow-rules.ts`). The tables are ours alone, and
+ * Which addresses communicate on this host, as the kernel counts it (`flow-rules.ts`). The sections are ours alone, and
  * without them packets pass as before.
  */
 

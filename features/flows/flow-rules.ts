@@ -1,17 +1,17 @@
 /**
  * The rules that count which addresses communicate: elements that packets create themselves, with counters, keyed by
- * client, server, protocol and the server's port. Each packet counts once, after destination NAT and before source NAT, where both
- * directions have the addresses of the real ends. So the hooks of IP count all that they see, and the bridge only the frames that it
- * switches past them.
+ * client, server, protocol and the server's port. Each packet counts once, with the addresses of the real ends: after destination NAT
+ * and before source NAT. The hooks of IP count all that they see, and the bridge only the frames that it switches past them.
  *
  * For the hooks of IP, connection tracking knows the server. For the bridge it is the end whose port is below the range of clients'
  * ports (Linux: 32768 on). Where both ports are above or below it, `services` remembers the end that received the first packet.
  *
- * Where many packets pass, the chains are taken off their hooks for most of the time (decision 0023).
+ * Where many packets pass, the chains are taken out of their stages for most of the time (decision 0023).
  */
-import { acceptedMark, overlayBridge } from "../../host/bridge.ts";
-import { type ChainSpec, filterChain, type TableSpec } from "../../host/kernel/state.ts";
-import { egressBridge, separateBridgePrefix } from "../../host/network-devices.ts";
+import { namePrefix } from "../../host/attachment.ts";
+import { acceptedMark, priorityFor, sleeveMark } from "../../host/bridge.ts";
+import { type ChainSpec, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
+import { anyBridge, egressBridge } from "../../host/network-devices.ts";
 import {
   accept,
   counter,
@@ -25,17 +25,14 @@ import {
 } from "../../host/nftables/rules.ts";
 import type { Selector } from "../../host/nftables/selectors.ts";
 
-export const flowTables = [
-  { family: "bridge", name: "weave_flows" },
-  { family: "inet", name: "weave_flows" },
-] as const;
-type FlowFamily = (typeof flowTables)[number]["family"];
+export const flowTables = [sectionOf("bridge", "flows"), sectionOf("inet", "flows")] as const;
 
 /** Elements of each set; one takes about 200 bytes of the kernel's memory. */
 const size = 4_096;
 /** A flow expires this long after its last packet. */
 export const timeoutMs = 180_000;
 const clientPorts = 32_768;
+const protocolsWithPorts = ["tcp", "udp", "sctp"];
 
 export const versions = [4, 6] as const;
 export type Version = (typeof versions)[number];
@@ -57,46 +54,88 @@ function filledByPackets(name: string, key: NamedSet["key"]): NamedSet {
 }
 
 /**
- * `switched`: the versions of IP whose bridged frames do not pass the hooks of IP. Without it nothing counts, and the tables have no
- * base chains, because even an empty one would cost each packet something.
+ * `switched`: the versions of IP whose bridged frames do not pass the hooks of IP. Without it nothing counts, and no stage leads to the
+ * chains, because even an empty one would cost each packet something.
  */
 export function flowRules(switched: readonly Version[] | undefined): readonly TableSpec[] {
   const services = versions.map((version) =>
     filledByPackets(`services${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
   );
   return flowTables.map((table) => {
-    const counted = (table.family === "bridge" ? (switched ?? []) : versions).map((version) => [
-      match("meta protocol", "==", version === 4 ? "ip" : "ip6"),
+    const isBridge = table.family === "bridge";
+    const counted = (isBridge ? (switched ?? []) : versions).map((version) => [
+      isVersion(version),
       goto(`counted${version}`),
     ]);
-    const hooked = switched === undefined || counted.length === 0 ? [] : baseChains(table.family);
+    const stages = switched === undefined || counted.length === 0 ? [] : isBridge ? frameStages : packetStages;
     const chains = [
-      ...versions.flatMap((version) => countingChains(table.family, version)),
+      ...versions.flatMap((version) => countingChains(version, !isBridge)),
       { name: "counted", rules: counted },
-      ...hooked,
+      ...(isBridge ? [] : [ownPacketsChain]),
+      ...stages,
     ];
     return { ...table, counters: ["missed"], sets: [...flowSets, ...services], chains };
   });
 }
 
-/** After the anti-spoofing rules, so that forged packets do not count. Before policies, so that denied attempts do. */
-function baseChains(family: FlowFamily): readonly ChainSpec[] {
-  const count = goto("counted");
-  if (family === "bridge") return [filterChain("prerouting", -299, [[match("meta pkttype", "!=", "host"), count]])];
-  const by = (field: "iifname" | "oifname", ...then: Rule) =>
-    [overlayBridge, `${separateBridgePrefix}*`, egressBridge].map((bridge) => [match(field, "==", bridge), ...then]);
-  // The gate's rules in the bridge have marked the frame. This spares it a look-up in the routes.
-  const isBridged = match("meta mark &", "==", acceptedMark);
-  const isOwn = match("fib saddr type", "==", "local");
+const isVersion = (version: Version) => match("meta protocol", "==", version === 4 ? "ip" : "ip6");
+const count = goto("counted");
+const isUnicast = match("meta pkttype", "==", "host");
+
+/** The ports of containers, of other hosts, and of LANs. The frames of other bridges are not ours to count. */
+const frameStages = stageChains({
+  frame_accounting: [
+    match("iifname", "==", `${namePrefix}*`),
+    match("iifname", "==", "weave-*"),
+    match("meta priority", "==", priorityFor(sleeveMark)),
+  ].map((isOurPort) => [isOurPort, match("meta pkttype", "==", "other"), count]),
+});
+
+function onOurBridges(field: "iifname" | "oifname", ...then: Rule): readonly Rule[] {
   return [
-    filterChain("prerouting", -80, by("iifname", count)),
-    filterChain("forward", -80, [...by("iifname", accept), ...by("oifname", count)]),
-    // The host's own packets. After destination NAT, the hook `output` still sees the interface of the first route.
-    filterChain("postrouting", 80, [[isBridged, accept], ...by("oifname", isOwn, count)]),
+    [match(field, "==", anyBridge), match(field, "!=", "weave-*"), ...then],
+    [match(field, "==", egressBridge), ...then],
   ];
 }
 
-function countingChains(family: FlowFamily, version: Version): readonly ChainSpec[] {
+const packetStages = stageChains({
+  input_accounting: onOurBridges("iifname", count),
+  // A flooded frame passes this stage once for each port.
+  forward_accounting: [...onOurBridges("iifname", isUnicast, count), ...onOurBridges("oifname", isUnicast, count)],
+  // Forwarded packets have an incoming interface, and the gate's rules in the bridge have marked the bridged ones.
+  output_accounting: onOurBridges("oifname", match("meta mark &", "!=", acceptedMark), goto("own")),
+});
+
+/** The host's own packets are counted after source NAT, so a translated one gets the real ends from connection tracking. */
+const ownPacketsChain: ChainSpec = {
+  name: "own",
+  rules: [
+    [match("meta iif", "!=", 0), accept],
+    [match("fib saddr type", "!=", "local"), accept],
+    [match("ct status", "!=", ["snat", "dnat"]), count],
+    ...versions.flatMap((version) => {
+      const ip = version === 4 ? "ip" : "ip6";
+      const ends: readonly Selector[] = [`ct original ${ip} saddr`, `ct reply ${ip} saddr`, "meta l4proto"];
+      const countAs = (kind: Kind, ...isOfKind: Rule): Rule => {
+        const key = kind === "portless" || kind === "answered" ? ends : [...ends, "ct reply proto-src" as const];
+        return [isVersion(version), ...isOfKind, update(`${kind}${version}`, key, counter), accept];
+      };
+      const hasPorts = match("meta l4proto", "==", protocolsWithPorts);
+      const icmpType = version === 4 ? "icmp type" : "icmpv6 type";
+      return [
+        countAs("returned", hasPorts, match("ct direction", "==", "reply")),
+        countAs("sent", hasPorts, match("ct state", "==", "established")),
+        countAs("opening", hasPorts, match("ct state", "==", ["new", "related"])),
+        countAs("portless", match(icmpType, "==", "echo-request")),
+        countAs("answered", match(icmpType, "==", "echo-reply")),
+      ];
+    }),
+    [count],
+  ],
+};
+
+/** `isTracked`: connection tracking has seen the packets. */
+function countingChains(version: Version, isTracked: boolean): readonly ChainSpec[] {
   const ip = version === 4 ? "ip" : "ip6";
   const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
   const keys: Readonly<Record<Kind, readonly Selector[]>> = {
@@ -113,7 +152,7 @@ function countingChains(family: FlowFamily, version: Version): readonly ChainSpe
     [match("ct state", "==", ["new", "related"]), goto(name("opening"))],
   ];
   const ports = [
-    ...(family === "inet" ? tracked : []),
+    ...(isTracked ? tracked : []),
     [match("th sport", "<", clientPorts), match("th dport", ">=", clientPorts), goto(name("returned"))],
     [match("th sport", ">=", clientPorts), match("th dport", "<", clientPorts), goto(name("to_server"))],
     [match([source, "meta l4proto", "th sport"], "==", set(name("services"))), goto(name("returned"))],
@@ -123,7 +162,7 @@ function countingChains(family: FlowFamily, version: Version): readonly ChainSpe
   const toServer = [[match("tcp flags", "==", "syn"), goto(name("opening"))], [goto(name("sent"))]];
   const icmpType = version === 4 ? "icmp type" : "icmpv6 type";
   const all = [
-    ...["tcp", "udp", "sctp"].map((protocol) => [match("meta l4proto", "==", protocol), goto(name("ports"))]),
+    ...protocolsWithPorts.map((protocol) => [match("meta l4proto", "==", protocol), goto(name("ports"))]),
     [match(icmpType, "==", "echo-reply"), goto(name("answered"))],
     [match(icmpType, "==", "echo-request"), goto(name("portless"))],
     // Errors and neighbour discovery are not connections, and policies do not judge them. Later fragments have no type.

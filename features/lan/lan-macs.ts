@@ -24,7 +24,7 @@ export async function listLanMacs(port: string): Promise<readonly LanMac[]> {
 /** Replaces the port's recorded MACs. */
 export async function setLanMacs(port: string, macs: readonly LanMac[]): Promise<void> {
   const { family, name } = lanTableOf(port);
-  const to = new Transaction(family, name);
+  const to = new Transaction({ family, name });
   for (const set of [lanSets.devices, lanSets.remotes]) {
     const side = macs.filter(({ isDevice }) => isDevice === (set === lanSets.devices));
     to.flushSet(set);

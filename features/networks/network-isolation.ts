@@ -1,16 +1,15 @@
 /**
  * Keeps the host from routing between networks. Their bridges share no port, but a host that has an address on two of
  * them forwards packets that containers send to its MAC. Its DNS server must not carry packets into a network either.
- * The table exists only on hosts with a separate network.
+ * The rules exist only on hosts with a separate network.
  */
 
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { type ChainSpec, type KernelState, setOf } from "../../host/kernel/state.ts";
+import { type KernelState, sectionOf, setOf, stageChains } from "../../host/kernel/state.ts";
 import { anyBridge, bridgeOf, clientDevice, defaultNetwork, egressBridge } from "../../host/network-devices.ts";
 import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
-import type { Table } from "../../host/nftables/transaction.ts";
 
-const table: Table = { family: "inet", name: "weave_networks" };
+const table = sectionOf("inet", "networks");
 const same: NamedSet = { name: "same", key: ["ifname", "ifname"] };
 
 /**
@@ -41,10 +40,7 @@ export function isolationState(networks: readonly number[], hasDocker: boolean):
     [...between(egressBridge, anyBridge), drop("isolated")],
   ];
   const pairs = networks.map((network) => [bridgeOf(network), bridgeOf(network)]);
-  const chains: readonly ChainSpec[] = [
-    { name: "forwarded", hook: { type: "filter", hook: "forward", priority: -300 }, rules },
-    // After the redirection of Docker's queries (docker-dns.ts).
-    { name: "arriving", hook: { type: "filter", hook: "prerouting", priority: 0 }, rules: [forgedQueries] },
-  ];
+  // After the redirection of Docker's queries (docker-dns.ts).
+  const chains = stageChains({ forward_isolation: rules, after_dnat: [forgedQueries] });
   return { protection: "the rules that separate networks", tables: [{ ...table, sets: [setOf(same, pairs)], chains }] };
 }

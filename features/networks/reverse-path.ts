@@ -6,9 +6,9 @@
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { familyOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { ipv6GuardTable } from "../../host/bridge.ts";
+import { hasIpv6Guard, ipv6GuardTable } from "../../host/bridge.ts";
 import { firewalldTable } from "../../host/firewall.ts";
-import { chainsFrom, type KernelState } from "../../host/kernel/state.ts";
+import { type KernelState, stageChains } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { anyBridge, bridgeOf, defaultNetwork, isOverlayDevice } from "../../host/network-devices.ts";
@@ -30,7 +30,7 @@ export function reversePathFeature(context: FeatureContext, networks: Networks):
   let isNeeded = false;
 
   const declare = coalesced(async () => {
-    isNeeded ||= (await hasTable(firewalldTable)) || (await hasTable(ipv6GuardTable));
+    isNeeded ||= (await hasTable(firewalldTable)) || (await hasIpv6Guard());
     if (!isNeeded || (await readSysctl(switchOf(defaultNetwork))) === undefined) return;
     const { mode, ipv6Prefix } = context.ipam();
     if (mode !== "bridged" || ipv6Prefix === undefined) return;
@@ -63,28 +63,21 @@ async function addressedBridges(): Promise<readonly string[]> {
 function stateOf(prefixes: ReadonlyMap<number, string>, addressed: readonly string[]): KernelState {
   const isClosed = (side: "iifname" | "oifname") => [
     match(side, "==", anyBridge),
+    match("meta nfproto", "==", "ipv6"),
     ...addressed.map((bridge) => match(side, "!=", bridge)),
   ];
-  const filter = { type: "filter", priority: -35 } as const;
-  const chains = chainsFrom(
-    {
-      input: [[...isClosed("iifname"), drop("not_exposed")]],
-      forward: [
-        [...isClosed("iifname"), match("oifname", "!=", anyBridge), drop("not_exposed")],
-        [...isClosed("oifname"), match("iifname", "!=", anyBridge), drop("not_exposed")],
-      ],
-      // A program of the host that tries a name's IPv6 address must get to the IPv4 address at once.
-      output: [
-        [...isClosed("oifname"), match("meta l4proto", "==", "tcp"), resetTcp("not_exposed")],
-        [...isClosed("oifname"), drop("not_exposed")],
-      ],
-    },
-    {
-      input: { ...filter, hook: "input" },
-      forward: { ...filter, hook: "forward" },
-      output: { ...filter, hook: "output" },
-    },
-  );
+  const chains = stageChains({
+    input_access: [[...isClosed("iifname"), drop("not_exposed")]],
+    forward_isolation: [
+      [...isClosed("iifname"), match("oifname", "!=", anyBridge), drop("not_exposed")],
+      [...isClosed("oifname"), match("iifname", "!=", anyBridge), drop("not_exposed")],
+    ],
+    // A program of the host that tries a name's IPv6 address must get to the IPv4 address at once.
+    output_access: [
+      [...isClosed("oifname"), match("meta l4proto", "==", "tcp"), resetTcp("not_exposed")],
+      [...isClosed("oifname"), drop("not_exposed")],
+    ],
+  });
   return {
     protection: "the guard against containers' IPv6",
     tables: [{ ...ipv6GuardTable, chains }],

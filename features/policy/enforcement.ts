@@ -2,12 +2,13 @@
  * Writes a rule set so that no packet meets half of it (`rule-set.ts` explains how). The kernel's table is read at the start, after
  * a failure and after a foreign change. This table is too large for the reconciler, which writes a table in one transaction.
  */
+import { separateStages } from "../../host/kernel/stages.ts";
 import { commit, packetsGone } from "../../host/nftables/kernel.ts";
 import { listCounters } from "../../host/nftables/listing.ts";
 import { goto } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { oneAtATime } from "../../host/serialize.ts";
-import { entry, entryHook, hostEntries, start } from "./compiler/frame.ts";
+import { entry, hostEntries, start } from "./compiler/frame.ts";
 import { addChanges, type RuleSet } from "./compiler/rule-set.ts";
 import { ownName, policyTable, readTable, type TableState } from "./listing.ts";
 
@@ -65,11 +66,11 @@ export class Enforcement {
       await this.#write(update);
       update = newUpdate();
     }
-    update.addChain(entry, entryHook);
+    update.addChain(entry, separateStages.policy[entry]);
     update.replaceRules(entry, [[goto(start)]], `${next}_`);
     const used = hostEntries.filter(({ group }) => rules.has(group));
     for (const { hook, group } of used) {
-      update.addChain(hook, { ...entryHook, hook });
+      update.addChain(hook, separateStages.policy[hook]);
       update.replaceRules(hook, [[goto(group)]], `${next}_`);
     }
     await this.#write(update);
@@ -133,7 +134,7 @@ export class Enforcement {
 }
 
 function newUpdate(): Transaction {
-  return new Transaction(policyTable.family, policyTable.name);
+  return new Transaction(policyTable);
 }
 
 function isSame(before: RuleSet, after: RuleSet): boolean {

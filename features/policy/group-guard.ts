@@ -10,9 +10,8 @@
 import { familyOf, type IpFamily } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import { setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, type Element, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
-import type { Hook } from "../../host/nftables/transaction.ts";
 import { egressAddressesOf, judgedAddresses, withFloating } from "./pod-interface.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
@@ -71,12 +70,9 @@ export function groupGuard(guarded: Guarded): TableSpec {
   const all = [...new Set([...guarded.closed, ...guarded.restricted])];
   const elements = (rows: readonly Attachment[], kind: keyof Elements) =>
     rows.flatMap((row) => elementsOf(row, isMesh)[kind]);
-  const chain = (name: string, hook: Hook["hook"], rules: readonly Rule[]) =>
-    ({ name, hook: { type: "filter", hook, priority: -290 }, rules }) as const;
   const isClosed = guarded.closed.length > 0;
   return {
-    family: "bridge",
-    name: "weave_policy",
+    ...sectionOf("bridge", "policy"),
     sets: [
       { ...closed, elements: elements(guarded.closed, "ports") },
       setOf(
@@ -86,10 +82,10 @@ export function groupGuard(guarded: Guarded): TableSpec {
       { ...own4, elements: elements(all, "IPv4") },
       { ...own6, elements: elements(all, "IPv6") },
     ],
-    chains: [
-      ...(isClosed ? [chain("delivering", "forward", receiving(isMesh))] : []),
-      ...(isClosed && isMesh ? [chain("sending", "output", receiving(isMesh))] : []),
-      ...(guarded.restricted.length > 0 ? [chain("arriving", "prerouting", arriving)] : []),
-    ],
+    chains: stageChains({
+      switch_access: isClosed ? receiving(isMesh) : [],
+      frame_from_host: isClosed && isMesh ? receiving(isMesh) : [],
+      frame_access: guarded.restricted.length > 0 ? arriving : [],
+    }),
   };
 }

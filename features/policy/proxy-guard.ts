@@ -4,7 +4,7 @@
  */
 import { familyOf } from "../../base/ip.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { egressBridge } from "../../host/network-devices.ts";
 import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { PublishedPort } from "../containers/endpoint-row.ts";
@@ -14,8 +14,9 @@ const bound: NamedSet = { name: "bound", key: ["ipv4_addr", "inet_proto", "inet_
 /** Docker leaves connections from these to its proxy on purpose. */
 const proxied = ["lo", egressBridge, "docker0", "br-*"];
 
+const isIpv4 = match("meta nfproto", "==", "ipv4");
 const rules: readonly Rule[] = [
-  [match(["meta l4proto", "th dport"], "==", set(everywhere.name)), goto("published")],
+  [match(["meta l4proto", "th dport"], "==", set(everywhere.name)), isIpv4, goto("published")],
   [match(["ip daddr", "meta l4proto", "th dport"], "==", set(bound.name)), goto("published")],
 ];
 
@@ -30,13 +31,9 @@ export function proxyGuard(ports: readonly PublishedPort[]): TableSpec {
   const ipv4 = ports.filter(({ hostAddress }) => familyOf(hostAddress) === "IPv4");
   const { all = [], one = [] } = Object.groupBy(ipv4, ({ hostAddress }) => (hostAddress === "0.0.0.0" ? "all" : "one"));
   const serviceOf = ({ protocol, hostPort }: PublishedPort) => [protocol.toLowerCase(), hostPort];
-  const chains = [
-    { name: "published", rules: published },
-    { name: "input", hook: { type: "filter", hook: "input", priority: -10 }, rules },
-  ] as const;
+  const chains = [{ name: "published", rules: published }, ...stageChains({ input_access: rules })];
   return {
-    family: "ip",
-    name: "weave_proxy",
+    ...sectionOf("inet", "proxy"),
     sets: [
       setOf(everywhere, all.map(serviceOf)),
       setOf(

@@ -2,7 +2,7 @@
 import { event } from "../../base/machine.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Feature } from "../feature.ts";
-import { tableName } from "./forwarding-rules.ts";
+import { publishTable } from "./forwarding-rules.ts";
 import { publishHandlers } from "./handlers.ts";
 import { portsText } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
@@ -35,7 +35,7 @@ export function publishFeature(deps: PublishDeps): Feature {
       isRunning = true;
       deps.directory.watch(() => void reconcile());
       deps.table.watch(() => void reconcile());
-      deps.kernel.watch((changed) => (changed.table(tableName) ? publisher.forgetFlows([]) : undefined));
+      deps.kernel.watch((changed) => (changed.table(publishTable.name) ? publisher.forgetFlows([]) : undefined));
       void reconcile();
     },
     close() {

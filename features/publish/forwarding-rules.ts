@@ -1,6 +1,6 @@
 /** The rules of the publishing host. features/containers/ingress-rules.ts admits what they translate. Pure. */
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
+import { sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { anyBridge } from "../../host/network-devices.ts";
 import {
   drop,
@@ -14,15 +14,7 @@ import {
 } from "../../host/nftables/rules.ts";
 import type { Ports, Publication } from "./ports.ts";
 
-export const tableName = "weave_publish";
-/** Before Docker's chains, and before `weave expose` masquerades what enters the mesh. */
-const hooks = {
-  arriving: { type: "nat", hook: "prerouting", priority: -102 },
-  sent: { type: "nat", hook: "output", priority: -102 },
-  leaving: { type: "nat", hook: "postrouting", priority: 98 },
-  /** Before the ingress guard and the host's firewall, which would drop the packet without an answer. */
-  refused: { type: "filter", hook: "input", priority: -35 },
-} as const;
+export const publishTable = sectionOf("inet", "publish");
 /** The bridges of Docker and podman, with `docker_gwbridge`, by which the mesh's containers leave. */
 const containerBridges = ["docker*", "br-*", "podman*"];
 
@@ -79,6 +71,13 @@ function rulesOf({ hostPorts, ports, target, ...one }: Publication, excluded: re
 /** `excluded`: the networks that containers do not answer through this host. */
 export function forwardingTable(all: readonly Publication[], excluded: readonly string[]): TableSpec {
   const parts = all.map((one) => rulesOf(one, excluded));
-  const rules = Object.keys(hooks).map((name) => [name, parts.flatMap((one) => one[name as keyof typeof hooks])]);
-  return { family: "ip", name: tableName, chains: all.length > 0 ? chainsFrom(Object.fromEntries(rules), hooks) : [] };
+  const rulesFor = (part: keyof (typeof parts)[number]) =>
+    parts.flatMap((one) => one[part].map((rule) => [match("meta nfproto", "==", "ipv4"), ...rule]));
+  const chains = stageChains({
+    dnat_ports: rulesFor("arriving"),
+    output_dnat_ports: rulesFor("sent"),
+    snat_ports: rulesFor("leaving"),
+    input_reject: rulesFor("refused"),
+  });
+  return { ...publishTable, chains };
 }

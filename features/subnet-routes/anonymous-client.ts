@@ -6,7 +6,7 @@
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { addBridgePort, overlayBridge, priorityFor } from "../../host/bridge.ts";
 import { gateDevice } from "../../host/gate.ts";
-import { chainsFrom, type KernelState, type TableSpec } from "../../host/kernel/state.ts";
+import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { addLink, deleteLink, getLink, setLink } from "../../host/netlink/link.ts";
 import { clientDevice } from "../../host/network-devices.ts";
 import { addToMark, assign, drop, match } from "../../host/nftables/rules.ts";
@@ -82,7 +82,7 @@ function tablesOf(address: string, services: readonly string[]): readonly TableS
   const visitor = priorityFor(visitorMark);
   const fromClient = match("iifname", "==", clientDevice);
   const frames = {
-    arriving: [
+    frame_access: [
       // A veth pair within one namespace keeps the marks, also kube-proxy's for its masquerade.
       [match("iifname", "==", port), assign("meta mark", 0)],
       ...services.map((one) => [
@@ -92,23 +92,18 @@ function tablesOf(address: string, services: readonly string[]): readonly TableS
       ]),
     ],
     // The bridge would answer for every address of the host.
-    delivered: [[match("arp daddr ip", "==", address), drop("local_only")]],
+    frame_to_host: [[match("arp daddr ip", "==", address), drop("local_only")]],
   };
   const packets = {
-    marks: [[match("meta priority", "==", visitor), addToMark(visitorMark)]],
-    forwarded: [[fromClient, match("ct state", "!=", ["established", "related"]), drop("no_gateway")]],
-    delivered: [
+    route_marks: [[match("meta priority", "==", visitor), addToMark(visitorMark)]],
+    forward_isolation: [[fromClient, match("ct state", "!=", ["established", "related"]), drop("no_gateway")]],
+    input_access: [
       [fromClient, drop("no_gateway")],
       [match("ip daddr", "==", address), drop("not_exposed")],
     ],
   };
-  const filter = <const Name>(hook: Name, priority: number) => ({ type: "filter", hook, priority }) as const;
-  const frameHooks = { arriving: filter("prerouting", -200), delivered: filter("input", -200) };
-  // After VPNs have overwritten the mark.
-  const marks = filter("prerouting", -120);
-  const packetHooks = { marks, forwarded: filter("forward", -40), delivered: filter("input", -40) };
   return [
-    { family: "bridge", name: "weave_client", chains: chainsFrom(frames, frameHooks) },
-    { family: "ip", name: "weave_client", chains: chainsFrom(packets, packetHooks) },
+    { ...sectionOf("bridge", "anonymous_client"), chains: stageChains(frames) },
+    { ...sectionOf("inet", "anonymous_client"), chains: stageChains(packets) },
   ];
 }

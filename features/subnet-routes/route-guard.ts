@@ -5,11 +5,19 @@
 
 import { overlayBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import { type ChainSpec, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { anyBridge } from "../../host/network-devices.ts";
-import { hasTable } from "../../host/nftables/listing.ts";
-import { accept, answerWithReset, drop, type Interval, masquerade, match, set } from "../../host/nftables/rules.ts";
-import type { Hook, Table } from "../../host/nftables/transaction.ts";
+import { hasChain } from "../../host/nftables/listing.ts";
+import {
+  accept,
+  answerWithReset,
+  drop,
+  type Interval,
+  masquerade,
+  match,
+  type Rule,
+  set,
+} from "../../host/nftables/rules.ts";
 import { podFallbackRules, podMarkingRules, type RoutedPod } from "./pod-routes.ts";
 
 /** Discard (RFC 863). The host answers with a reset, before its own firewall can drop the probe. */
@@ -27,22 +35,19 @@ export interface RouteGuardSets {
   readonly masqueraded: readonly Interval[];
 }
 
-const table: Table = { family: "inet", name: "weave_routes" };
+const table = sectionOf("inet", "routes");
 const fromMesh = match("iifname", "==", overlayBridge);
 const toMesh = match("oifname", "==", overlayBridge);
 const toOutside = match("oifname", "!=", overlayBridge);
 const isIn = (field: "ip saddr" | "ip daddr", name: keyof RouteGuardSets) => match(field, "==", set(name));
-/** After connection tracking, before policies and iptables. */
-const filter = (hook: Hook["hook"]): Hook => ({ type: "filter", hook, priority: -20 });
 
 /**
  * Keeps machines in the host's other networks from forging an address of a two-way network (RFC 3704). Before Linux 5.19
- * only this hook can check the reverse path.
+ * only the hook `prerouting` can check the reverse path.
  */
-function forgeryChain(twoWay: keyof RouteGuardSets, range: string): ChainSpec {
-  const entering = [match("iifname", "!=", anyBridge), isIn("ip saddr", twoWay), match("ip daddr", "==", range)];
-  const rules = [[...entering, match("fib saddr . iif oif", "==", 0), drop("forged_source")]];
-  return { name: "entering", hook: filter("prerouting"), rules };
+function forgeryRule(twoWay: keyof RouteGuardSets, range: string): Rule {
+  const entering = [match("ip daddr", "==", range), match("iifname", "!=", anyBridge), isIn("ip saddr", twoWay)];
+  return [...entering, match("fib saddr . iif oif", "==", 0), drop("forged_source")];
 }
 
 /** `address`: this host's. `range`: the mesh's. */
@@ -77,22 +82,26 @@ export function bridgedGuard(
     // Replies then return through this host too. A stateful firewall drops connections of which it sees one direction.
     [fromMesh, toMesh, isIn("ip daddr", "masqueraded"), translate],
   ];
-  return tableWith(sets, [
-    ...(sets.twoWay.length > 0 ? [forgeryChain("twoWay", range)] : []),
-    ...(pods ? [{ name: "pods", hook: filter("prerouting"), rules: podMarkingRules(pods, range) }] : []),
+  const translated = [
+    ...(sets.twoWay.length > 0 ? [forgeryRule("twoWay", range)] : []),
+    ...(pods ? podMarkingRules(pods, range) : []),
+  ];
+  const chains = stageChains({
+    after_dnat: translated,
     // Before the ingress guard, which drops connections to this address.
-    { name: "arriving", hook: { ...filter("input"), priority: -40 }, rules: arriving },
-    { name: "forwarding", hook: filter("forward"), rules: forwarding },
-    { name: "leaving", hook: filter("output"), rules: leaving },
-    { name: "translating", hook: { type: "nat", hook: "postrouting", priority: 99 }, rules: translating },
-  ]);
+    input_reject: arriving,
+    forward_access: forwarding,
+    output_access: leaving,
+    snat_routes: translating,
+  });
+  return tableWith(sets, chains);
 }
 
 /** A routed mesh has its own guard (routed-rules.ts). This one adds the `ports` of hosts in announced networks, and forgeries. */
 export function routedGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): TableSpec {
   const toPorts = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", ports)];
   const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop("loop")]];
-  const chains = [forgeryChain("forwarded", range), { name: "forwarding", hook: filter("forward"), rules }];
+  const chains = stageChains({ after_dnat: [forgeryRule("forwarded", range)], forward_access: rules });
   return tableWith({ forwarded }, chains);
 }
 
@@ -109,7 +118,7 @@ export function setRouteGuard(guard: TableSpec): Promise<void> {
 }
 
 export function hasRouteGuard(): Promise<boolean> {
-  return hasTable(table);
+  return hasChain(table, "forward_access");
 }
 
 export async function removeRouteGuard(): Promise<void> {

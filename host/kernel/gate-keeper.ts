@@ -10,12 +10,22 @@ import { dropWaitingPackets } from "../netlink/neighbour.ts";
 import { egressBridge, networkOfBridge, separateBridgePrefix } from "../network-devices.ts";
 import { check, commit, generation } from "../nftables/kernel.ts";
 import { listRules } from "../nftables/listing.ts";
-import { accept, addToMark, labelConnection, match, type NamedSet, set } from "../nftables/rules.ts";
+import {
+  accept,
+  addToMark,
+  isLoopback,
+  labelConnection,
+  match,
+  type NamedSet,
+  type Rule,
+  set,
+} from "../nftables/rules.ts";
 import { gateTableName as name } from "../nftables/transaction.ts";
 import { assertProtected, recordProtection } from "../protections.ts";
 import { oneAtATime } from "../serialize.ts";
 import { forgetUnlabelled } from "../tracked-connections.ts";
-import { filterChain, setOf, type TableSpec } from "./state.ts";
+import { separateStages } from "./stages.ts";
+import { type ChainSpec, setOf, type TableSpec } from "./state.ts";
 import { namesIn, tableChanges } from "./tables.ts";
 import { type KernelWatch, linkSummaries, watchKernel } from "./watch.ts";
 
@@ -31,8 +41,10 @@ const protection = "the rules that open its ports";
 const judgedLabel = 103;
 /** Ports whose names we did not choose: LAN ports, and those of our containers on Docker's bridge. */
 const borrowed: NamedSet = { name: "borrowed", key: "ifname" };
-/** After all other programs, which may overwrite the mark. */
-const lastPriority = 0x7fff_fffe;
+
+function gateChain(hook: keyof typeof separateStages.gate, rules: readonly Rule[]): ChainSpec {
+  return { name: hook, hook: separateStages.gate[hook], rules };
+}
 
 /**
  * Labels the connections that the rules have judged. A connection that began while no rule asked for labels has no room for one, and
@@ -41,9 +53,14 @@ const lastPriority = 0x7fff_fffe;
 function labelling(hasLabels: boolean): TableSpec {
   const label = hasLabels ? [labelConnection(judgedLabel)] : [];
   const mark = (bridge: string) => [match("oifname", "==", bridge), addToMark(acceptedMark), accept];
-  // The first rule labels all packets, because its match comes later.
-  const rules = [[...label, ...mark(overlayBridge)], mark(`${separateBridgePrefix}*`), mark(egressBridge)];
-  return { family: "inet", name, chains: [filterChain("postrouting", lastPriority, rules)] };
+  const rules = [
+    [isLoopback("meta oif"), accept],
+    // This rule labels all packets, because its match comes later.
+    [...label, ...mark(overlayBridge)],
+    mark(`${separateBridgePrefix}*`),
+    mark(egressBridge),
+  ];
+  return { family: "inet", name, chains: [gateChain("postrouting", rules)] };
 }
 
 /** The frames of other bridges keep their marks. */
@@ -54,10 +71,7 @@ function marking(borrowedPorts: readonly string[]): TableSpec {
       addToMark(acceptedMark),
       accept,
     ]);
-  const chains = [
-    filterChain("input", lastPriority, marks("iifname")),
-    filterChain("postrouting", lastPriority, marks("oifname")),
-  ];
+  const chains = [gateChain("input", marks("iifname")), gateChain("postrouting", marks("oifname"))];
   return { family: "bridge", name, sets: [setOf(borrowed, borrowedPorts)], chains };
 }
 

@@ -69,7 +69,7 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
     to.addRule("in", [rules.match("fib saddr . iif oif", "==", 0)]);
   }),
   ownedTables: () => {
-    const to = new Transaction("inet", tableName);
+    const to = new Transaction({ family: "inet", name: tableName });
     to.addTable(true);
     return check(to);
   },
@@ -115,7 +115,7 @@ export async function missingOptions(ids: readonly OptionId[] = allOptions): Pro
 }
 
 function accepts(family: Family, samples: readonly Sample[]): Promise<boolean> {
-  const to = new Transaction(family, tableName);
+  const to = new Transaction({ family, name: tableName });
   to.addTable();
   to.addChain("sample");
   for (const { add } of samples) add(to);

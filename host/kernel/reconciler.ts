@@ -191,7 +191,8 @@ class Owner {
     this.#isNewlyWanted = true;
     this.#protection = protection ?? this.#protection;
     this.#isProtecting = protection !== undefined;
-    for (const [id, { family, name }] of this.#wanted) this.#wanted.set(id, { family, name, chains: [] });
+    for (const [id, { family, name, section }] of this.#wanted)
+      this.#wanted.set(id, { family, name, section, chains: [] });
     for (const table of tables) this.#wanted.set(tableId(table), table);
   }
 

@@ -6,6 +6,7 @@ import type { Route } from "../netlink/route.ts";
 import type { RoutingRule } from "../netlink/routing-rule.ts";
 import type { Element, NamedSet, Rule } from "../nftables/rules.ts";
 import type { Hook, Table } from "../nftables/transaction.ts";
+import type { SharedFamily, Stage } from "./stages.ts";
 import type { KernelChanges } from "./watch.ts";
 
 export interface Kernel {
@@ -71,8 +72,8 @@ export interface Difference<Wanted, Present> {
 }
 
 /**
- * An nftables table. Its name is `weave` or begins with `weave_`, and it has one owner. A table without chains is removed, also one
- * that an earlier router left.
+ * A section of a shared nftables table (`sectionOf`), or a whole table whose name begins with `weave_`. Whole tables are for the hooks of one
+ * device, and for a container's namespace. Either has one owner. Without chains it is removed, also if an earlier router left it.
  */
 export interface TableSpec extends Table {
   readonly sets?: readonly SetSpec[];
@@ -90,20 +91,33 @@ export interface SetSpec extends NamedSet {
 
 export interface ChainSpec {
   readonly name: string;
-  /** Present in a base chain. */
+  /** Present in a base chain, which only a whole table has. */
   readonly hook?: Hook | undefined;
   readonly rules: readonly Rule[];
 }
 
-/** A base chain that has the name of its hook. */
-export function filterChain(hook: Hook["hook"], priority: number, rules: readonly Rule[]): ChainSpec {
-  return { name: hook, hook: { type: "filter", hook, priority }, rules };
+export const sharedTableName = "weave";
+
+/** A feature's part of the table that has weave's base chains for this family (shared-tables.ts). `section` has no dot. */
+export function sectionOf(family: SharedFamily, section: string): Table {
+  return { family, name: sharedTableName, section };
+}
+
+/**
+ * The chains by which packets enter a section, by stage (docs/design/packet-filter.md). A stage without rules gets no chain. `accept` passes
+ * a packet on to the next section.
+ *
+ * Begin each rule with the match that sets weave's packets apart from the host's other traffic, because that traffic pays for each distinct
+ * first match (early-exit.ts). Prefer `th dport` to `udp dport` there: only UDP can pass the negation of the latter.
+ */
+export function stageChains(rules: Readonly<Partial<Record<Stage, readonly Rule[]>>>): readonly ChainSpec[] {
+  return Object.entries(rules).flatMap(([name, own]) => (own.length === 0 ? [] : { name, rules: own }));
 }
 
 /** Chains from their rules by name. Those in `hooks` are base chains. */
 export function chainsFrom(
   rules: Readonly<Record<string, readonly Rule[]>>,
-  hooks: Readonly<Record<string, Hook>>,
+  hooks: Readonly<Record<string, Hook>> = {},
 ): readonly ChainSpec[] {
   return Object.entries(rules).map(([name, own]) => ({ name, hook: hooks[name], rules: own }));
 }

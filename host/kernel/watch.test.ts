@@ -13,7 +13,7 @@ const setUp = `
   await linkSummaries();
   const takeFrom = (one) => { const { table, allTables, ownTables, settings, ...rest } = one.take(); return { ...rest, policy: table("weave_policy") }; };
   const addChains = (from, to) => {
-    const transaction = new Transaction("inet", "weave_policy");
+    const transaction = new Transaction({ family: "inet", name: "weave_policy" });
     for (let at = from; at < to; at++) transaction.addChain("ours" + at);
     return commit(transaction);
   };

@@ -22,6 +22,8 @@ export interface RuleContext {
   ) => { readonly set: string; readonly setId: number };
   /** The full name of a chain, set or counter that the rule refers to. */
   readonly fullName: (name: string) => string;
+  /** The same for a counter of drops, which all rules of a table or a section share. */
+  readonly dropCounterName: (name: string) => string;
 }
 
 /** The first register; verdicts have their own. */
@@ -152,8 +154,8 @@ class RuleCompiler {
       this.#load("integer", statement.forwardTo);
       this.#put({ name: "fwd", sregDev: first });
     } else if ("refuse" in statement) {
-      // Without `fullName`, so that all rules of a table share the counter.
-      if (statement.reason !== undefined) this.#put(plain({ counter: dropCounter(statement.reason) }, String));
+      if (statement.reason !== undefined)
+        this.#put(plain({ counter: dropCounter(statement.reason) }, this.#context.dropCounterName));
       if (statement.refuse === "drop")
         this.#put({ name: "immediate", dreg: verdictRegister, data: { code: verdicts.drop } });
       // NFT_REJECT_ICMP_UNREACH, ICMP_PORT_UNREACH

@@ -9,7 +9,7 @@ import { accept, discard, goto, match, type NamedSet } from "./rules.ts";
 import { Transaction } from "./transaction.ts";
 
 const table = { family: "inet", name: "ours" } as const;
-const own = () => new Transaction(table.family, table.name);
+const own = () => new Transaction(table);
 const blocks: NamedSet = { name: "blocks", key: "ipv4_addr", flags: ["interval"] };
 
 test("a refused transaction changes nothing and names what the kernel refused, and why", async () => {
@@ -45,7 +45,7 @@ test("a refused message of any size is answered", async () => {
 test("a rule that the kernel does not support names the option and the module", async () => {
   await using host = await scratchNamespace("unsupported");
   // No kernel has `fib` for bridges.
-  const to = new Transaction("bridge", "ours");
+  const to = new Transaction({ family: "bridge", name: "ours" });
   to.addTable();
   to.addChain("in");
   to.addRule("in", [match("fib saddr type", "==", "local"), discard]);

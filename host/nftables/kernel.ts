@@ -72,11 +72,14 @@ export async function check(transaction: Transaction, netns?: string): Promise<v
 function assertAccepted(transaction: Transaction, { refusals: [first] }: Answer): void {
   if (first === undefined) return;
   const { errno, sequence } = first;
-  const { family, name } = transaction.table;
   const ids = unsupported.includes(errno) ? transaction.optionsOf(sequence) : [];
   const options = ids.map((id) => optionText(kernelOptions[id]));
   const remedy = options.length === 0 ? "" : `. Check that the kernel has ${options.join(" and ")}`;
-  throw refusal(errno, `cannot change nftables' table ${family} ${name}: ${transaction.subjectOf(sequence)}`, remedy);
+  throw refusal(
+    errno,
+    `cannot change nftables' table ${transaction.target}: ${transaction.subjectOf(sequence)}`,
+    remedy,
+  );
 }
 
 /** A request for a listing. `attributes` selects the table, chain or set. */

@@ -9,7 +9,7 @@ import type { Family } from "./compile.ts";
 import { type Data, type Expression, readData, readExpression, verdicts } from "./expressions.ts";
 import { listed, type Question } from "./kernel.ts";
 import type { Interval, NamedSet } from "./rules.ts";
-import { bitsOfType, families, setFlags, type Table, verdictType } from "./transaction.ts";
+import { bitsOfType, families, fullNameIn, setFlags, splitFullName, type Table, verdictType } from "./transaction.ts";
 import { type Scalar, scalarOf, scalarsOf, type TypeName, types } from "./types.ts";
 import { neighbourOf } from "./values.ts";
 
@@ -70,14 +70,15 @@ export interface ListedElement {
   readonly remainingMs?: number;
 }
 
+/** For a section, ask for one of its chains instead. */
 export async function hasTable(table: Table, netns?: string): Promise<boolean> {
   const question = { type: get.table, family: families[table.family], isOne: true };
   return (await listed({ ...question, attributes: (to) => to.text(tableAttribute, table.name) }, netns)) !== undefined;
 }
 
-export async function hasChain(table: Table, name: string): Promise<boolean> {
-  const question = inTable(get.chain, table, (to) => to.text(nfta.chain.name, name));
-  return (await listed({ ...question, isOne: true })) !== undefined;
+export async function hasChain(table: Table, name: string, netns?: string): Promise<boolean> {
+  const question = inTable(get.chain, table, (to) => to.text(nfta.chain.name, fullNameIn(table, name)));
+  return (await listed({ ...question, isOne: true }, netns)) !== undefined;
 }
 
 export async function listTables(netns?: string): Promise<readonly Table[]> {
@@ -150,9 +151,14 @@ export async function listAllCounters(
     }));
 }
 
-/** By name; undefined: there is no such table. */
+/** By name. Undefined: there is no such table, or the section has no counter. */
 export async function listCounters(table: Table, netns?: string): Promise<ReadonlyMap<string, Counts> | undefined> {
   const all = await listAllCounters(table, netns);
+  if (table.section !== undefined) {
+    const own = all.filter(({ name }) => splitFullName(name).section === table.section);
+    const counts = own.map(({ name, packets, bytes }) => [splitFullName(name).name, { packets, bytes }] as const);
+    return own.length === 0 ? undefined : new Map(counts);
+  }
   // The kernel lists nothing of a table that is not there.
   if (all.length === 0 && !(await hasTable(table, netns))) return undefined;
   return new Map(all.map(({ name, packets, bytes }) => [name, { packets, bytes }]));
@@ -166,7 +172,7 @@ export async function listElements(
 ): Promise<readonly ListedElement[] | undefined> {
   const keys = [key].flat() as readonly TypeName[];
   const all = await listed(
-    inTable(get.element, table, (to) => to.text(nfta.setElemList.set, name)),
+    inTable(get.element, table, (to) => to.text(nfta.setElemList.set, fullNameIn(table, name))),
     netns,
   );
   const elements = all?.flatMap(({ attributes }) => [...(attributes.nested(nfta.setElemList.elements)?.items() ?? [])]);

@@ -477,7 +477,7 @@ function scriptOf({ family, chains, sets, rules }: TableCase): readonly string[]
 }
 
 function transactionOf({ family, chains, sets, rules }: TableCase): Transaction {
-  const to = new Transaction(family, `${family}_test`);
+  const to = new Transaction({ family, name: `${family}_test` });
   to.addTable();
   to.addCounter("total");
   to.addChain("aside");
@@ -518,7 +518,7 @@ test.each([inet, nat, bridge, netdev])("$family: nft lists our rules as its own"
 
 test("addresses at a place that has no name are compared with a set of addresses", async () => {
   // nft itself declares such a set by an expression, on which its older version fails when the newer one wrote it.
-  const to = new Transaction("bridge", "raw");
+  const to = new Transaction({ family: "bridge", name: "raw" });
   const targets: NamedSet = { name: "targets", key: ["ifname", "ipv6_addr"] };
   to.addTable();
   to.addSet(targets);
@@ -547,7 +547,7 @@ test("nft lists the flood filter, whose set of sessions has a type without a nam
   await writeTable(floodRules({ control: 6783, vxlan: 6784 }, known, true), undefined, ours!.path);
   for (const nft of versions)
     for (const words of [["list"], ["-j", "list"]]) {
-      const { status, stdout } = await ours!.run(nft, ...words, "table", "inet", "weave_flood");
+      const { status, stdout } = await ours!.run(nft, ...words, "table", "inet", "weave");
       expect(status).toBe(0);
       expect(stdout).toContain(String(0xfedcba98));
     }

@@ -61,9 +61,15 @@ export type Assignable =
   | "th sport"
   | "th dport";
 
+export interface Match {
+  readonly match: Selection;
+  readonly operator: Operator;
+  readonly operand: Operand;
+}
+
 export type Statement =
   | VerdictStatement
-  | { readonly match: Selection; readonly operator: Operator; readonly operand: Operand }
+  | Match
   | { readonly decide: Selection; readonly map: SetReference | readonly Element[] }
   | { readonly transportAt: number; readonly bytes: readonly number[] }
   | { readonly cgroup: number; readonly level: number }
@@ -135,11 +141,14 @@ export const goto = (chain: string): VerdictStatement => ({ verdict: "goto", cha
 export const set = (name: string): SetReference => ({ set: name });
 
 /** An interface name such as `weave-*` matches by prefix. In sets, names are taken literally. */
-export const match = (selection: Selection, operator: Operator, operand: Operand): Statement => ({
+export const match = (selection: Selection, operator: Operator, operand: Operand): Match => ({
   match: selection,
   operator,
   operand,
 });
+
+/** The loopback interface has this index in every network namespace. An index is cheaper to compare than a name. */
+export const isLoopback = (field: "meta iif" | "meta oif"): Match => match(field, "==", 1);
 
 /** These bytes follow `offset` bytes after the start of the transport header (`@th`). */
 export const transportHas = (offset: number, bytes: readonly number[]): Statement => ({ transportAt: offset, bytes });

@@ -13,6 +13,19 @@ import { type Bounds, boundsOf, neighbourOf } from "./values.ts";
 export interface Table {
   readonly family: Family;
   readonly name: string;
+  /** A part of a table that several owners share. The names of its chains, sets and counters begin with this name and a dot. */
+  readonly section?: string | undefined;
+}
+
+/** The kernel's name for a chain, set or counter of a table or a section. */
+export function fullNameIn({ section }: Table, name: string): string {
+  return section === undefined ? name : `${section}.${name}`;
+}
+
+/** The inverse of `fullNameIn`. */
+export function splitFullName(fullName: string): { readonly section: string | undefined; readonly name: string } {
+  const dot = fullName.indexOf(".");
+  return { section: dot > 0 ? fullName.slice(0, dot) : undefined, name: fullName.slice(dot + 1) };
 }
 
 /** Where the kernel calls a chain. */
@@ -82,6 +95,10 @@ interface ElementParts {
 
 export class Transaction {
   readonly table: Table;
+  /** The table or section to which the names of the next changes belong. */
+  #scope: Table;
+  /** The section that the changes are for, if any. */
+  #section: string | undefined;
   readonly #to = new MessageWriter();
   readonly #changes: string[] = [];
   /** The kernel options that a message needs, by its index in `#changes`. */
@@ -91,8 +108,10 @@ export class Transaction {
   #bytes: Buffer | undefined;
 
   /** With `generation` the kernel refuses it if any rule has changed since then. */
-  constructor(family: Family, table: string, generation?: number) {
-    this.table = { family, name: table };
+  constructor(table: Table, generation?: number) {
+    this.table = { family: table.family, name: table.name };
+    this.#scope = table;
+    this.#section = table.section;
     this.#to.begin(batchBegin, request, 0, subsystem);
     if (generation !== undefined) this.#to.u32(batchGeneration, generation);
   }
@@ -108,6 +127,21 @@ export class Transaction {
    */
   get makesIntervals(): boolean {
     return this.#makesIntervals;
+  }
+
+  /** For errors: the table, and the section that the changes are for. */
+  get target(): string {
+    const { family, name } = this.table;
+    return `${family} ${name}${this.#section === undefined ? "" : `, section ${this.#section}`}`;
+  }
+
+  /** The names in the changes that `add` adds belong to this section of the table. */
+  within(section: Table, add: () => void): void {
+    const outer = this.#scope;
+    this.#scope = section;
+    this.#section = section.section;
+    add();
+    this.#scope = outer;
   }
 
   /** `isOwned`: the kernel deletes the table when the socket that created it closes. It needs Linux 5.12. */
@@ -164,10 +198,11 @@ export class Transaction {
 
   /** Appends a rule. `prefix` is added to the names of the chains, sets and counters that it refers to. */
   addRule(chain: string, rule: Rule, prefix = ""): void {
-    const fullName = (name: string) => prefix + name;
+    const fullName = (name: string) => fullNameIn(this.#scope, prefix + name);
     const context: RuleContext = {
       family: this.table.family,
       fullName,
+      dropCounterName: (name) => fullNameIn(this.#scope, name),
       anonymous: (key, data, elements) => this.#addAnonymousSet(key, data, elements, fullName),
     };
     for (const one of rule) if ("refuse" in one && one.reason !== undefined) this.addCounter(dropCounter(one.reason));
@@ -200,7 +235,7 @@ export class Transaction {
 
   /** `prefix` is added to the names of the chains in verdicts. Existing elements are not changed. */
   addElements(set: NamedSet, elements: readonly Element[], prefix = ""): void {
-    this.#changeElements("add", set, elements, (name) => prefix + name);
+    this.#changeElements("add", set, elements, (name) => fullNameIn(this.#scope, prefix + name));
   }
 
   /** The kernel refuses to delete a missing element. */
@@ -246,8 +281,10 @@ export class Transaction {
   }
 
   /** Begins a message with the names of the table and of the object. */
-  #message(what: keyof typeof messages, how: "add" | "delete", name: string, of = this.table): void {
+  #message(what: keyof typeof messages, how: "add" | "delete", ownName: string, of = this.table): void {
     const { family, name: table } = of;
+    const isAnonymous = ownName.startsWith("__");
+    const name = what === "table" || isAnonymous ? ownName : fullNameIn(this.#scope, ownName);
     this.#changes.push(
       `${how} ${what === "rule" ? "rules of chain" : what === "element" ? "elements of set" : what} ${name}`,
     );

@@ -173,7 +173,7 @@ async function startTracing(
 
 /** An empty chain shows in the trace how far a packet came. */
 function tracing(family: "inet" | "bridge", table: string, watched: readonly Watched[], isOwned: boolean): Transaction {
-  const to = new Transaction(family, table);
+  const to = new Transaction({ family, name: table });
   to.addTable(isOwned);
   to.addChain("mark");
   to.addChain("discard");

@@ -2,9 +2,8 @@
  * Tests the tests of rules (decision 0141). A *mutant* is a chain without one of its rules, or with one statement of a rule left out. It is
  * written into the kernel, and *survives* if every trial still has its fate. Then a trial is missing, or the statement is not needed.
  */
-import { commit } from "../nftables/kernel.ts";
+import { writeTable } from "../kernel/tables.ts";
 import type { Rule, Statement } from "../nftables/rules.ts";
-import { Transaction } from "../nftables/transaction.ts";
 import type { PacketBench, SetUp, Trial } from "./packet-bench.ts";
 
 export class RuleMutants {
@@ -19,10 +18,15 @@ export class RuleMutants {
     await assertPasses(bench, trials);
     for (const table of tables)
       for (const { name: chain, rules } of table.chains) {
-        const write = (changed: readonly Rule[]) => {
-          const transaction = new Transaction(table.family, table.name);
-          transaction.replaceRules(chain, changed);
-          return commit(transaction, bench.host.path);
+        let written = table;
+        // As the router writes it, so that the early exits of the base chains follow the mutant.
+        const write = async (changed: readonly Rule[]) => {
+          const known = written;
+          written = {
+            ...table,
+            chains: table.chains.map((own) => (own.name === chain ? { ...own, rules: changed } : own)),
+          };
+          await writeTable(written, known, bench.host.path);
         };
         const mutants = rules.flatMap((rule, at) => (isJudged(rule) ? mutantsAt(rules, at) : []));
         for (const mutant of mutants) {

@@ -1,6 +1,6 @@
 /** Trials for the anti-spoofing rules (spoof-rules.ts). source-trials.ts has those of the source check in the same tables. */
 import { parseAddressWithPrefix } from "../../base/address.ts";
-import { linkLocalAddress, uTurnPriority } from "../bridge.ts";
+import { linkLocalAddress, priorityFor, sleeveMark, uTurnPriority } from "../bridge.ts";
 import { kernelOf } from "../kernel/reconciler.ts";
 import { egressBridge } from "../network-devices.ts";
 import { allowPort, guardSources } from "../spoof.ts";
@@ -41,7 +41,8 @@ const layoutWith = (filtersBridges: boolean): Layout => ({
   script: `for port in ${tap} ${vxlan} ${lan} ${web} ${vm}; do echo link set dev $port learning off; done | bridge -batch -
     bridge link set dev ${web} hairpin on; ip route add default via 192.168.5.254
     nft 'table netdev node { chain arriving { type filter hook ingress device ${tap} priority 0
-      udp sport ${turnedBack} meta priority set ${uTurnPriority}; }; }'
+      udp sport ${turnedBack} meta priority set ${uTurnPriority}; }; }
+    table netdev lan { chain arriving { type filter hook ingress device ${lan} priority 0; meta priority set ${priorityFor(sleeveMark)}; }; }'
     sysctl -qw net.ipv4.conf.all.route_localnet=1 net.bridge.bridge-nf-call-iptables=${Number(filtersBridges)} \\
       net.bridge.bridge-nf-call-ip6tables=${Number(filtersBridges)}`,
 });
@@ -326,6 +327,13 @@ function hostTrials(filtersBridges: boolean) {
       { source: "10.32.0.9" },
       everyOf("host", ...flooded),
     ]),
+    ...trials(
+      "a virtual machine on another bridge asks the host's DHCP server",
+      { ...dhcpRequest, from: "vethdb", nextHop: "all" },
+      "host",
+      [{ from: web }, everyOf(tap, vxlan, lan, vm)],
+      [{ from: tap }, everyOf(lan, vm, web)],
+    ),
     ...trials(
       "a querier without a source",
       { ...unaddressed, protocol: "igmp", type: 0x11 },

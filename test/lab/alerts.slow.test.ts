@@ -8,8 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../api/paths.ts";
 import { blocksOf } from "../markdown.ts";
-import { lockTables } from "./locked-tables.ts";
 import { meshLab, until } from "./mesh-lab.ts";
+import { blockSections } from "./shared-tables.ts";
 import { slownessNow } from "./slowness.ts";
 import { unpacked } from "./unpacked.ts";
 
@@ -129,7 +129,7 @@ test("a host that has lost all others is the only one blamed", { timeout: patien
 });
 
 test("a host whose kernel refuses a protection is not ready", { timeout: patienceMs }, async () => {
-  const owner = await lockTables(lab, "h2", ["inet weave_host_ports"]);
+  const owner = await blockSections(lab, "h2", ["host_ports.control_ports"]);
   await expectAlerts(["WeaveNotReady h2"], () => owner.stop());
 });
 

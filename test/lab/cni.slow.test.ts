@@ -346,7 +346,7 @@ describe("faults", () => {
   });
   /** The holders of addresses, and the ports that the kernel or its anti-spoofing rules know. */
   const traces = async () => {
-    const ports = await sh("h1", "ip -o link show type veth; nft list set bridge weave macs");
+    const ports = await sh("h1", "ip -o link show type veth; nft list set bridge weave spoofing.macs");
     return [await ids(), new Set(ports.match(/vethwepl\w+/g))];
   };
 

@@ -40,8 +40,9 @@ async function expectReached(pod: string): Promise<void> {
 async function removeAll(): Promise<readonly string[]> {
   await Promise.all((await near.pods()).map((pod) => near.removePod(pod)));
   return (
-    (await sh("h1", "ip link; nft list set bridge weave macs; iptables -t nat -S")).match(/vethwepl\w+|CNI-DN-\w+/g) ??
-    []
+    (await sh("h1", "ip link; nft list set bridge weave spoofing.macs; iptables -t nat -S")).match(
+      /vethwepl\w+|CNI-DN-\w+/g,
+    ) ?? []
   );
 }
 

@@ -52,7 +52,7 @@ test("every name that Docker gives a container is found from another host, and o
     outside,
   ]);
   expect(await finds("h1", "client-h1", ...names)).toEqual(names.map(() => outside));
-  expect(await sh("h1", "nft list tables")).not.toContain("weave_docker_dns");
+  expect(await sh("h1", "nft list chains")).not.toContain("docker_dns.");
 });
 
 test("the redirection takes a query from the source port of an earlier one for an outside name", async () => {

@@ -25,7 +25,7 @@ export function addressOf(lab: MeshLab, host: string): string {
 /** VXLAN datagrams that a host sent to an underlay address, since it is agreed with it. */
 async function sentTo(lab: MeshLab, host: string, address: string): Promise<number> {
   const set = address.includes(":") ? "receivers6" : "receivers";
-  const words = ["-j", "list", "set", "inet", "weave_fast_path", set];
+  const words = ["-j", "list", "set", "inet", "weave", `fast_path.${set}`];
   const { stdout, status } = await run("nft", words, { netns: netnsOf(lab, host), acceptStatus: [0, 1] });
   if (status !== 0) return 0;
   const { nftables } = JSON.parse(stdout) as {
@@ -103,7 +103,7 @@ export function pathBecomes(lab: MeshLab, path: string, ...pairs: readonly (read
 }
 
 export async function counter(lab: MeshLab, host: string, name: string): Promise<number> {
-  const words = ["-j", "list", "counter", "inet", "weave_fast_path", `dropped_${name}`];
+  const words = ["-j", "list", "counter", "inet", "weave", `fast_path.dropped_${name}`];
   const { nftables } = JSON.parse((await run("nft", words, { netns: netnsOf(lab, host) })).stdout) as {
     nftables: { counter?: { packets: number } }[];
   };

@@ -22,6 +22,7 @@ import {
 } from "./fast-path-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
+import { sectionText } from "./shared-tables.ts";
 import { stepsOn } from "./steps.ts";
 
 type Pair = readonly [from: string, to: string];
@@ -227,13 +228,14 @@ describe("a mesh without encryption", () => {
 
   test("stops with the router, and goes with a reset", async () => {
     await lab.ok("h3", "weave", "stop");
-    const elements = await lab.ok("h3", "nft", "list", "table", "inet", "weave_fast_path");
+    const elements = await sectionText(lab, "h3", "inet", "fast_path");
+    expect(elements).toContain("senders");
     expect(elements).not.toContain("elements");
     await lab.ok("h3", "weave", "reset", "--force");
     for (const device of ["weave-vxlan", "weave-vxlan6"]) {
       expect((await lab.exec("h3", "ip", "link", "show", device)).status).not.toBe(0);
     }
-    expect(await lab.ok("h3", "nft", "list", "tables")).not.toContain("weave_fast_path");
+    expect(await lab.ok("h3", "nft", "list", "tables")).not.toContain("weave");
   });
 });
 

@@ -6,6 +6,7 @@ import { describe, expect, test } from "vitest";
 import type { Finding } from "../../weave-cli/doctor/finding.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { meshLab, until } from "./mesh-lab.ts";
+import { sectionText } from "./shared-tables.ts";
 
 const victim = "10.99.0.1";
 const forged = "10.99.0.77";
@@ -33,7 +34,7 @@ describe.each([
   });
   const datapath = async () => (await lab.client("h1").call("GET /v1/status")).datapath;
   const dropped = async () => (await datapath()).floodFilter.dropped;
-  const hasRules = async (host: string) => (await lab.ok(host, "nft", "list", "tables")).includes("weave_flood");
+  const hasRules = async (host: string) => (await sectionText(lab, host, "inet", "flood")) !== "";
   // Without -l, ping sends only 100 packets a second after it has lost one.
   const reach = (count: number) => lab.exec("h2c1", "ping", "-fql64", `-c${count}`, "-w100", lab.address("h1c1"));
   const connected = () =>
@@ -49,7 +50,8 @@ describe.each([
   /** Sends more packets than strangers may. */
   async function expectPeerKnown(): Promise<void> {
     await until(() => hasRules("h1"), { what: "the filter's rules" });
-    const counters = () => lab.ok("h1", "nft", "list", "counters", "table", "inet", "weave_flood");
+    const counters = () =>
+      lab.ok("h1", "nft", "list counter inet weave flood.excess; list counter inet weave flood.dropped_flood");
     const before = [await counters(), await dropped()];
     expect((await reach(6_000)).status).toBe(0);
     expect([await counters(), await dropped()]).toEqual(before);
@@ -67,7 +69,7 @@ describe.each([
       what: "the end of the connection",
     });
     // So a flood of SYNs cannot keep it from connecting again.
-    expect(await lab.ok("h1", "nft", "list set inet weave_flood peers")).toContain("10.99.0.2");
+    expect(await lab.ok("h1", "nft", "list set inet weave flood.peers")).toContain("10.99.0.2");
     await labStart(lab.name, "h2", { connected: true });
     await connected();
     const { findings } = JSON.parse((await lab.exec("h1", "weave", "doctor", "--json")).stdout) as {
@@ -85,7 +87,7 @@ describe.each([
     await labStart(lab.name, "h1", { connected: false });
     await expectPeerKnown();
     await labStart(lab.name, "h2", { connected: true });
-    await lab.ok("h1", "nft", "delete table inet weave_flood");
+    await lab.ok("h1", "nft", "delete table inet weave");
     await expectPeerKnown();
   });
 

@@ -76,7 +76,7 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
     await lab.ok("h1", "nft", nat);
     await lab.ok("h1", "sysctl", "-w", "net.ipv4.ip_forward=1", `net.bridge.bridge-nf-call-iptables=${filters}`);
     const isSwitched = async () =>
-      (await lab.ok("h1", "nft", "list chain bridge weave_flows counted")).includes("counted4");
+      (await lab.ok("h1", "nft", "list chain bridge weave flows.counted")).includes("counted4");
     await until(async () => (await isSwitched()) === (filters === 0), { what: "the router to notice the setting" });
     const listener = lab.start("h2c1", "sh", "-c", `echo listening; echo hello | exec busybox nc -l -p ${port}`);
     await listener.printed("listening");
@@ -94,7 +94,7 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
   test("the fragments of an answer are not a flow of their own", async () => {
     await lab.ok("h1", "sysctl", "-w", "net.bridge.bridge-nf-call-iptables=0");
     const isSwitched = async () =>
-      (await lab.ok("h1", "nft", "list chain bridge weave_flows counted")).includes("counted4");
+      (await lab.ok("h1", "nft", "list chain bridge weave flows.counted")).includes("counted4");
     await until(isSwitched, { what: "the router to notice the setting" });
     const server = lab.address("h1c2");
     const pings = async () =>

@@ -143,7 +143,7 @@ describe("a bridged mesh", () => {
     await sh("h1", "ip route add 192.168.8.0/24 dev docker0 table 52");
     await soon(passing).toEqual([foreign]);
     await sh("h1", "nft delete table bridge weave");
-    await soon(() => sh("h1", "nft list set bridge weave elsewhere4")).toContain("192.168.8.0");
+    await soon(() => sh("h1", "nft list set bridge weave spoofing.elsewhere4")).toContain("192.168.8.0");
     await lab.signal("h1", "SIGSTOP");
     try {
       expect(await passing()).toEqual([foreign]);

@@ -138,7 +138,7 @@ describe("a routed mesh that trusts no underlay", () => {
     const route = ["route", "replace", `${lab.address("h2c1")}/32`, "via", addressOf(lab, "h2"), "dev", "eth0"];
     await run("ip", route, { netns });
     expect(await pings("h1c1", "h2c1")).toBe(false);
-    const { stdout } = await run("nft", ["list", "counter", "inet", "weave_routed", "dropped_unconsented"], { netns });
+    const { stdout } = await run("nft", ["list", "counter", "inet", "weave", "routed.dropped_unconsented"], { netns });
     expect(stdout).toMatch(/packets [1-9]/);
     await run("ip", ["route", "del", `${lab.address("h2c1")}/32`], { netns });
     await reaches("h1c1", "h2c1");

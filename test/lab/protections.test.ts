@@ -1,5 +1,5 @@
 /**
- * Guards are written before what they guard, and removed after it. Another program locks a table, so the router fails at that step:
+ * Guards are written before what they guard, and removed after it. Another program locks a table or blocks a section, so the router fails at that step:
  * all earlier steps have happened, and no later one. Such a host is not ready, reports why, and attaches no container.
  */
 import { beforeAll, describe, expect, test } from "vitest";
@@ -7,14 +7,16 @@ import { containerLab, networkPolicy, soon } from "./container-lab.ts";
 import { problemCodesAt } from "./doctor-ground.ts";
 import { lockTables } from "./locked-tables.ts";
 import { container, netavarkCaller } from "./netavark-calls.ts";
+import { blockSections } from "./shared-tables.ts";
 
 const lab = containerLab({ hosts: 2 });
 const { sh, says } = lab;
 const failures = async (host: string) =>
   (await lab.client(host).call("GET /v1/ready")).checks.flatMap(({ ok, detail }) => (ok ? [] : detail)).join("\n");
 
-async function whileLocked(host: string, tables: readonly string[], work: () => Promise<void>): Promise<void> {
-  const owner = await lockTables(lab, host, tables);
+/** `locked`: tables such as `inet weave_policy`, or one set of each section to block, such as `ingress.opened`. */
+async function whileLocked(host: string, locked: readonly string[], work: () => Promise<void>): Promise<void> {
+  const owner = await (locked[0]?.includes(".") ? blockSections : lockTables)(lab, host, locked);
   try {
     await work();
   } finally {
@@ -35,25 +37,25 @@ beforeAll(async () => {
 describe("the guard comes first", () => {
   test("of routes, and it goes last", async () => {
     const routes = () => sh("h1", "ip rule; ip route show table all");
-    await whileLocked("h1", ["inet weave_routes"], async () => {
+    await whileLocked("h1", ["routes.forwarded"], async () => {
       await sh("h2", "weave route add 192.168.5.0/24");
       await soon(() => says("h1", "weave status")).toContain("cannot apply the routes");
       expect(await routes()).not.toMatch(/192\.168\.5\.0|\b679[01]\b/);
     });
     await soon(routes).toContain("192.168.5.0/24");
-    await whileLocked("h1", ["inet weave_routes"], async () => {
+    await whileLocked("h1", ["routes.forwarded"], async () => {
       await sh("h2", "weave route rm 192.168.5.0/24");
       await soon(routes).not.toMatch(/192\.168\.5\.0|\b679[01]\b/);
     });
   });
 
   test("of the host's address in a network, and of an interface that forwards into the mesh", async () => {
-    await whileLocked("h1", ["inet weave_ingress"], async () => {
-      await soon(() => failures("h1")).toContain("weave_ingress");
+    await whileLocked("h1", ["ingress.opened"], async () => {
+      await soon(() => failures("h1")).toContain("section ingress");
       const changes = lab.start("h1", "ip", "-4", "monitor", "address", "netconf");
       await soon(() => sh("h1", "ip address replace 192.0.2.1/32 dev lo").then(changes.stdout)).toContain("192.0.2.1");
       for (const flags of ["--network db", "--from eth0"])
-        expect(await says("h1", `weave expose ${flags}`)).toContain("weave_ingress");
+        expect(await says("h1", `weave expose ${flags}`)).toContain("section ingress");
       await changes.stop();
       expect(changes.stdout()).not.toMatch(/weavenet\w* +inet 10\.|eth0 forwarding on/);
     });
@@ -74,10 +76,10 @@ describe("the guard comes first", () => {
 test("tables that cannot be restored stop all runtimes, until they are back", async () => {
   const pod = await lab.newPod();
   await sh("h1", "weave expose --network db");
-  const tables = ["inet weave", "inet weave_host_ports", "inet weave_networks"];
-  await whileLocked("h1", tables, async () => {
-    for (const table of tables) await soon(() => failures("h1")).toContain(`table ${table}: `);
-    expect(await says("h1", "weave status")).toMatch(/^h1 is NOT READY.*table inet weave: /s);
+  await whileLocked("h1", ["spoofing.dns_clients", "host_ports.control_ports", "networks.same"], async () => {
+    for (const section of ["spoofing", "host_ports", "networks"])
+      await soon(() => failures("h1")).toContain(`table inet weave, section ${section}: `);
+    expect(await says("h1", "weave status")).toMatch(/^h1 is NOT READY.*table inet weave, section spoofing: /s);
     expect(await problemCodesAt(lab, "h1")).toContain("fail protection");
     const refusal = expect.stringContaining("cannot attach a container, because this host lacks");
     expect(await lab.exec("h1", "weave", "attach", pod.path)).toMatchObject({ status: 9, stderr: refusal });
@@ -89,10 +91,19 @@ test("tables that cannot be restored stop all runtimes, until they are back", as
   await lab.attach("h1", "", pod);
 });
 
+test("a host whose whole shared table is locked is not ready, and attaches no container", async () => {
+  const pod = await lab.newPod();
+  await whileLocked("h1", ["inet weave"], async () => {
+    await soon(() => failures("h1")).toContain("the anti-spoofing rules");
+    await expect(lab.attach("h1", "", pod)).rejects.toThrow("table inet weave");
+    expect(await sh(pod, "ip -br link")).not.toContain("ethwe");
+  });
+});
+
 test("no router starts without its guard, and a host that cannot filter bridged frames admits no container", async () => {
   await sh("h2", "weave stop");
-  const owner = await lockTables(lab, "h2", ["inet weave_host_ports"]);
-  await expect(sh("h2", "weave launch")).rejects.toThrow("table inet weave_host_ports");
+  const owner = await blockSections(lab, "h2", ["host_ports.control_ports"]);
+  await expect(sh("h2", "weave launch")).rejects.toThrow("table inet weave, section host_ports");
   await owner.stop();
 
   // As without the module. A Kubernetes node needs it before its first pod.

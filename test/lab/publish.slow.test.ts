@@ -162,7 +162,7 @@ test("an approved name keeps a member's container of the same name from the port
 async function withoutSourceCheck(): Promise<AsyncDisposable> {
   // A running router would fill the sets again.
   await lab.signal(home, "SIGSTOP");
-  await sh(home, "nft 'flush set bridge weave elsewhere4; flush set bridge weave internet4'");
+  await sh(home, "nft 'flush set bridge weave spoofing.elsewhere4; flush set bridge weave spoofing.internet4'");
   return { [Symbol.asyncDispose]: () => lab.signal(home, "SIGCONT") };
 }
 

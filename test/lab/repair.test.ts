@@ -7,6 +7,7 @@ import { describe, expect, test } from "vitest";
 import { approveRoute } from "./admin.ts";
 import { vxlanPort } from "./fast-path-lab.ts";
 import { type MeshLab, meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
+import { sectionText } from "./shared-tables.ts";
 import { startsPrograms } from "./started-programs.ts";
 import { eventually, stepsOn } from "./steps.ts";
 
@@ -38,8 +39,10 @@ async function tablesOf(lab: MeshLab): Promise<readonly Table[]> {
   return tables.toSorted((a, b) => a.id.localeCompare(b.id));
 }
 
-/** Damages each table in three ways, and then all at once. */
-async function damageTables(lab: MeshLab, expected: readonly string[]): Promise<void> {
+/** Damages each table in three ways, and then all at once. It first waits for the `expected` tables, and for `sections` of `inet weave`. */
+async function damageTables(lab: MeshLab, expected: readonly string[], sections: readonly string[]): Promise<void> {
+  for (const section of sections)
+    await expect.poll(() => sectionText(lab, "h1", "inet", section), { timeout: 60_000 }).not.toBe("");
   const ids = async () => (await tablesOf(lab)).map(({ id }) => id);
   await expect.poll(ids, { timeout: 60_000 }).toEqual(expect.arrayContaining([...expected]));
   const rules = async () => Object.fromEntries((await tablesOf(lab)).map((table) => [table.id, table.rules]));
@@ -61,6 +64,8 @@ async function damageTables(lab: MeshLab, expected: readonly string[]): Promise<
   }
   const tables = await tablesOf(lab);
   await damage(tables.map(({ id, chain }) => `insert rule ${id} ${chain} accept`).join("; "));
+  const entries = (await lab.ok("h1", "nft", "list table inet weave")).matchAll(/^\t\tjump (\S+)$/gm);
+  await damage(Array.from(entries, ([, entry]) => `flush chain inet weave ${entry}`).join("; "));
   await damage(tables.map(({ id }) => `flush table ${id}`).join("; "));
   await damage("flush ruleset");
 }
@@ -115,13 +120,13 @@ describe("a bridged mesh with all features", () => {
     await lab.ok("h1", "ip", "link", "add", "lan0", "type", "veth", "peer", "name", "lan0x");
     await lab.ok("h1", "ip", "link", "set", "lan0x", "up");
     await weave("lan", "add", "lan0");
-    await until(async () => !(await lab.ok("h1", "nft", "list table bridge weave_flows")).includes(" hook "), {
+    await until(async () => !(await sectionText(lab, "h1", "bridge", "flows")).includes("frame_accounting"), {
       what: "the counting of flows to notice that policies filter bridged frames",
     });
     // The flood filter has rules for VXLAN only after it has seen the fast path's guard.
-    await eventually(() => lab.ok("h1", "nft", "list table inet weave_flood")).toContain(`dport ${vxlanPort}`);
-    const names = ["policy", "networks", "ingress", "nat", "routes", "flood", "fast_path", "host_ports"];
-    await damageTables(lab, [...names.map((name) => `inet weave_${name}`), "netdev weave_lan_lan0"]);
+    await eventually(() => sectionText(lab, "h1", "inet", "flood")).toContain(`dport ${vxlanPort}`);
+    const sections = ["networks", "ingress", "gateway", "routes", "flood", "fast_path", "host_ports"];
+    await damageTables(lab, ["inet weave_policy", "netdev weave_lan_lan0"], sections);
     await stepsOn(lab).reaches("h2c1", "h1c1");
     expect(await stepsOn(lab).pings("h2c1", "h1c2")).toBe(false);
   });
@@ -153,16 +158,16 @@ describe("a routed mesh", () => {
   const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed", trustedUnderlay] });
 
   test("every table is right again after a rule was replaced, inserted or flushed", async () => {
-    await until(async () => (await lab.ok("h1", "nft", "list", "chains")).includes("tunnels_leaving"), {
+    await until(async () => (await lab.ok("h1", "nft", "list", "chains")).includes("routed.output_tunnels"), {
       what: "the guard of the tunnels",
     });
     // A new router guards the VXLAN port until it knows that the mesh is routed. The flood filter follows within 30 s.
-    const floodRules = async () => (await tablesOf(lab)).find(({ id }) => id === "inet weave_flood")?.rules;
-    await until(async () => (await floodRules())?.includes("dport 6784") === false, {
+    const floodRules = () => sectionText(lab, "h1", "inet", "flood");
+    await until(async () => /^(?!.*dport 6784).*dport 6783/s.test(await floodRules()), {
       what: "the flood filter to leave the VXLAN port",
       timeoutMs: 60_000,
     });
-    await damageTables(lab, ["inet weave_routed"]);
+    await damageTables(lab, [], ["routed"]);
     await stepsOn(lab).reaches("h2c1", "h1c1");
   });
 

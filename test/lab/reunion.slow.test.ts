@@ -49,7 +49,7 @@ describe("probes", () => {
     const { pairKey } = await lab.stores("h1", lab.host("h2").address);
     const numberIn = async (script: string, pattern: RegExp) => Number(pattern.exec(await lab.sh("h1", script))?.[1]);
     const total = (name: string) => numberIn("weave report --json", new RegExp(`"${name}": (\\d+)`));
-    const excess = () => numberIn("nft list counter inet weave_flood excess", /packets (\d+)/);
+    const excess = () => numberIn("nft list counter inet weave flood.excess", /packets (\d+)/);
     const { key } = JSON.parse(await lab.sh("h1", "weave status --json")).router;
     const { index } = probeKeyOf(realCrypto, Buffer.from(pairKey, "hex"), parsePeerKey(key)!);
     const flood = (to: number) =>
@@ -59,7 +59,7 @@ describe("probes", () => {
 s = socket.socket(type=socket.SOCK_DGRAM)
 for _ in range(20000): s.sendto(struct.pack("!4BI36x", 1, 3, 1, 0, ${to}), ("${lab.host("h1").address}", 6783))'`,
       );
-    await poll(() => lab.sh("h1", "nft -j list set inet weave_flood sessions")).toContain(String(index));
+    await poll(() => lab.sh("h1", "nft -j list set inet weave flood.sessions")).toContain(String(index));
     await flood(index + 1);
     await poll(() => total("dropUnknownSession")).toBeGreaterThan(100);
     const filtered = await excess();

@@ -61,7 +61,7 @@ const routedBy = (device: string) =>
   );
 
 async function dropped(host: string, counter: "stranger" | "unconsented"): Promise<number> {
-  const listed = await lab.ok(host, "nft", "list", "counter", "inet", "weave_routed", `dropped_${counter}`);
+  const listed = await lab.ok(host, "nft", "list", "counter", "inet", "weave", `routed.dropped_${counter}`);
   return Number(/packets (\d+)/.exec(listed)?.[1]);
 }
 
@@ -193,7 +193,7 @@ test.runIf(hasIpip)("leaves IPIP to another program that uses it", async () => {
   await lab.ok("h2", "ip", "link", "set", "tunl0", "up");
   await carrierBecomes(lab, pair, "vxlan");
   expect((await peerOf(lab, "h2", "h1"))?.why).toContain("another program uses IPIP on this host (tunl0)");
-  expect(await lab.ok("h2", "nft", "list", "chain", "inet", "weave_routed", "tunnels_arriving")).not.toMatch(
+  expect(await lab.ok("h2", "nft", "list", "chain", "inet", "weave", "routed.input_tunnels")).not.toMatch(
     /l4proto (4|ip)/,
   );
   await lab.ok("h2", "ip", "link", "set", "tunl0", "down");
@@ -201,10 +201,10 @@ test.runIf(hasIpip)("leaves IPIP to another program that uses it", async () => {
 });
 
 test("restores devices and rules that another program removed", async () => {
-  await lab.ok("h2", "sh", "-c", `nft delete table inet weave_routed && ip link del ${tunnelDevices[best]}`);
+  await lab.ok("h2", "sh", "-c", `nft delete table inet weave && ip link del ${tunnelDevices[best]}`);
   await routedBy(tunnelDevices[best]);
   await reaches();
-  expect(await lab.ok("h2", "nft", "list", "chain", "inet", "weave_routed", "tunnels_arriving")).toContain("6785");
+  expect(await lab.ok("h2", "nft", "list", "chain", "inet", "weave", "routed.input_tunnels")).toContain("6785");
 });
 
 test("a new router keeps the devices, and accepts the peers of its predecessor", async () => {
@@ -216,7 +216,7 @@ test("a new router keeps the devices, and accepts the peers of its predecessor",
   await routedBy(tunnelDevices[best]);
   await reaches();
   expect(await indexOf()).toBe(index);
-  expect(await lab.ok("h2", "nft", "list", "set", "inet", "weave_routed", "former_tunnel_peers")).toContain(
+  expect(await lab.ok("h2", "nft", "list", "set", "inet", "weave", "routed.former_tunnel_peers")).toContain(
     addressOf(lab, "h1"),
   );
 });

@@ -13,6 +13,7 @@ import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 import { container, netavarkCaller, network } from "./netavark-calls.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
 import { carrierBecomes, moveToOwnSegment } from "./segments.ts";
+import { sectionText } from "./shared-tables.ts";
 import { isFull, stepsOn } from "./steps.ts";
 import { expectUnchanged } from "./transfer.ts";
 import { packetsIn, UnderlayCapture } from "./underlay-capture.ts";
@@ -51,7 +52,7 @@ describe("without encryption", () => {
     await lab.ok("h1c1", "ip", "route", "add", underlay, "via", linkLocalAddress, "dev", containerInterface, "onlink");
     for (const address of [hostAddress, underlay])
       expect([address, (await lab.exec("h1c1", "ping", "-c1", "-W1", address)).status]).toEqual([address, 1]);
-    expect(await lab.ok("h1", "nft", "list", "counter", "inet", "weave_routed", "dropped_unconsented")).toMatch(
+    expect(await lab.ok("h1", "nft", "list", "counter", "inet", "weave", "routed.dropped_unconsented")).toMatch(
       /packets [1-9]/,
     );
 
@@ -127,7 +128,7 @@ describe.runIf(isFull).each([
     await expectShutOut(lab, "h3", "h2", ["h1", "h2"]);
     // The reverse-path filter drops its containers' addresses too, but in a tunnel it could use other ones.
     for (const host of isApart ? ["h1", "h2"] : []) {
-      const guard = () => lab.ok(host, "nft", "list", "table", "inet", "weave_routed");
+      const guard = () => sectionText(lab, host, "inet", "routed");
       await until(async () => !(await guard()).includes(`${addressOf(lab, "h3")} . `), {
         what: `${host} to refuse the tunnels of h3`,
         timeoutMs: 30_000,
@@ -140,7 +141,7 @@ describe.runIf(isFull).each([
     const restartWindowMs = 120_000;
     await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
     const agreed = async () =>
-      (await lab.ok("h1", "nft", "list", "set", "inet", "weave_routed", "next_hops")).includes(addressOf(lab, "h2"));
+      (await lab.ok("h1", "nft", "list", "set", "inet", "weave", "routed.next_hops")).includes(addressOf(lab, "h2"));
     for (const began = performance.now(); performance.now() - began < restartWindowMs + 3_000; await sleep(500))
       expect(await agreed()).toBe(true);
     const { pid } = (await lab.json<StatusView>("h1", "status")).router;

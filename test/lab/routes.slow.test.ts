@@ -191,8 +191,8 @@ test("the second gateway takes over when the first one dies, and stays when that
 
 test("nothing stays in the kernel after the last approval is revoked, or after a reset", async () => {
   const traces = (host: string) =>
-    sh(host, "ip rule; ip route show table all; nft list tables; sysctl -a -r site.forwarding");
-  const ofRoutes = /\b679[01]\b|weave_routes|ipv4.conf.site.forwarding = 1/;
+    sh(host, "ip rule; ip route show table all; nft list chains; sysctl -a -r site.forwarding");
+  const ofRoutes = /\b679[01]\b|chain routes\.|ipv4.conf.site.forwarding = 1/;
   expect(await traces("h3")).toContain("ipv4.conf.site.forwarding = 1");
   await sh("h3", "weave reset --force");
   expect(await traces("h3")).not.toMatch(ofRoutes);

@@ -30,14 +30,14 @@ const subjects: readonly Subject[] = [
     setUps: spoofSetUps,
     harmless: {
       "the rule only saves time: later rules accept the same packets (decision 0136)": [
-        /^ports: \[meta pkttype host .* accept\]$/,
-        /^arriving: \[meta pkttype other .* accept\]$/,
+        /^source_check: \[meta pkttype host .* accept\]$/,
+        /^frame_source: \[meta pkttype other .* accept\]$/,
         /^remote: \[ether type ip ip saddr != \S+ accept\]$/,
-        /^returning: \[oifname weave-\* iifname != weave-\* accept\]$/,
+        /^switch_destination: \[oifname weave-\* iifname != weave-\* accept\]$/,
       ],
       "such an early rule has accepted the packets that would differ": [
         /^remote: ether type ip \[ip saddr \S+\] drop/,
-        /^returning: \[iifname weave-tap,\S+\] oifname /,
+        /^switch_destination: \[iifname weave-tap,\S+\] oifname /,
       ],
       "a match of a header's field implies the frame's type": [
         /\[ether type arp\] (iifname,)?arp [sd]addr /,
@@ -51,21 +51,23 @@ const subjects: readonly Subject[] = [
       [needsFlood]: [
         /^dns: .* drop dns_limited\]?$/,
         /^checked: \[meta pkttype broadcast,multicast\]? change update,storms,/,
-        /^arriving: \[meta pkttype other\] /,
+        /^frame_source: \[meta pkttype other\] /,
       ],
     },
   },
   {
     name: "egress interfaces",
     setUps: egressSetUps,
-    harmless: { "the match only saves a lookup: all ports in the set are veths": [/^ports: \[iifname veth\*\] /] },
+    harmless: {
+      "the match only saves a lookup: all ports in the set are veths": [/^source_check: \[iifname veth\*\] /],
+    },
   },
   {
     name: "the guards of policies",
     setUps: guardSetUps,
     harmless: {
       "the only later rule drops nothing but these groups": [
-        /^(delivering|sending): \[ip6 daddr ff02::1,\S+\] meta l4proto icmpv6 accept$/,
+        /^(switch_access|frame_from_host): \[ip6 daddr ff02::1,\S+\] meta l4proto icmpv6 accept$/,
       ],
     },
   },
@@ -75,9 +77,9 @@ const subjects: readonly Subject[] = [
     harmless: {
       "another match of the rule implies this one": [/\[meta nfproto ipv4\] ct status dnat ct original ip daddr /],
       "an earlier rule has accepted the packets that were not translated": [
-        /^forwarding: meta nfproto ipv4 \[ct status dnat\] /,
+        /^forward_access: meta nfproto ipv4 \[ct status dnat\] /,
       ],
-      "the later rules translate only packets from the mesh": [/^translating: \[iifname weave\] .* twoWay accept$/],
+      "the later rules translate only packets from the mesh": [/^snat_routes: \[iifname weave\] .* twoWay accept$/],
     },
   },
   {
@@ -124,15 +126,15 @@ const subjects: readonly Subject[] = [
     setUps: ingressSetUps,
     harmless: {
       "the rule only saves time: later rules accept the same packets (decision 0136)": [
-        /^prerouting: \[(ip6? saddr != \S+ ip6? daddr != \S+|iifname lo) accept\]$/,
-        /^input: \[iifname != weave\* (ip6? daddr != \S+ )+accept\]$/,
-        /^output: \[meta nfproto ipv4 oifname != weave\* accept\]$/,
+        /^source_check: \[(ip6? saddr != \S+ ip6? daddr != \S+|iifname lo) accept\]$/,
+        /^input_access: \[iifname != weave\* (ip6? daddr != \S+ )+accept\]$/,
+        /^output_access: \[meta nfproto ipv4 oifname != weave\* accept\]$/,
       ],
       "such an early rule has accepted the packets that would differ": [
-        /^prerouting: ip6? saddr \S+ \[ip6? daddr \S+\] fib/,
-        /^input: iifname != weave\* (ip6? saddr \S+|iifname wg0) \[ip6? daddr [^!]\S+\] /,
-        /^input: \[iifname != weave\* accept\]$/,
-        /^input: \[iifname weave\*\] ct state related jump errors$/,
+        /^source_check: ip6? saddr \S+ \[ip6? daddr \S+\] fib/,
+        /^input_access: iifname != weave\* (ip6? saddr \S+|iifname wg0) \[ip6? daddr [^!]\S+\] /,
+        /^input_access: \[iifname != weave\* accept\]$/,
+        /^input_access: \[iifname weave\*\] ct state related jump errors$/,
       ],
       "another match of the rule implies this one": [
         /\[meta nfproto ipv[46]\] ct original ip6? daddr /,
@@ -141,12 +143,12 @@ const subjects: readonly Subject[] = [
         // A packet for the host's own address is forwarded only after a translation.
         /^leaving: iifname \S+ \[ct status dnat\] meta nfproto ipv[46] ct original ip6? daddr [^,]+ accept$/,
         // Only the ports of our bridges give this priority, and no route to another plugin's pod leads through them.
-        /^marks: \[iifname (!= )?weave\*\] /,
+        /^route_marks: \[iifname (!= )?weave\*\] /,
       ],
-      "the next rule drops only packets for the range": [/^output: \[ip6 daddr \S+\] ct status dnat accept$/],
-      "all packets that enter the mesh get this mark later": [/^marks: iifname != weave\* \[ip6? saddr \S+\] /],
+      "the next rule drops only packets for the range": [/^output_access: \[ip6 daddr \S+\] ct status dnat accept$/],
+      "all packets that enter the mesh get this mark later": [/^route_marks: iifname != weave\* \[ip6? saddr \S+\] /],
       "where each gateway's bridge is exposed too, an earlier rule drops the same packets": [
-        /^input: \[?iifname weave\* \[?meta mark & != 16\]? iifname != weave iifname != weavenet0007 drop not_exposed\]?$/,
+        /^input_access: \[?iifname weave\* \[?meta mark & != 16\]? iifname != weave iifname != weavenet0007 drop not_exposed\]?$/,
       ],
     },
   },

@@ -116,7 +116,7 @@ describe("a default mesh", () => {
     await lab.ok("h1c1", "ip", "link", "set", "ethwe", "address", otherMac);
     expect(await reaches()).toBe(false);
     // The kernel keeps one a port, for two minutes.
-    await lab.ok("h1", "nft", "flush", "map", "bridge", "weave", "refused4");
+    await lab.ok("h1", "nft", "flush", "map", "bridge", "weave", "spoofing.refused4");
     expect(await reaches()).toBe(false);
     expect(await trace()).toMatchObject({ status: 1, stdout: expect.stringContaining(`from MAC ${otherMac}`) });
     await lab.ok("h1", "weave", "attach", "--allow-address", otherMac, "--allow-address", floating, id);
@@ -158,7 +158,7 @@ describe("a default mesh", () => {
       const archive = `${folder}/sessions.tar.gz`;
       await lab.ok("h1c1", "ping", "-c1", "-w20", lab.address("h2c1"));
       const listed = async () =>
-        (await lab.ok("h1", "nft", "list", "set", "inet", "weave_flood", "sessions")).split("elements")[1];
+        (await lab.ok("h1", "nft", "list", "set", "inet", "weave", "flood.sessions")).split("elements")[1];
       await until(async () => (await listed()) !== undefined, { what: "the flood filter to know a session" });
       const indexes = ((await listed())?.match(/\w{6,}/g) ?? []).map(Number);
       await lab.ok("h1", "weave", "report", archive);
@@ -255,7 +255,7 @@ for one, (place, _) in places.items():
       expect(await forgedAt("h1", [...ofHost, ...atDns(53), other])).toEqual([other]);
       expect(await forgedAt("h1c1", atDns(53))).toEqual([]);
 
-      await lab.ok("h1", "nft", "delete table inet weave_listeners");
+      await lab.ok("h1", "nft", "flush chain inet weave listeners.output_access");
       expect(await forgedAt("h1", [...ofHost, ...atDns(53)])).toEqual([...ofHost, ...atDns(53)]);
     });
 

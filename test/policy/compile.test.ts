@@ -24,7 +24,7 @@ import { isAllowed } from "./judge.ts";
 const isFull = process.env["WEAVE_TEST_FULL"] !== undefined;
 
 function changesFrom(before: RuleSet, after: RuleSet): readonly string[] {
-  const transaction = new Transaction("inet", "test");
+  const transaction = new Transaction({ family: "inet", name: "test" });
   addChanges(transaction, "a", before, after);
   return transaction.changes;
 }

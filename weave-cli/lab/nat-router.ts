@@ -90,7 +90,7 @@ function timeoutOf(lab: Lab): number {
 /** Conntrack entries of another zone do not match, so a new zone forgets all mappings in one transaction. */
 function rulesOf(kind: NatKind, timeoutSeconds: number, zone: number): Transaction {
   const { passing = [], inbound = [], source = [], own = [] } = peculiarities[kind] ?? {};
-  const to = new Transaction("ip", "nat");
+  const to = new Transaction({ family: "ip", name: "nat" });
   to.replaceTable();
   const remembers = { flags: ["dynamic", "timeout"], timeoutMs: 1_000 * timeoutSeconds, size: 65_536 } as const;
   to.addSet({ name: "mapped", key: "inet_service", ...remembers });

@@ -57,7 +57,7 @@ function switchRules(): Transaction {
 }
 
 function changes(): Transaction {
-  return new Transaction("bridge", "lab");
+  return new Transaction({ family: "bridge", name: "lab" });
 }
 
 /** Makes the switch, with no host in it, and the topology's missing links. */

@@ -1,5 +1,6 @@
 /** The verdict on a connection: the packet decides, and the obstacles explain. Pure. */
 import { anonymousClient } from "../../api/policy-types.ts";
+import { splitFullName } from "../../host/nftables/transaction.ts";
 import { isWeaves, placeText } from "../../host/probe/trace.ts";
 import type { Attempt, Service } from "./attempt.ts";
 import { type Connection, clusterOf, firstObstacle, type Obstacle } from "./obstacles.ts";
@@ -13,14 +14,14 @@ export interface Verdict {
 
 /** The jobs of weave's tables, for a drop that no obstacle explains. */
 const purposes: Readonly<Record<string, string>> = {
-  weave: "a container may send only from its own addresses",
-  weave_closed: "a container is cut off until its labels are known",
-  weave_ingress: "only weave expose and routes connect the mesh with a host and its other networks",
-  weave_networks: "networks are separate",
-  weave_own_traffic: "the mesh does not carry its own tunnels",
-  weave_policy: "a policy forbids it",
-  weave_routed: "a routed mesh accepts only the addresses of its hosts",
-  weave_routes: "a gateway forwards only to the networks that it announces",
+  spoofing: "a container may send only from its own addresses",
+  closed: "a container is cut off until its labels are known",
+  ingress: "only weave expose and routes connect the mesh with a host and its other networks",
+  networks: "networks are separate",
+  own_traffic: "the mesh does not carry its own tunnels",
+  policy: "a policy forbids it",
+  routed: "a routed mesh accepts only the addresses of its hosts",
+  routes: "a gateway forwards only to the networks that it announces",
 };
 
 export function verdictOf(connection: Connection, service: Service, attempt: Attempt): Verdict {
@@ -50,7 +51,9 @@ function packetText({ protocol, port }: Service): string {
 
 function dropText({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>): string {
   const drop = `${placeText(by)} on this host drops the ${isAnswer ? "answer" : "packet"}`;
-  const purpose = isWeaves(by) ? purposes[by.table.name] : undefined;
+  const purpose = isWeaves(by)
+    ? purposes[splitFullName(by.chain).section ?? by.table.name.replace("weave_", "")]
+    : undefined;
   return purpose === undefined ? `${drop}. nft -a list ruleset shows the rules` : `${drop}: ${purpose}`;
 }
 

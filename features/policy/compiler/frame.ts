@@ -10,7 +10,6 @@ import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { linkLocalAddress } from "../../../host/bridge.ts";
 import { anyBridge, clientDevice, egressBridge } from "../../../host/network-devices.ts";
 import { accept, drop, goto, jump, match, set } from "../../../host/nftables/rules.ts";
-import type { Hook } from "../../../host/nftables/transaction.ts";
 import { addressOf, version } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
 import type { Chain, RuleGroup, Table } from "./rule-set.ts";
@@ -20,7 +19,6 @@ import type { Chain, RuleGroup, Table } from "./rule-set.ts";
  * copies, and its one rule leads to `start` in one of them.
  */
 export const entry = "forward";
-export const entryHook: Hook = { type: "filter", hook: "forward", priority: -10 };
 export const start = "start";
 /** Packets to and from the host itself. Each is the name of a chain and of its rule group. */
 export const toHost = "to_host";

@@ -61,7 +61,7 @@ export class Machine {
 
   table(name: string): TableSpec | undefined {
     const tables = [...this.declared.values()].flatMap(({ tables = [] }) => tables);
-    return tables.find((table) => table.name === name && table.chains.length > 0);
+    return tables.find((table) => (table.section ?? table.name) === name && table.chains.length > 0);
   }
 
   changePort(name: string, changes: Partial<Port>): void {

@@ -105,7 +105,7 @@ function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string
   return {
     bridges: [...machine.bridges].join(),
     tables: tables
-      .map(({ name }) => name)
+      .map(({ name, section }) => section ?? name)
       .toSorted()
       .join(),
     "dropped connections": dropped.join(),
@@ -179,7 +179,7 @@ function* bridgesMatch(site: Running): Iterable<string> {
   const used = usedNetworks(site);
   if (textOf(machine.bridges) !== textOf(used))
     yield `it has the bridges [${textOf(machine.bridges)}], and uses [${textOf(used)}]`;
-  const elements = machine.table("weave_networks")?.sets?.[0]?.elements ?? [];
+  const elements = machine.table("networks")?.sets?.[0]?.elements ?? [];
   const separated = elements.map(({ key }) => (key as readonly string[])[0] as string).toSorted();
   if (separated.join() !== (used.size === 0 ? "" : textOf([defaultNetwork, ...used])))
     yield `its rules separate [${separated.join()}], and it uses [${textOf(used)}]`;

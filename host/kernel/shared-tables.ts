@@ -1,0 +1,263 @@
+/**
+ * The owner of the hooks: writes the tables `inet weave` and `bridge weave`, which all features share (decision 0152).
+ *
+ * Each feature has a *section* there: chains, sets and counters whose names begin with the section's name and a dot. A chain that is
+ * named after a stage (stages.ts) is an *entry*, and a base chain jumps to it. A section is written in a transaction of its own, together
+ * with the base chains that it changes, so a section that the kernel refuses takes no other with it.
+ *
+ * The names of the entries are all that the base chains need. So a router that starts keeps the sections of the one before it in force
+ * until their owners declare them again.
+ */
+import { getOrCreate } from "../../base/maps.ts";
+import { commit } from "../nftables/kernel.ts";
+import { type ListedChain, listAllCounters, listChains, listSets } from "../nftables/listing.ts";
+import { accept, dropCounter, isLoopback, jump, type Rule, type Statement } from "../nftables/rules.ts";
+import { fullNameIn, hooks, splitFullName, type Table, Transaction } from "../nftables/transaction.ts";
+import { oneAtATime } from "../serialize.ts";
+import { earlyExits } from "./early-exit.ts";
+import { type BaseChain, baseChains, type SharedFamily } from "./stages.ts";
+import { type ChainSpec, sharedTableName, type TableSpec } from "./state.ts";
+import { addTableChanges, type Names, succeeds } from "./table-changes.ts";
+
+/** The rules of each entry in the kernel, by its full name. Undefined: this process has not written the entry. */
+type Entries = ReadonlyMap<string, readonly Rule[] | undefined>;
+
+const sharedTables = new Map<string, SharedTable>();
+
+/**
+ * Writes a section, or removes it if it has no chains.
+ * @param known what the kernel has of this section; undefined: unknown
+ * @throws HOST_NFTABLES_REFUSED: then no rule has changed
+ */
+export function writeSection(wanted: TableSpec, known: TableSpec | undefined, netns?: string): Promise<void> {
+  const family = wanted.family as SharedFamily;
+  const table = getOrCreate(sharedTables, `${family} ${netns ?? ""}`, () => new SharedTable(family, netns));
+  return table.write(asRegularChains(wanted), known && asRegularChains(known));
+}
+
+class SharedTable {
+  readonly #table: Table;
+  readonly #baseChains: readonly BaseChain[];
+  readonly #netns: string | undefined;
+  readonly #serialize = oneAtATime();
+  #entries: Entries = new Map();
+
+  constructor(family: SharedFamily, netns: string | undefined) {
+    this.#table = { family, name: sharedTableName };
+    this.#baseChains = baseChains.filter((chain) => chain.family === family);
+    this.#netns = netns;
+  }
+
+  write(wanted: TableSpec, known: TableSpec | undefined): Promise<void> {
+    return this.#serialize(async () => {
+      if (known?.chains.length === 0 && wanted.chains.length === 0) return;
+      const isRenewal = known?.revision !== wanted.revision && known?.chains.length !== 0 && wanted.chains.length > 0;
+      // The kernel refuses a difference if another program has just changed the table.
+      if (known !== undefined && !isRenewal && (await succeeds(this.#writeDifference(known, wanted)))) return;
+      await this.#writeWhole(wanted);
+    });
+  }
+
+  async #writeDifference(known: TableSpec, wanted: TableSpec): Promise<void> {
+    const [before, after] = [this.#entries, withSection(this.#entries, wanted)];
+    const changed = this.#baseChains.filter(
+      (chain) => JSON.stringify(rulesOf(chain, before)) !== JSON.stringify(rulesOf(chain, after)),
+    );
+    const to = new Transaction(this.#table);
+    const present = changed.filter((chain) => rulesOf(chain, before).length > 0);
+    for (const { name } of present) to.flushChain(name);
+    to.within(wanted, () => {
+      addTableChanges(to, known, wanted);
+      if (wanted.chains.length === 0) for (const name of countersOf(known)) to.deleteCounter(name);
+    });
+    for (const chain of changed) writeBaseChain(to, chain, after, present.includes(chain));
+    await commit(to, this.#netns);
+    this.#entries = after;
+  }
+
+  /** Reads the names in the table, and writes the section and all base chains. Removes what other programs have added. */
+  async #writeWhole(wanted: TableSpec): Promise<void> {
+    const found = await this.#read();
+    const own = await this.#namesOf(wanted, found);
+    const isRemoval = wanted.chains.length === 0;
+    this.#entries = this.#entriesIn(found);
+    if (isRemoval && own.chains.length + own.sets.length + own.counters.length === 0) return;
+
+    // The kernel does not wake a dormant table and change its base chains in one transaction.
+    const creation = new Transaction(wanted);
+    creation.addGateTables();
+    creation.addTable();
+    await commit(creation, this.#netns);
+
+    const entries = withSection(this.#entries, wanted);
+    const write = (isReplaced: boolean) => {
+      const to = new Transaction(this.#table);
+      const present = this.#clearBaseChains(to, found);
+      to.within(wanted, () => {
+        if (isReplaced) addRemoval(to, own);
+        if (!isRemoval) addTableChanges(to, isReplaced ? undefined : own, wanted);
+      });
+      for (const chain of this.#baseChains) writeBaseChain(to, chain, entries, present.includes(chain.name));
+      return commit(to, this.#netns);
+    };
+    // The first attempt keeps the counters and the sets that packets fill. It fails if a set with one of our names has another type.
+    if (isRemoval || !(await succeeds(write(false)))) await write(true);
+    this.#entries = entries;
+  }
+
+  async #read(): Promise<Found> {
+    const { family, name } = this.#table;
+    const [chains, sets] = [await listChains(this.#netns), await listSets(this.#table, this.#netns)];
+    return {
+      chains: chains.filter(({ table }) => table.family === family && table.name === name),
+      // Anonymous sets go with their rules.
+      sets: sets.map((set) => set.name).filter((set) => !set.startsWith("__")),
+    };
+  }
+
+  async #namesOf(section: Table, found: Found): Promise<SectionNames> {
+    const own = (names: readonly string[]) =>
+      names.map(splitFullName).flatMap((parts) => (parts.section === section.section ? { name: parts.name } : []));
+    const counters = await listAllCounters(this.#table, this.#netns);
+    return {
+      chains: own(regularChainsIn(found)),
+      sets: own(found.sets),
+      counters: own(counters.map(({ name }) => name)),
+    };
+  }
+
+  /** Another program may have deleted a section that this process wrote. An early exit must not refer to its sets then. */
+  #entriesIn(found: Found): Entries {
+    const hasItsSets = (rules: readonly Rule[]) => rules.flat().every((one) => isAbsentOrIn(setOf(one), found.sets));
+    return new Map(
+      regularChainsIn(found).flatMap((name) => {
+        if (!isEntry(this.#table, splitFullName(name).name)) return [];
+        const rules = this.#entries.get(name);
+        return [[name, rules !== undefined && hasItsSets(rules) ? rules : undefined] as const];
+      }),
+    );
+  }
+
+  /** Empties our base chains, and deletes the chains and sets that belong to no section. Returns the names of the base chains that stay. */
+  #clearBaseChains(to: Transaction, found: Found): readonly string[] {
+    const isOurs = ({ name, base }: ListedChain) =>
+      this.#baseChains.some(
+        ({ hook, ...chain }) =>
+          chain.name === name &&
+          base?.type === hook.type &&
+          base.hook === hooks[hook.hook] &&
+          base.priority === hook.priority,
+      );
+    const inNoSection = found.chains.filter(({ name }) => !regularChainsIn(found).includes(name));
+    for (const { name } of inNoSection) to.flushChain(name);
+    for (const name of found.sets) if (splitFullName(name).section === undefined) to.deleteSet({ name });
+    for (const chain of inNoSection) if (!isOurs(chain)) to.deleteChain(chain.name);
+    return inNoSection.filter(isOurs).map(({ name }) => name);
+  }
+}
+
+/** The objects of a shared table in the kernel, by their full names. */
+interface Found {
+  readonly chains: readonly ListedChain[];
+  readonly sets: readonly string[];
+}
+
+interface SectionNames extends Pick<Names, "chains" | "sets"> {
+  readonly counters: readonly { readonly name: string }[];
+}
+
+/** The full names of the sections' chains. */
+function regularChainsIn({ chains }: Found): readonly string[] {
+  return chains.flatMap(({ name, base }) => (base === undefined && splitFullName(name).section ? name : []));
+}
+
+const isAbsentOrIn = (name: string | undefined, names: readonly string[]) => name === undefined || names.includes(name);
+
+function addRemoval(to: Transaction, { chains, sets, counters }: SectionNames): void {
+  for (const { name } of chains) to.flushChain(name);
+  for (const set of sets) to.deleteSet(set);
+  for (const { name } of chains) to.deleteChain(name);
+  for (const { name } of counters) to.deleteCounter(name);
+}
+
+/** Those that the section declares, and those that its rules create. */
+function countersOf({ counters = [], chains }: TableSpec): ReadonlySet<string> {
+  const statements = chains.flatMap(({ rules }) => rules.flat());
+  const reasons = statements.flatMap((statement) => ("refuse" in statement && statement.reason) || []);
+  return new Set([...counters, ...reasons.map(dropCounter)]);
+}
+
+const isEntry = ({ family }: Table, chain: string) =>
+  baseChains.some((base) => base.family === family && base.stages.some((stage) => stage === chain));
+
+/** The named set in which a statement looks a packet up. */
+function setOf(statement: Statement): string | undefined {
+  const operand = "match" in statement ? statement.operand : undefined;
+  return typeof operand === "object" && "set" in operand ? operand.set : undefined;
+}
+
+function withSection(entries: Entries, section: TableSpec): Entries {
+  const withFullName = (statement: Statement): Statement => {
+    const set = setOf(statement);
+    return set === undefined ? statement : { ...statement, operand: { set: fullNameIn(section, set) } };
+  };
+  const own = section.chains
+    .filter(({ name }) => isEntry(section, name))
+    .map(({ name, rules }) => [fullNameIn(section, name), rules.map((rule) => rule.map(withFullName))] as const);
+  return new Map([...[...entries].filter(([name]) => splitFullName(name).section !== section.section), ...own]);
+}
+
+/** Empty if the base chain is not needed. Within a stage the sections follow the order of their names. */
+function rulesOf({ family, hook, stages, skipsLoopback }: BaseChain, entries: Entries): readonly Rule[] {
+  const sorted = [...entries.keys()].toSorted();
+  const names = stages.flatMap((stage) => sorted.filter((name) => splitFullName(name).name === stage));
+  if (names.length === 0) return [];
+  const rules = names.map((name) => entries.get(name));
+  return [
+    ...(skipsLoopback ? [[isLoopback(hook.hook === "prerouting" ? "meta iif" : "meta oif"), accept]] : []),
+    ...(rules.every((known) => known !== undefined) ? earlyExits(family, rules) : []),
+    ...names.map((name) => [jump(name)]),
+  ];
+}
+
+/** `isPresent`: the kernel has the chain, and the transaction has emptied it. */
+function writeBaseChain(to: Transaction, chain: BaseChain, entries: Entries, isPresent: boolean): void {
+  const rules = rulesOf(chain, entries);
+  if (rules.length > 0) to.addChain(chain.name, chain.hook);
+  else if (isPresent) to.deleteChain(chain.name);
+  for (const rule of rules) to.addRule(chain.name, rule);
+}
+
+const regularChains = new WeakMap<ChainSpec, ChainSpec>();
+
+/**
+ * In a section `accept` means that the section has no objection. The kernel's `accept` would also skip the later sections, so it is written
+ * as `return`. That means the same only in chains that the entries reach by `goto`.
+ * @throws TypeError if a chain that is reached by `jump` accepts, or a chain has a hook
+ */
+function asRegularChains(section: TableSpec): TableSpec {
+  if (section.chains.length === 0) return { ...section, sets: [], counters: [] };
+  const isAccept = (statement: Statement) => "verdict" in statement && statement.verdict === "accept";
+  const targetsOf = ({ rules }: ChainSpec, verdicts: readonly string[]) =>
+    rules.flatMap((rule) =>
+      rule.flatMap((one) => ("verdict" in one && verdicts.includes(one.verdict) && one.chain) || []),
+    );
+  const called = new Set(section.chains.flatMap((chain) => targetsOf(chain, ["jump"])));
+  for (const name of called) {
+    const chain = section.chains.find((candidate) => candidate.name === name);
+    if (chain?.rules.some((rule) => rule.some(isAccept)))
+      throw new TypeError(`the chain ${fullNameIn(section, name)} accepts packets, so it must be reached by goto`);
+    for (const next of chain === undefined ? [] : targetsOf(chain, ["jump", "goto"])) called.add(next);
+  }
+  const asRegular = (chain: ChainSpec): ChainSpec => {
+    if (chain.hook !== undefined) throw new TypeError(`the chain ${fullNameIn(section, chain.name)} must name a stage`);
+    const rules = chain.rules.map((rule) =>
+      rule.map((one): Statement => (isAccept(one) ? { verdict: "return" } : one)),
+    );
+    return { name: chain.name, rules };
+  };
+  return {
+    ...section,
+    chains: section.chains.map((chain) => getOrCreate(regularChains, chain, () => asRegular(chain))),
+  };
+}

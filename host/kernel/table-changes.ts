@@ -1,0 +1,75 @@
+/** The changes that lead from the contents of a table, or of a section of a shared table, to those that are declared. Pure. */
+import { areSameItems } from "../../base/lists.ts";
+import { getOrCreate } from "../../base/maps.ts";
+import type { Element } from "../nftables/rules.ts";
+import type { Transaction } from "../nftables/transaction.ts";
+import type { SetSpec, TableSpec } from "./state.ts";
+
+/** A table whose chains and sets have unknown contents. */
+export interface Names {
+  readonly chains: readonly { readonly name: string; readonly rules?: undefined }[];
+  readonly sets: readonly { readonly name: string; readonly elements?: undefined }[];
+}
+
+/** `present` undefined: the table is empty. Counters, and the elements of sets that packets fill, are kept. */
+export function addTableChanges(to: Transaction, present: TableSpec | Names | undefined, wanted: TableSpec): void {
+  const known = present !== undefined && "family" in present ? present : undefined;
+  const chains = new Map((present?.chains ?? []).map((chain) => [chain.name, chain]));
+  const sets = new Map((present?.sets ?? []).map((set) => [set.name, set]));
+  const changedChains = wanted.chains.filter((chain) => !known || !isSame(chain, chains.get(chain.name)));
+
+  for (const name of wanted.counters ?? []) if (!known?.counters?.includes(name)) to.addCounter(name);
+  for (const { name, hook } of changedChains) to.addChain(name, hook);
+  for (const set of wanted.sets ?? []) {
+    if (!known || !sets.has(set.name)) to.addSet(set);
+    changeElements(to, set, sets.get(set.name)?.elements);
+    sets.delete(set.name);
+  }
+  for (const { name, rules } of changedChains) to.replaceRules(name, rules);
+
+  for (const { name } of wanted.chains) chains.delete(name);
+  for (const name of chains.keys()) to.flushChain(name);
+  for (const set of sets.values()) to.deleteSet(set);
+  for (const name of chains.keys()) to.deleteChain(name);
+}
+
+/** For an attempt that has a fallback. */
+export const succeeds = (work: Promise<void>): Promise<boolean> =>
+  work.then(
+    () => true,
+    () => false,
+  );
+
+function changeElements(to: Transaction, set: SetSpec, present: readonly Element[] | undefined): void {
+  const wanted = set.elements;
+  if (wanted === undefined || (present !== undefined && areSameItems(present, wanted))) return;
+  const gone = missingIn(present ?? [], wanted);
+  const added = missingIn(wanted, present ?? []);
+  // In such a set the end of one interval may be the start of the next, so they cannot be changed one by one.
+  const hasEdges = set.flags?.includes("interval") === true && typeof set.key === "string";
+  if (present === undefined || (hasEdges && gone.length + added.length > 0)) {
+    to.flushSet(set);
+    to.addElements(set, missingIn(wanted, []));
+    return;
+  }
+  to.deleteElements(
+    set,
+    gone.map(({ key }) => ({ key })),
+  );
+  to.addElements(set, added);
+}
+
+/** An owner with many elements passes the same objects again, and then each is serialized once. */
+const texts = new WeakMap<object, string>();
+
+function textOf(value: object): string {
+  return getOrCreate(texts, value, () => JSON.stringify(value));
+}
+
+const isSame = (a: object, b: object | undefined) => a === b || (b !== undefined && textOf(a) === textOf(b));
+
+/** Each once. */
+function missingIn(elements: readonly Element[], others: readonly Element[]): readonly Element[] {
+  const seen = new Set(others.map(textOf));
+  return elements.filter((element) => !seen.has(textOf(element)) && seen.add(textOf(element)));
+}
