@@ -32,12 +32,10 @@ enum { tcpBytesRead = 16, portBytes = 4 };
 // No offset of a checksum is as large as this.
 enum { nowhere = 1 << 30 };
 
-// Returns the address of `length` bytes at `offset` of the frame, or NULL if the frame is too short. Bytes outside the frame's
-// linear part are copied to `copy`, which is slower.
-static __always_inline const void *bytesAt(struct __sk_buff *frame, __u32 offset, void *copy, __u32 length) {
-  const void *start = (void *)(long)frame->data + offset;
-  if (start + length <= (void *)(long)frame->data_end) return start;
-  return bpf_skb_load_bytes(frame, offset, copy, length) == 0 ? copy : NULL;
+// Tells whether the frame's linear part has all bytes before `end`. The kernel keeps an offloaded checksum in that part. So if a
+// header is missing there, the checksum does not lie behind it.
+static __always_inline bool hasBytesBefore(const struct __sk_buff *frame, const void *end) {
+  return end <= (void *)(long)frame->data_end;
 }
 
 // Returns the first offset in the frame that no rule reads, for a transport header at `offset`.
@@ -49,35 +47,34 @@ static __always_inline int behindTransport(__u8 protocol, int offset) {
   return nowhere;
 }
 
-static __always_inline int behindIpv4(struct __sk_buff *frame) {
-  struct iphdr copy;
-  const struct iphdr *ip = bytesAt(frame, ETH_HLEN, &copy, sizeof copy);
-  if (!ip) return nowhere;
+static __always_inline int behindIpv4(const struct __sk_buff *frame) {
+  const struct iphdr *ip = (void *)(long)frame->data + ETH_HLEN;
+  if (!hasBytesBefore(frame, ip + 1)) return nowhere;
   // An honest fragment never has an offloaded checksum.
   if (ip->frag_off & bpf_htons(fragmentBits)) return nowhere;
   if (ip->ihl < 5) return nowhere;
   return behindTransport(ip->protocol, ETH_HLEN + ip->ihl * 4);
 }
 
-static __always_inline int behindIpv6(struct __sk_buff *frame) {
-  __u8 protocolCopy;
-  const __u8 *first = bytesAt(frame, ETH_HLEN + offsetof(struct ipv6hdr, nexthdr), &protocolCopy, sizeof protocolCopy);
-  if (!first) return nowhere;
-  __u8 protocol = *first;
+static __always_inline int behindIpv6(const struct __sk_buff *frame) {
+  const void *start = (void *)(long)frame->data;
+  const struct ipv6hdr *ip = start + ETH_HLEN;
+  if (!hasBytesBefore(frame, ip + 1)) return nowhere;
+  __u8 protocol = ip->nexthdr;
   int offset = ETH_HLEN + sizeof(struct ipv6hdr);
 #pragma unroll
   for (int skipped = 0; skipped < extensionHeadersMax; skipped++) {
     if (protocol != IPPROTO_HOPOPTS && protocol != IPPROTO_ROUTING && protocol != IPPROTO_DSTOPTS) break;
-    struct ipv6_opt_hdr extension;
-    if (bpf_skb_load_bytes(frame, offset, &extension, sizeof extension) != 0) return nowhere;
-    protocol = extension.nexthdr;
-    offset += (extension.hdrlen + 1) * 8;
+    const struct ipv6_opt_hdr *extension = start + offset;
+    if (!hasBytesBefore(frame, extension + 1)) return nowhere;
+    protocol = extension->nexthdr;
+    offset += (extension->hdrlen + 1) * 8;
   }
   return behindTransport(protocol, offset);
 }
 
 // Returns the first offset in the frame at which a checksum may be written, or `nowhere`.
-static __always_inline int behindHeaders(struct __sk_buff *frame) {
+static __always_inline int behindHeaders(const struct __sk_buff *frame) {
   if (frame->protocol == bpf_htons(ETH_P_IP)) return behindIpv4(frame);
   if (frame->protocol == bpf_htons(ETH_P_IPV6)) return behindIpv6(frame);
   return nowhere;

@@ -69,6 +69,20 @@ test("a container cannot forge its address", async () => {
 });
 
 // Before the policy, which would load br_netfilter too.
+/** Sends two UDP frames with an offloaded checksum: one would write it to its own field, and one over the port. */
+const offloadingProgram = `
+import socket, struct
+port = socket.socket(socket.AF_PACKET, socket.SOCK_RAW); port.bind(("ethwe", 0))
+port.setsockopt(263, 15, 1)  # PACKET_VNET_HDR
+frame = bytes(6) + port.getsockname()[4] + bytes.fromhex("0800 4500 0040 0000 0000 4011") + bytes(54)
+for offset in (6, 2): port.send(struct.pack("<B5xHH", 1, 34, offset) + frame)`;
+
+test("the checksum guard finds an offloaded checksum in this kernel's sk_buff", async () => {
+  await lab.ok("h1c2", "python3", "-Sc", offloadingProgram);
+  const dropped = async () => (await lab.client("h1").call("GET /v1/status")).datapath.drops["checksum_offload"];
+  expect(await until(async () => (await dropped()) || false, { what: "a dropped frame", everyMs })).toBe(1);
+});
+
 test("a pod reaches a Service whose pod is on another host", async () => {
   const [pod, folder] = [await scratchNamespace("pod"), mkdtempSync("/tmp/cni-")];
   symlinkSync(`${installation}/build/weave-cni`, `${folder}/weave-net`);
