@@ -121,7 +121,7 @@ export function featuresOf(
     flows,
     // Claims the addresses that containers have, before anything allocates one.
     containers,
-    dnsAddressFeature(context, config.dns, { networks }),
+    dnsAddressFeature(context, config.dns, { networks, hostAddress }),
     ingress,
     hostAddress,
     // A node gets no new pods without its cluster's server.

@@ -2,8 +2,8 @@
  * Lets containers reach their host's DNS server at `linkLocalAddress`, and nothing else of the host (decision 0038).
  *
  * The address is a local route, not an address of the bridge: the reverse-path filter refuses everything from an interface
- * without an address unless a route leads back by it, even in loose mode (bridge.ts). The only such routes are in a table
- * that applies to packets from this address. spoof-rules.ts limits it to port 53, and keeps it off the overlay.
+ * without an address unless a route leads back by it, even in loose mode (bridge.ts). Such a bridge has its return route only in a
+ * table that applies to packets from this address. spoof-rules.ts limits it to port 53, and keeps it off the overlay.
  */
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { linkLocalAddress, linkLocalRoute } from "../../host/bridge.ts";
@@ -23,8 +23,11 @@ interface Segment {
   readonly subnet: Cidr;
 }
 
-/** `segments`: empty if this host runs no DNS server. */
-export function dnsAddressState(segments: readonly Segment[]): KernelState {
+/**
+ * @param segments empty if this host runs no DNS server
+ * @param areInMainTable whether the main table has the return routes too. Then the routing rule is needed only in front of a VPN's
+ */
+export function dnsAddressState(segments: readonly Segment[], areInMainTable: boolean): KernelState {
   const claims = { routingNumbers: [table] };
   if (segments.length === 0) return { claims };
   const back = segments.map(({ number, subnet }) => ({
@@ -35,7 +38,7 @@ export function dnsAddressState(segments: readonly Segment[]): KernelState {
   return {
     claims,
     routes: [linkLocalRoute, ...back],
-    routingRules: [{ priority, from: `${linkLocalAddress}/32`, table }],
+    routingRules: [{ priority, from: `${linkLocalAddress}/32`, table, isOnlyBeforeCatchAll: areInMainTable }],
   };
 }
 
