@@ -2,8 +2,9 @@
 
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { messageIn } from "../base/fields.ts";
+import { fieldsAt, isFields, messageIn, parseJson } from "../base/fields.ts";
 import { askDocker, type DockerAnswer, dockerPid } from "./docker.ts";
+import { egressBridge } from "./network-devices.ts";
 import { placeFile } from "./place-file.ts";
 
 /** The network, and its driver for interfaces and addresses. */
@@ -12,6 +13,9 @@ const weave = "weave";
 const pluginFile = `/etc/docker/plugins/${weave}.spec`;
 /** Docker waits this long for a plugin that does not answer yet. */
 const dockerMs = 60_000;
+
+/** Marks a docker_gwbridge that the router has created without Docker's isolation (decision 0158). */
+export const unisolatedLabel = "weave.isolated-by-router";
 
 /** `absent`: no Docker answers. `refused`: `why` starts with "Docker", and includes the remedy. */
 export type DockerNetwork =
@@ -82,6 +86,14 @@ export async function containersOn(networkId: string): Promise<readonly string[]
   return Object.values((JSON.parse(found.text) as InspectedNetwork).Containers ?? {}).map(({ Name }) => Name);
 }
 
+/** Whether docker_gwbridge has `unisolatedLabel`. Undefined: Docker does not answer. */
+export async function isEgressBridgeUnisolated(): Promise<boolean | undefined> {
+  const found = await askDocker(`/networks/${egressBridge}`);
+  if (found === undefined) return undefined;
+  const network = parseJson(found.text);
+  return isFields(network) && unisolatedLabel in fieldsAt(network, "Labels");
+}
+
 /** Disconnects all containers from our networks, and removes these. The plugin stays if one remains: Docker needs it to remove that. */
 export async function removeDockerNetworks(): Promise<void> {
   for (const { id } of (await listDockerNetworks()) ?? []) {
@@ -92,6 +104,8 @@ export async function removeDockerNetworks(): Promise<void> {
     }
     await deleteNetwork(id);
   }
+  // A later Swarm would use it, and nothing would isolate its containers. Docker refuses while a container has a port there.
+  if (dockerPid() !== undefined && (await isEgressBridgeUnisolated())) await deleteNetwork(egressBridge);
   if ((await listDockerNetworks())?.length === 0) rmSync(pluginFile, { force: true });
 }
 

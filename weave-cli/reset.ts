@@ -6,7 +6,9 @@ import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
 import { isServed } from "../base/unix-socket.ts";
 import { unlinkPodmanPlugin } from "../host/cni-files.ts";
-import { hasDockerPlugin, listDockerNetworks } from "../host/docker-network.ts";
+import { dockerPid } from "../host/docker.ts";
+import { hasDockerPlugin, isEgressBridgeUnisolated, listDockerNetworks } from "../host/docker-network.ts";
+import { egressBridge } from "../host/network-devices.ts";
 import { assertRoot, cliError } from "./error.ts";
 import { note, print } from "./output.ts";
 import { cleanUpMsMax, offline, runningRouter } from "./router-service.ts";
@@ -122,6 +124,10 @@ async function assertDockerIsClean(): Promise<void> {
     throw cliError(
       "RESET_INCOMPLETE",
       `this host left the mesh, but Docker kept these networks: ${left.join(", ")}. Restart Docker, then run weave reset --force`,
+    );
+  if (dockerPid() !== undefined && (await isEgressBridgeUnisolated()))
+    note(
+      `weave: warning: other containers, such as Swarm's, can reach each other on ${egressBridge} now, because the router isolated them. Stop them and run docker network rm ${egressBridge}; Docker then creates it with its own isolation`,
     );
   if (ownsMachine() && hasDockerPlugin())
     note("weave: warning: Docker does not answer, so its networks remain. Start it, then run weave reset --force");

@@ -3,7 +3,9 @@
  * `--mtu` and `--default-network-opt`, and so may publish a port on more addresses than the administrator allows (decision 0115).
  */
 import { fieldsAt, isFields } from "../../base/fields.ts";
+import { areAllBridgesFiltered } from "../../host/bridged-frames.ts";
 import { askDocker, readDocker } from "../../host/docker.ts";
+import { unisolatedLabel } from "../../host/docker-network.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { egressBridge as name } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
@@ -19,12 +21,15 @@ export function ensureEgressBridge(): Promise<void> {
     if ((await getLink(name)) !== undefined) return;
     const bridge = await readDocker("/networks/bridge");
     const mtu = Number(fieldsAt(isFields(bridge) ? bridge : {}, "Options")[mtuOption] ?? usualMtu);
+    // For its own isolation Docker switches br_netfilter on for all bridges. Where that is off, swarm-isolation.ts isolates instead.
+    const isIsolatedByDocker = await areAllBridgesFiltered();
+    const Labels = isIsolatedByDocker ? {} : { [unisolatedLabel]: "true" };
     const Options = {
       "com.docker.network.bridge.name": name,
-      "com.docker.network.bridge.enable_icc": "false",
+      "com.docker.network.bridge.enable_icc": String(!isIsolatedByDocker),
       ...(mtu !== usualMtu && { [mtuOption]: String(mtu) }),
     };
-    const body = { Name: name, CheckDuplicate: true, EnableIPv6: false, Options };
+    const body = { Name: name, CheckDuplicate: true, EnableIPv6: false, Options, Labels };
     const made = await askDocker("/networks/create", { method: "POST", body, timeoutMs: 20_000 });
     // 409: Docker has the network already.
     if (made?.status === 201 || made?.status === 409) return;

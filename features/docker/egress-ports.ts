@@ -24,6 +24,7 @@ import { egressInterfacesOf, guardEgressPorts } from "../../host/spoof.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
+import { SwarmIsolation } from "./swarm-isolation.ts";
 
 /** A container starts some 50 ms after its port appears. The kernel's notices would come too late. */
 const pollMs: Millis = 10;
@@ -39,6 +40,7 @@ export class EgressPorts {
   readonly hold = coalesced(() => this.#hold());
   /** Why the last reconciliation failed. */
   problem: string | undefined;
+  readonly swarm: SwarmIsolation;
   readonly #overlay: Overlay;
   readonly #kernel: Kernel;
   /** The ports that have the gate's programs and their rules, by name. Undefined: a foreign port. */
@@ -55,6 +57,7 @@ export class EgressPorts {
   constructor(overlay: Overlay, kernel: Kernel) {
     this.#overlay = overlay;
     this.#kernel = kernel;
+    this.swarm = new SwarmIsolation(kernel);
   }
 
   async begin(): Promise<void> {
@@ -75,6 +78,7 @@ export class EgressPorts {
     const isDue = () =>
       this.problem !== undefined ||
       this.#hasUnknown ||
+      this.swarm.isPending ||
       this.#rows().some((row) => row.awaitsEgressInterface || isIncomplete(row));
     if (this.#isPolling) return this.#attempt();
     this.#isPolling = true;
@@ -85,7 +89,11 @@ export class EgressPorts {
         pollMs,
       ).unref();
       await this.#attempt();
-      await sleep(rounds < fastRounds && this.problem === undefined ? pollMs : answerMsMax, undefined, { ref: false });
+      await sleep(
+        rounds < fastRounds && (this.problem ?? this.swarm.problem) === undefined ? pollMs : answerMsMax,
+        undefined,
+        { ref: false },
+      );
       clearInterval(holding);
     }
     this.#isPolling = false;
@@ -128,6 +136,7 @@ export class EgressPorts {
     const moved = wasAwaited || isAwaited() ? [] : unknown.filter((one) => netnsOf(one) !== undefined);
     const isForeign = (port: string) => this.#isForeign(port) || moved.some(({ name }) => name === port);
     const foreign = [...new Set(ports.filter(isForeign)).difference(this.#portsOfRows())];
+    this.swarm.update(foreign.length > 0 ? bridge : undefined);
     await this.#guard(egressInterfacesOf(this.#rows()), foreign);
     this.#hasUnknown = ports.some((port) => !this.#guarded.has(port));
     await this.hold();

@@ -169,6 +169,7 @@ export class HostDocker {
     return [
       this.#areRulesGone ? dockerRulesWarning : [],
       this.#egressPorts.problem ?? [],
+      this.#egressPorts.swarm.problem ?? [],
       this.#network.problem ?? [],
       this.#resolvers?.warnings() ?? [],
     ].flat();

@@ -19,7 +19,7 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
+import { filterBridgedFrames } from "../../host/bridged-frames.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
 import { coalesced } from "../../host/serialize.ts";
@@ -75,7 +75,6 @@ interface Services {
 const realKernel = () => ({
   enforcement: new Enforcement() as Pick<Enforcement, "enforce" | "align" | "doubt" | "counts">,
   filterBridgedFrames,
-  releaseBridgedFrames,
   forgetConnections,
 });
 export type PolicyKernel = ReturnType<typeof realKernel>;
@@ -436,7 +435,6 @@ export class HostPolicy {
   /** A Kubernetes node needs it from the start, for Services. Otherwise the node would be ready and its pods would fail. */
   async #filterBridgedFrames(): Promise<void> {
     if (this.#options.isExpected || this.#isFiltering) await this.#kernel.filterBridgedFrames();
-    else this.#kernel.releaseBridgedFrames();
   }
 
   /** Runs once changes have paused. After a failure the next change starts from the kernel's state. */

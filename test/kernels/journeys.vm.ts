@@ -92,6 +92,8 @@ test("a pod reaches a Service whose pod is on another host", async () => {
   const rule = `ip daddr 10.96.0.1 dnat to ${lab.address("h2c1")}`;
   await lab.ok("h1", "nft", `table ip proxy { chain in { type nat hook prerouting priority dstnat; ${rule}; }; }`);
   await download(pod.path, "10.96.0.1");
+  // The router has loaded the module, which switches itself on for all bridges.
+  expect((await lab.ok("h1", "sysctl", "-n", "net.bridge.bridge-nf-call-iptables")).trim()).toBe("0");
 });
 
 test("a separate network connects only its own containers", async () => {

@@ -86,7 +86,8 @@ export async function startDocker(
   const programs = await programsOf(release);
   const own = join(folder, host);
   await mkdir(own, { recursive: true });
-  await filterBridges(lab, host);
+  // Older releases load br_netfilter, which switches it on. Here the module may be loaded already.
+  if (release < 28) await filterBridges(lab, host);
   const words = [own, join(cgroupRoot, basename(folder), host), programs, `--cgroup-parent=/${basename(folder)}`];
   const daemon = lab.start(host, "sh", "-c", script, "sh", ...words, ...flags);
   const answers = async () => (await lab.exec(host, dockerClient, "version")).status === 0;

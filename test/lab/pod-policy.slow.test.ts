@@ -189,14 +189,16 @@ test("a router that lost its copy of the objects leaves the earlier rules in for
 });
 
 test("nothing passes while nftables ignores bridged frames. The router repairs that, or says that it cannot", async () => {
-  const setting = "/proc/sys/net/bridge/bridge-nf-call-iptables";
   await ground.handIn(objects([], closed));
-  expect(await heard(neighbour().namespace, () => sh("h1", `echo 0 >${setting}`))).toBe(0);
-  await soon(() => sh("h1", `cat ${setting}`)).toBe("1");
+  expect(await heard(neighbour().namespace, () => sh("h1", "sysctl -w net.bridge.bridge-nf-call-iptables=0"))).toBe(0);
+  await sh("h1", "ip link set weave type bridge nf_call_iptables 0");
+  await soon(() => sh("h1", "ip -d link show weave")).toContain("nf_call_iptables 1");
+  expect(await heard(neighbour().namespace)).toBe(0);
   const status = () => lab.says("h1", "weave status");
-  await sh("h1", `echo 0 >/run/weave/off; mount --bind -o ro /run/weave/off ${setting}`);
+  // As without the module.
+  await sh("h1", "mount -t tmpfs none /proc/sys/net/bridge");
   await soon(status).toContain("Policy: FAILING: policies and Services do not work");
-  await sh("h1", `umount ${setting}`);
+  await sh("h1", "umount /proc/sys/net/bridge");
   await soon(status).toContain("Policy: in force");
 });
 

@@ -116,5 +116,5 @@ test("no router starts without its guard, and a host that cannot filter bridged 
   await sh("h2", "nft delete table bridge weave_gate");
   await soon(() => failures("h2")).toContain("open its ports");
   await sh("h2", `umount /proc/sys/net/bridge; weave attach ${pod.path}`);
-  expect(await sh("h2", "sysctl -n net.bridge.bridge-nf-call-iptables")).toBe("1");
+  expect(await sh("h2", "ip -d link show weave")).toContain("nf_call_iptables 1");
 });

@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { ingressSetUps } from "../../features/containers/testing/ingress-trials.ts";
+import { swarmSetUp } from "../../features/docker/testing/swarm-trials.ts";
 import { lanSetUps } from "../../features/lan/testing/port-trials.ts";
 import { guardSetUps } from "../../features/policy/testing/guard-trials.ts";
 import { forwardingSetUps } from "../../features/publish/testing/forwarding-trials.ts";
@@ -120,6 +121,7 @@ const subjects: readonly Subject[] = [
       ],
     },
   },
+  { name: "Swarm's isolation", setUps: [swarmSetUp], harmless: {} },
   { name: "return routes", setUps: returnSetUps, harmless: {} },
   {
     name: "the ingress guard",

@@ -51,7 +51,6 @@ async function hostOf(mesh: MemoryMesh, domain: Domain) {
   const kernel = {
     enforcement: { enforce, align: nothing, doubt: nothing, counts: async () => new Map() },
     filterBridgedFrames: nothing,
-    releaseBridgedFrames: () => {},
     forgetConnections: nothing,
   };
   const deps = {

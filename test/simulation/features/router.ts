@@ -231,7 +231,6 @@ export class FeatureRouter {
         counts: async () => new Map(),
       },
       filterBridgedFrames: nothing,
-      releaseBridgedFrames: () => {},
       forgetConnections: nothing,
     };
   }
