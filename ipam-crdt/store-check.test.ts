@@ -1,5 +1,5 @@
 /** Checks a store with the help of neighbours: lost questions, lost parts of answers, late answers, no neighbours. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { PeerKey } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { StoreCheck } from "./store-check.ts";
@@ -71,4 +71,22 @@ describe("a question about our record", () => {
     storeCheck.advance(12_002);
     expect(storeCheck.state).toBe("confirmed");
   });
+});
+
+it("asks each of 1,000 members once, and looks at only a few members for each answer", () => {
+  const members = Array.from({ length: 1_000 }, (_, index) => `member ${index}` as PeerKey);
+  const all = new Set(members);
+  const lookUps = vi.spyOn(all, "has");
+  const storeCheck = new StoreCheck(seededRandom(1), () => members);
+  storeCheck.begin(0);
+  storeCheck.beCautious();
+  const questions = [...storeCheck.questions(0, all, self)];
+  for (const { to, number } of questions) {
+    storeCheck.answered(0, to, { number, part: 0, more: false }, true);
+    storeCheck.advance(0);
+    questions.push(...storeCheck.questions(0, all, self));
+  }
+  expect(questions.map(({ to }) => to)).toEqual(members);
+  expect(storeCheck.isCautious).toBe(false);
+  expect(lookUps.mock.calls.length).toBeLessThan(20 * members.length);
 });

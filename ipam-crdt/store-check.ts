@@ -176,7 +176,11 @@ export class StoreCheck {
     for (const key of this.#asked.keys()) if (!present.has(key) || !toAsk?.has(key)) this.#asked.delete(key);
     if (this.#fenced || !toAsk) return [];
     const questions: { to: PeerKey; number: number }[] = [];
+    let unvisited = this.#asked.size;
     for (const to of toAsk) {
+      // Each answer calls this method, so a walk through all members would cost O(members²) for a launch.
+      if (unvisited === 0 && this.#asked.size >= askedMax) break;
+      if (this.#asked.has(to)) unvisited--;
       if (to === self || !present.has(to)) continue;
       const question = this.#asked.get(to) ?? this.#newQuestion(now);
       if (!question || question.answer === "ring" || now < question.againAt) continue;
