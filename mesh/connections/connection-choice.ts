@@ -5,10 +5,11 @@
  *
  * A peer that cannot be connected to is replaced by the next one in the same direction, and is still tried. The
  * neighbours in the cycles through all known peers are tried as well, reachable or not: they join the parts of a mesh
- * that was cut. A peer's links matter only for its reachability. Cost: O(cycles x peers) a choice in a sparse mesh.
+ * that was cut. A peer's links matter only for its reachability. Cost in a sparse mesh: O(cycles x peers) for the first choice after
+ * a peer came or went, and O(cycles) for other choices.
  */
 import type { PeerKey } from "../../base/host-id.ts";
-import { windowsOf } from "./random-cycles.ts";
+import { type Windows, windowsOf } from "./random-cycles.ts";
 
 /** More cycles make no better graph. */
 const cyclesMax = 64;
@@ -38,7 +39,9 @@ export class ConnectionChoice {
   readonly #limit: number;
   readonly #self: PeerKey;
   readonly #known = new Set<PeerKey>();
-  #reached: readonly PeerKey[] = [];
+  #reached: ReadonlySet<PeerKey> = new Set();
+  /** The cycles through the reachable peers, and through all known ones. Undefined after either set changed. */
+  #windows: { readonly ofReached: Windows; readonly ofKnown: Windows } | undefined;
   #isSparse = false;
 
   /** `limit`: connections at most, 2 or more. */
@@ -54,33 +57,45 @@ export class ConnectionChoice {
 
   /** Takes the known peers, without ourselves, and which of them are reachable. True when either changed. */
   update(known: ReadonlySet<PeerKey>, isReached: (peer: PeerKey) => boolean): boolean {
-    const [knownBefore, reachedBefore] = [this.#known.size, this.#reached.length];
+    const [knownBefore, reachedBefore] = [new Set(this.#known), this.#reached];
     for (const peer of this.#known) if (!known.has(peer)) this.#known.delete(peer);
     for (const peer of known) if (peer !== this.#self) this.#known.add(peer);
-    this.#reached = [...this.#known].filter(isReached);
+    this.#reached = new Set([...this.#known].filter(isReached));
+    if (!isSameSet(this.#known, knownBefore) || !isSameSet(this.#reached, reachedBefore)) this.#windows = undefined;
     this.#isSparse = this.#known.size > (this.#isSparse ? Math.floor(0.9 * this.#limit) : this.#limit);
-    return this.#reached.length !== reachedBefore || this.#known.size !== knownBefore;
+    return this.#reached.size !== reachedBefore.size || this.#known.size !== knownBefore.size;
   }
 
   /** `isUnavailable`: the peer cannot be connected to for now. */
   choose(isUnavailable: (peer: PeerKey) => boolean): Choice {
     if (!this.#isSparse) return { needed: this.#known, tried: this.#known };
-    const reached = new Set(this.#reached);
+    this.#windows ??= this.#findWindows();
     const needed = new Set<PeerKey>();
     const tried = new Set<PeerKey>();
-    for (const window of windowsOf(this.#self, reached, cyclesFor(this.#limit)))
+    for (const window of this.#windows.ofReached)
       for (const peer of window) {
         tried.add(peer);
         if (isUnavailable(peer)) continue;
         needed.add(peer);
         break;
       }
-    for (const window of windowsOf(this.#self, this.#known, cyclesFor(this.#limit)))
+    for (const window of this.#windows.ofKnown)
       for (const peer of window) {
-        if (reached.has(peer)) break;
+        if (this.#reached.has(peer)) break;
         tried.add(peer);
         if (!isUnavailable(peer)) break;
       }
     return { needed, tried };
   }
+
+  #findWindows(): { readonly ofReached: Windows; readonly ofKnown: Windows } {
+    const cycles = cyclesFor(this.#limit);
+    const ofKnown = windowsOf(this.#self, this.#known, cycles);
+    const reachesAll = this.#reached.size === this.#known.size;
+    return { ofKnown, ofReached: reachesAll ? ofKnown : windowsOf(this.#self, this.#reached, cycles) };
+  }
+}
+
+function isSameSet(a: ReadonlySet<PeerKey>, b: ReadonlySet<PeerKey>): boolean {
+  return a.size === b.size && [...a].every((peer) => b.has(peer));
 }

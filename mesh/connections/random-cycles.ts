@@ -14,27 +14,39 @@ import { partitionPoint } from "../../base/lists.ts";
 /** The nearest peers that are kept in each direction. */
 const windowMax = 12;
 
-/** The nearest of `peers` in each direction of each cycle, nearest first. */
-export function windowsOf(self: PeerKey, peers: Iterable<PeerKey>, cycles: number): readonly (readonly PeerKey[])[] {
+/** For each direction of each cycle, the nearest peers, nearest first. */
+export type Windows = readonly (readonly PeerKey[])[];
+
+interface Candidate {
+  readonly peer: PeerKey;
+  /** From our position, in the window's direction. */
+  readonly distance: number;
+}
+
+export function windowsOf(self: PeerKey, peers: Iterable<PeerKey>, cycles: number): Windows {
   const all = Array.from(peers, (peer) => ({ peer, numbers: numbersOf(peer) }));
-  return Array.from({ length: 2 * cycles }, (_, slot) => {
-    const [cycle, direction] = [slot >>> 1, slot % 2 === 0 ? 1 : -1];
+  const windows: Candidate[][] = [];
+  for (let cycle = 0; cycle < cycles; cycle++) {
     const ownPosition = positionOf(numbersOf(self), cycle);
-    const window: { readonly peer: PeerKey; readonly distance: number }[] = [];
+    const ahead: Candidate[] = [];
+    const behind: Candidate[] = [];
     for (const { peer, numbers } of all) {
-      const distance = (direction * (positionOf(numbers, cycle) - ownPosition)) >>> 0;
-      // In a large mesh nearly all peers are farther than the last one of a full window.
-      if (distance > (window[windowMax - 1]?.distance ?? distance)) continue;
-      const at = partitionPoint(
-        window,
-        (one) => one.distance < distance || (one.distance === distance && one.peer < peer),
-      );
-      if (at >= windowMax) continue;
-      window.splice(at, 0, { peer, distance });
-      window.splice(windowMax);
+      const offset = positionOf(numbers, cycle) - ownPosition;
+      keepIfNear(ahead, peer, offset >>> 0);
+      keepIfNear(behind, peer, -offset >>> 0);
     }
-    return window.map(({ peer }) => peer);
-  });
+    windows.push(ahead, behind);
+  }
+  return windows.map((window) => window.map(({ peer }) => peer));
+}
+
+function keepIfNear(window: Candidate[], peer: PeerKey, distance: number): void {
+  // In a large mesh nearly all peers are farther than the last one of a full window.
+  if (window.length === windowMax && distance > (window[windowMax - 1] as Candidate).distance) return;
+  const isNearer = (other: Candidate) =>
+    other.distance < distance || (other.distance === distance && other.peer < peer);
+  window.splice(partitionPoint(window, isNearer), 0, { peer, distance });
+  if (window.length > windowMax) window.pop();
 }
 
 const affinityCycle = 0xffff;
@@ -45,14 +57,17 @@ export function affinity(a: PeerKey, b: PeerKey): number {
 }
 
 /** The parts of a key that decide its positions, 32 bits each. */
-type KeyNumbers = readonly [number, number];
+interface KeyNumbers {
+  readonly first: number;
+  readonly second: number;
+}
 
 function numbersOf(peer: PeerKey): KeyNumbers {
-  return [Number.parseInt(peer.slice(0, 8), 16), Number.parseInt(peer.slice(8, 16), 16)];
+  return { first: Number.parseInt(peer.slice(0, 8), 16), second: Number.parseInt(peer.slice(8, 16), 16) };
 }
 
 /** 32 bits. An attacker who searches for a key with a certain position in one cycle has random positions in the others. */
-function positionOf([first, second]: KeyNumbers, cycle: number): number {
+function positionOf({ first, second }: KeyNumbers, cycle: number): number {
   return mixed(first ^ mixed(second + Math.imul(cycle, 0x9e37_79b9)));
 }
 
