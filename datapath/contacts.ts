@@ -1,6 +1,6 @@
 /** The members that this host has reached directly: where it last did, and the key of the pair. They are stored. */
 import * as v from "valibot";
-import { type Endpoint, formatEndpoint } from "../base/address.ts";
+import type { Endpoint } from "../base/address.ts";
 import { bytesEqual, fromHex, toHex, utf8Encode } from "../base/bytes.ts";
 import { jsonIn } from "../base/fields.ts";
 import { type PeerKey, parsePeerKey } from "../base/host-id.ts";
@@ -51,8 +51,8 @@ export class Contacts {
   reached(peer: PeerKey, endpoint: Endpoint, pairKey: Uint8Array): void {
     const known = this.#all.get(peer);
     if (!known && this.#all.size >= contactsMax) return;
-    if (known && formatEndpoint(known.endpoint) === formatEndpoint(endpoint) && bytesEqual(known.pairKey, pairKey))
-      return;
+    const isSameEndpoint = known?.endpoint.host === endpoint.host && known.endpoint.port === endpoint.port;
+    if (isSameEndpoint && bytesEqual(known.pairKey, pairKey)) return;
     this.#set(peer, endpoint, pairKey);
     const value = utf8Encode(JSON.stringify({ ...endpoint, pairKey: toHex(pairKey) }));
     this.#writes.push({ key: prefix + peer, value, mayWait: true });

@@ -73,6 +73,23 @@ describe("sessions", () => {
     expect(b.process!.send(mesh.now, a.process!)).toBe("sent");
   });
 
+  it("are made with an idle peer as soon as the counters show that this host is behind a NAT", () => {
+    const mesh = new ToyMesh(3, 2);
+    const [a, , distant] = mesh.hosts as [ToyHost, ToyHost, ToyHost];
+    mesh.isNeighbour = (from, to) => from === 1 || to === 1;
+    mesh.startAll();
+    mesh.run(30_000);
+    const peersWithSession = () => Array.from(a.process!.sessions.values(), ({ peer }) => peer);
+    expect(peersWithSession()).not.toContain(distant.shortId);
+    const counters = a.process!.counters.bind(a.process);
+    a.process!.counters = (now) => {
+      const report = counters(now);
+      return { ...report, peers: report.peers.map((entry) => ({ ...entry, isBehindNat: true })) };
+    };
+    mesh.run(5_000);
+    expect(peersWithSession()).toContain(distant.shortId);
+  });
+
   it("are rekeyed every ten minutes without losing a frame, and old keys go", () => {
     const mesh = new ToyMesh(2, 3);
     mesh.startAll();

@@ -7,7 +7,7 @@
  * - With up to `eagerPeersMax` neighbours there is a session with each. Others get one when there are frames for them, and
  *   lose it after five minutes without traffic.
  *
- * Cost: O(peers) for a change of the overlay and for the counters each second, O(1) otherwise.
+ * Cost: O(peers) for a change of the overlay, and once after other inputs. The counters of each second cost O(peers with a session).
  */
 import { formatEndpoint } from "../base/address.ts";
 import { fromHex, toHex } from "../base/bytes.ts";
@@ -59,6 +59,11 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   readonly #flapping = new RecentMap<string, FlappingMac>(flappingMax, flappingForMs);
   readonly #peers = new Map<PeerKey, ControlPeer>();
   readonly #peersByShortId = new Map<number, ControlPeer>();
+  /**
+   * The peers that were not idle when all were last visited. In a large mesh they are few, and time alone wakes no idle peer.
+   * Undefined: an idle peer may have work now, so all must be visited.
+   */
+  #busy: ReadonlySet<ControlPeer> | undefined;
   /** Sessions that the process has with peers that our overlay does not show yet. */
   #orphans: Message<"state">["sessions"] = [];
   /** The overlay as the core derived it, without the members that we only meet (reunion.ts). */
@@ -94,6 +99,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   step(now: Millis, input: DatapathInput): readonly DatapathOutput[] {
     this.#now = now;
     if (now - this.wakeAt() > lateMs) for (const peer of this.#busyPeers()) peer.liveness.pardon(now);
+    if (!isPeriodic(input)) this.#busy = undefined;
     this.#take(input);
     if (this.#fastPath.wakeAt() <= now) this.#fast({ kind: "wake" });
     if (this.#tables.settlesAt <= now) this.#endGracePeriod();
@@ -204,6 +210,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   #overlayReceived(shown: Overlay): void {
     this.#shown = shown;
+    this.#busy = undefined;
     const overlay = withOwnShortIds(this.#reunion.withMet(shown));
     const present = new Set(overlay.peers.map((peer) => peer.key));
     for (const [key, peer] of this.#peers) {
@@ -363,7 +370,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (this.#tables.isUp) {
       const isIdle = (shortId: number) => this.#peersByShortId.get(shortId)?.isResting(this.#now) ?? false;
       this.#tellProcess(this.#natKeepalive.counted(this.#now, counters.peers, isIdle));
-      if (this.#reunion.advance(this.#now, this.#peers) && this.#shown) this.#overlayReceived(this.#shown);
+      const hasMeetingEnded = this.#reunion.advance(this.#now, this.#peers, this.#peersToVisit());
+      if (hasMeetingEnded && this.#shown) this.#overlayReceived(this.#shown);
       this.#keepPaths(counters.peers.some(({ isBehindNat }) => isBehindNat));
     }
     this.#advanceAll();
@@ -373,6 +381,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (!peer) return;
     const before = peer.endpoint;
     peer.countersReceived(this.#now, counters);
+    this.#visitIfBusy(peer);
     const { endpoint } = peer;
     const hasMoved = endpoint?.host !== before?.host || endpoint?.port !== before?.port;
     if (hasMoved && peer.isReachedByUdp && peer.liveness.alive)
@@ -380,8 +389,12 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   #keepPaths(isBehindNat: boolean): void {
-    const kept = isBehindNat ? this.#keptPaths.choose(this.#now) : new Set();
-    for (const peer of this.#peers.values()) {
+    const kept = isBehindNat ? this.#keptPaths.choose(this.#now) : new Set<ControlPeer>();
+    for (const peer of kept) {
+      peer.isKept = true;
+      this.#visitIfBusy(peer);
+    }
+    for (const peer of this.#peersToVisit()) {
       peer.isKept = kept.has(peer);
       // The process punches holes only for a path that has traffic or is probed.
       if (peer.isKept && !peer.isReachedByUdp) this.#probePath(peer);
@@ -409,7 +422,18 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   #advanceAll(): void {
     this.#peersWakeAt = never;
-    for (const peer of this.#peers.values()) this.#advance(peer);
+    for (const peer of this.#peersToVisit()) this.#advance(peer);
+    this.#busy ??= new Set(this.#busyPeers());
+  }
+
+  /** At least all peers that are not idle. */
+  #peersToVisit(): Iterable<ControlPeer> {
+    return this.#busy ?? this.#peers.values();
+  }
+
+  /** Call it after a periodic input has changed a peer. */
+  #visitIfBusy(peer: ControlPeer): void {
+    if (!peer.isIdle && !this.#busy?.has(peer)) this.#busy = undefined;
   }
 
   /** Runs one peer's timers and schedules its next deadline. */
@@ -426,4 +450,10 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #event(level: EventOutput["level"], name: string, facts: EventOutput["facts"] = {}): void {
     this.#outputs.push(event(level, name, facts));
   }
+}
+
+/** Whether the input comes again and again while nothing happens. */
+function isPeriodic(input: DatapathInput): boolean {
+  if (input.kind === "process") return input.message.kind === "counters";
+  return input.kind === "wake" || input.kind === "unix-time";
 }

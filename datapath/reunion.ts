@@ -102,9 +102,9 @@ export class Reunion {
     return this.#meetings.has(peer);
   }
 
-  /** Call it with each report of counters. True when a meeting has ended. */
-  advance(now: Millis, peers: ReadonlyMap<PeerKey, ControlPeer>): boolean {
-    for (const peer of peers.values()) this.#remember(peer);
+  /** Call it with each report of counters. `busy`: at least the peers that have a session. True when a meeting has ended. */
+  advance(now: Millis, peers: ReadonlyMap<PeerKey, ControlPeer>, busy: Iterable<ControlPeer>): boolean {
+    for (const peer of busy) this.#remember(peer);
     for (const contact of this.#contacts.all.values()) {
       if (isMissing(contact.peer, peers) || !this.#deps.isMember(contact.peer)) this.#seek(now, contact);
       else this.#absences.delete(contact.peer);

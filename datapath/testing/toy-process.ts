@@ -147,7 +147,7 @@ export class ToyProcess {
     this.router?.({ kind: "session-confirmed", localIndex: session.localIndex });
   }
 
-  counters(now: number): FromProcess {
+  counters(now: number): Extract<FromProcess, { readonly kind: "counters" }> {
     const peers = [...this.frames].map(([peer, { out, in: received, heardAt }]) => ({
       peer,
       framesOut: out,

@@ -269,8 +269,8 @@ export const mutants: readonly Mutant[] = [
     story: "a NAT that changes its ports",
     violation: "does not reach",
     file: "datapath/contacts.ts",
-    find: "formatEndpoint(known.endpoint) === formatEndpoint(endpoint)",
-    replace: "known.endpoint.host === endpoint.host",
+    find: " && known.endpoint.port === endpoint.port",
+    replace: "",
   },
   {
     name: "a host stores the endpoint from the topology, and not the one that answers",
