@@ -15,7 +15,7 @@
  * Cost: a breadth-first search from each neighbour, O(neighbours x links) at worst and O(neighbours x peers) in a dense
  * mesh.
  */
-import { partitionPoint } from "../../base/lists.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { GraphSnapshot, Slot } from "./link-graph.ts";
 import { nowhere, type ShortestPaths, shortestPaths, transitCost } from "./shortest-paths.ts";
 
@@ -25,37 +25,63 @@ export const nextHopsMax = 4;
 /** A rank is a distance times this, plus a lot below it. */
 const lotsMax = 1 << 12;
 
-/** Both are by slot, and list positions among our neighbours. */
-export interface NeighbourPaths {
-  /** The neighbours that lead to the peer without us: the shortest path first, then by distance. */
-  readonly hops: readonly (readonly number[])[];
-  /** The neighbours that get the peer's broadcasts from us. */
-  readonly children: readonly (readonly number[])[];
-}
+/** The rank of a place among a peer's hops that no neighbour has taken. */
+const vacant = 0xffff_ffff;
 
-/** `fromUs`: the shortest paths from `self`. */
-export function neighbourPaths(graph: GraphSnapshot, self: Slot, fromUs: ShortestPaths): NeighbourPaths {
-  const { rows } = graph;
-  const overUsCost = transitCost(graph, self);
-  const ranked = rows.map((): { readonly position: number; readonly rank: number }[] => []);
-  const children = rows.map((): number[] => []);
-  for (const [position, neighbour] of (rows[self] ?? []).entries()) {
-    const { distances, firstHops } = shortestPaths(graph, neighbour, self, fromUs.reached - 1);
-    const ownPosition = rows[neighbour]?.indexOf(self) ?? 0;
-    for (const [slot, kept] of ranked.entries()) {
-      const length = distances[slot] as number;
-      const rank = length * lotsMax + (fromUs.firstHops[slot] === position ? 0 : lot(neighbour, slot));
-      if (length !== nowhere && rank < (kept[nextHopsMax - 1]?.rank ?? Number.POSITIVE_INFINITY)) {
-        const at = partitionPoint(kept, (other) => other.rank <= rank);
-        kept.splice(at, 0, { position, rank });
-        kept.splice(nextHopsMax);
+/** Both methods return positions among our neighbours. */
+export class NeighbourPaths {
+  /** `nextHopsMax` places for each slot, the lowest rank first. An array for each peer would take several times the memory. */
+  readonly #hops: Uint16Array;
+  readonly #ranks: Uint32Array;
+  /** By slot. In a sparse mesh we are a leaf of most trees, and have no entry for them. */
+  readonly #children = new Map<Slot, number[]>();
+
+  /** `fromUs`: the shortest paths from `self`. */
+  constructor(graph: GraphSnapshot, self: Slot, fromUs: ShortestPaths) {
+    const { rows } = graph;
+    const overUsCost = transitCost(graph, self);
+    this.#hops = new Uint16Array(nextHopsMax * rows.length);
+    this.#ranks = new Uint32Array(nextHopsMax * rows.length).fill(vacant);
+    for (const [position, neighbour] of (rows[self] ?? []).entries()) {
+      const { distances, firstHops } = shortestPaths(graph, neighbour, self, fromUs.reached - 1);
+      const ownPosition = rows[neighbour]?.indexOf(self) ?? 0;
+      for (let slot = 0; slot < rows.length; slot++) {
+        const length = distances[slot] as number;
+        const rank = length * lotsMax + (fromUs.firstHops[slot] === position ? 0 : lot(neighbour, slot));
+        if (length !== nowhere) this.#offerHop(slot, position, rank);
+        const overUs = (fromUs.distances[slot] as number) + overUsCost;
+        if (slot === neighbour || slot === self || overUs > length) continue;
+        if (overUs < length || (firstHops[slot] as number) >= ownPosition)
+          getOrCreate(this.#children, slot, () => []).push(position);
       }
-      const overUs = (fromUs.distances[slot] as number) + overUsCost;
-      if (slot === neighbour || slot === self || overUs > length) continue;
-      if (overUs < length || (firstHops[slot] as number) >= ownPosition) children[slot]?.push(position);
     }
   }
-  return { hops: ranked.map((kept) => kept.map(({ position }) => position)), children };
+
+  /** The neighbours that lead to the peer without us: the shortest path first, then by distance. */
+  hopsTo(slot: Slot): readonly number[] {
+    const positions: number[] = [];
+    for (let at = nextHopsMax * slot; positions.length < nextHopsMax && this.#ranks[at] !== vacant; at++)
+      positions.push(this.#hops[at] as number);
+    return positions;
+  }
+
+  /** The neighbours that get the peer's broadcasts from us. */
+  childrenFor(slot: Slot): readonly number[] {
+    return this.#children.get(slot) ?? [];
+  }
+
+  /** An insertion sort, from which the hop with the highest rank drops out. */
+  #offerHop(slot: Slot, position: number, rank: number): void {
+    const first = nextHopsMax * slot;
+    let at = first + nextHopsMax - 1;
+    if (rank >= (this.#ranks[at] as number)) return;
+    for (; at > first && rank < (this.#ranks[at - 1] as number); at--) {
+      this.#ranks[at] = this.#ranks[at - 1] as number;
+      this.#hops[at] = this.#hops[at - 1] as number;
+    }
+    this.#ranks[at] = rank;
+    this.#hops[at] = position;
+  }
 }
 
 /** A number above 0 and below `lotsMax` that is fixed for these two slots. Hosts number slots differently, so they draw differently. */

@@ -10,7 +10,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import type { TopologyView } from "../mesh-types.ts";
 import type { GraphSnapshot, LinkGraph, Slot } from "./link-graph.ts";
-import { type NeighbourPaths, neighbourPaths } from "./neighbour-paths.ts";
+import { NeighbourPaths } from "./neighbour-paths.ts";
 import { nowhere, type ShortestPaths, shortestPaths } from "./shortest-paths.ts";
 
 const none: readonly PeerKey[] = [];
@@ -71,14 +71,14 @@ export class Routes {
   /** A few neighbours that lead to `destination` without us, the nearest first. */
   nextHops(destination: PeerKey): readonly PeerKey[] {
     const slot = this.#reachedSlot(destination);
-    return slot === undefined ? none : this.#named(this.#neighbourPaths().hops[slot]);
+    return slot === undefined ? none : this.#named(this.#neighbourPaths().hopsTo(slot));
   }
 
   /** Our children in the broadcast tree of `source`. */
   broadcastHops(source: PeerKey): readonly PeerKey[] {
     if (source === this.#self) return this.#neighbours;
     const slot = this.#reachedSlot(source);
-    return slot === undefined ? none : this.#named(this.#neighbourPaths().children[slot]);
+    return slot === undefined ? none : this.#named(this.#neighbourPaths().childrenFor(slot));
   }
 
   #reachedSlot(peer: PeerKey): Slot | undefined {
@@ -89,11 +89,11 @@ export class Routes {
 
   #neighbourPaths(): NeighbourPaths {
     const { slots } = this.#graph;
-    this.#paths ??= neighbourPaths(this.#graph, slots.get(this.#self) as Slot, this.#search);
+    this.#paths ??= new NeighbourPaths(this.#graph, slots.get(this.#self) as Slot, this.#search);
     return this.#paths;
   }
 
-  #named(positions: readonly number[] = []): readonly PeerKey[] {
+  #named(positions: readonly number[]): readonly PeerKey[] {
     return positions.map((position) => this.#neighbours[position] as PeerKey);
   }
 }

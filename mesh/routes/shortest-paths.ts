@@ -51,7 +51,10 @@ export function shortestPaths(
       if (reached >= enough && (!stubs || distance === levels.length - 1)) return { distances, firstHops, reached };
       if (distances[slot] !== distance) continue; // a shorter path was found since
       const next = distance + transitCost(graph, slot);
-      for (const neighbour of rows[slot] ?? []) offer(neighbour, next, firstHops[slot] as number);
+      const firstHop = firstHops[slot] as number;
+      // Most links lead back to nearer peers.
+      for (const neighbour of rows[slot] ?? [])
+        if ((distances[neighbour] as number) >= next) offer(neighbour, next, firstHop);
     }
   return { distances, firstHops, reached };
 }

@@ -85,7 +85,7 @@ export const mutants: readonly Mutant[] = [
     story: "a partition, a crash and a lost host",
     violation: "a broadcast of",
     file: "mesh/routes/routes.ts",
-    find: "return slot === undefined ? none : this.#named(this.#neighbourPaths().children[slot]);",
+    find: "return slot === undefined ? none : this.#named(this.#neighbourPaths().childrenFor(slot));",
     replace: "return slot === undefined ? none : this.#neighbours;",
   },
   {
