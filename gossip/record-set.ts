@@ -14,13 +14,15 @@
  * cover group. Known and older ones cost a hash.
  */
 
-import { failed, type Result } from "../base/error.ts";
+import { toHex } from "../base/bytes.ts";
+import { failed, ok, type Result } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { roundRobin } from "../base/lists.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
+import { type DecodeCache, noDecodeCache } from "./decode-cache.ts";
 import type { ChannelState } from "./gossip-types.ts";
 import { Changes, type RefusedRecord } from "./record-changes.ts";
 import { digestEntry, RecordDigest } from "./record-digest.ts";
@@ -118,6 +120,8 @@ export interface RecordSetDeps {
   readonly crypto: Crypto;
   readonly identity: Identity;
   readonly durable: DurableState;
+  /** Only for a kind whose `read` depends on nothing but the record and the set's context. */
+  readonly decodeCache?: DecodeCache | undefined;
 }
 
 const clocksDifferMs = 86_400_000;
@@ -127,6 +131,8 @@ export class RecordSet<T> {
   readonly channelState: ChannelState;
   readonly #kind: RecordKind<T>;
   readonly #domain: SignatureDomain;
+  /** The domain as text: see `DecodeCache`. */
+  readonly #scope: string;
   readonly #deps: RecordSetDeps;
   readonly #ids = new Set<string>();
   /** The records of one key are equally new. */
@@ -147,6 +153,7 @@ export class RecordSet<T> {
     this.#kind = kind;
     this.#deps = deps;
     this.#domain = { kind: kind.name, context };
+    this.#scope = `${kind.name} ${toHex(context)}`;
     this.#limits = new RecordLimits((record) => kind.limit(record), kind.total);
     this.channelState = {
       digest: () => this.#digest.sums(),
@@ -284,24 +291,34 @@ export class RecordSet<T> {
   }
 
   #read(bytes: Uint8Array, changes: Changes<SignedRecord<T>>): SignedRecord<T> | undefined {
-    const { crypto } = this.#deps;
-    const envelope = openRecord(crypto, bytes);
-    if (envelope === undefined) {
+    const { decodeCache = noDecodeCache } = this.#deps;
+    const decoded = decodeCache(this.#scope, bytes, () => this.#decode(bytes));
+    if (decoded === undefined) {
       this.#refuse(changes, "size", undefined);
       return undefined;
     }
+    const { envelope, record } = decoded;
     const latestMs = this.#unixMs + clocksDifferMs;
     if (envelope.version > latestMs || envelope.epoch > latestMs / 1_000) {
       this.#refuse(changes, "version", envelope.author);
       return undefined;
     }
-    const read = this.#readValue(envelope);
-    if (!read.ok) {
-      this.#refuse(changes, read.error, envelope.author);
+    if (!record.ok) {
+      this.#refuse(changes, record.error, envelope.author);
       return undefined;
     }
+    return record.value;
+  }
+
+  /** Undefined: the size is not that of a record. */
+  #decode(bytes: Uint8Array): { readonly envelope: Envelope; readonly record: Result<SignedRecord<T>> } | undefined {
+    const { crypto } = this.#deps;
+    const envelope = openRecord(crypto, bytes);
+    if (envelope === undefined) return undefined;
+    const read = this.#readValue(envelope);
+    if (!read.ok) return { envelope, record: read };
     const { key, value } = read.value;
-    return { ...envelope, key, value, entry: digestEntry(crypto, key, envelope) };
+    return { envelope, record: ok({ ...envelope, key, value, entry: digestEntry(crypto, key, envelope) }) };
   }
 
   #readValue(envelope: Envelope): ReturnType<RecordKind<T>["read"]> {

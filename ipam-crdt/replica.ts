@@ -10,6 +10,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
+import type { DecodeCache } from "../gossip/decode-cache.ts";
 import type { RecordChanges } from "../gossip/record-set.ts";
 import { authorOf, decodeRecords, encodeRecords, isSigned } from "../gossip/signed-record.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
@@ -47,6 +48,7 @@ export interface RefusedRecord {
 export interface ReplicaDeps {
   readonly crypto: Crypto;
   readonly durable: DurableState;
+  readonly decodeCache?: DecodeCache | undefined;
   readonly authority: Authority;
 }
 
@@ -55,6 +57,7 @@ export class Replica {
   readonly identity: Identity;
   readonly authority: Authority;
   readonly #durable: DurableState;
+  readonly #decodeCache: DecodeCache | undefined;
   readonly #outbox: Outbox;
   ring: Ring | undefined;
   /** Records merged since launch. */
@@ -67,11 +70,12 @@ export class Replica {
   #wasCrowded = false;
   #confirmed: { readonly ownership: Ownership; readonly ranges: readonly Range[] } | undefined;
 
-  constructor({ crypto, durable, authority }: ReplicaDeps, identity: Identity, outbox: Outbox) {
+  constructor({ crypto, durable, decodeCache, authority }: ReplicaDeps, identity: Identity, outbox: Outbox) {
     this.crypto = crypto;
     this.authority = authority;
     this.identity = identity;
     this.#durable = durable;
+    this.#decodeCache = decodeCache;
     this.#outbox = outbox;
     const stored = durable.get(genesisKey);
     const genesis = stored && decodeGenesis(crypto, stored);
@@ -79,7 +83,12 @@ export class Replica {
   }
 
   #ringOf(genesis: Genesis): Ring {
-    const deps = { crypto: this.crypto, identity: this.identity, durable: this.#durable };
+    const deps = {
+      crypto: this.crypto,
+      identity: this.identity,
+      durable: this.#durable,
+      decodeCache: this.#decodeCache,
+    };
     const ring = new Ring(genesis, deps, this.authority);
     ring.records.setTime(this.#unixMs);
     return ring;

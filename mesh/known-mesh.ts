@@ -90,7 +90,7 @@ export class KnownMesh {
     this.#restartWindowMs = options.restartWindowMs;
     this.own = new OwnRecord(deps, options);
     const collectAfterMs = 2 * options.restartWindowMs;
-    this.topology = new Topology(deps.crypto, { self: this.#self, collectAfterMs });
+    this.topology = new Topology(deps.crypto, { self: this.#self, collectAfterMs }, deps.decodeCache);
     this.#routes = this.#deriveRoutes();
     this.#view = this.#deriveView();
   }

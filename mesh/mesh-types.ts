@@ -10,6 +10,7 @@ import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { RefusalCode } from "../crypto/refusal.ts";
+import type { DecodeCache } from "../gossip/decode-cache.ts";
 import type { GossipRoutes } from "../gossip/gossip-types.ts";
 import type { RejectedRecord } from "./rejected-records.ts";
 
@@ -198,6 +199,7 @@ export interface MeshDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
+  readonly decodeCache?: DecodeCache | undefined;
   /** One or two secrets. Called for each handshake, which succeeds if the peer has one of them. */
   readonly secrets: () => readonly Uint8Array[];
   /** The signed name of a host, this one included; empty: unknown. */

@@ -16,13 +16,13 @@ import { type HostId, keyBytes, type PeerKey } from "../base/host-id.ts";
 import { partitionPoint } from "../base/lists.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { hostIdOf } from "../crypto/identity.ts";
+import { type DecodeCache, noDecodeCache } from "../gossip/decode-cache.ts";
 import { digestEntry } from "../gossip/record-digest.ts";
 import {
   type Envelope,
   isSigned,
   joinRecord,
   openRecord,
-  recordId,
   type SignatureDomain,
   signRecord as signShared,
 } from "../gossip/signed-record.ts";
@@ -113,18 +113,14 @@ function digested(
   return { bytes, id, entry: digestEntry(crypto, author, { bytes, id }) };
 }
 
-/** A later version of `known` with these links and its owner's signature: to be verified. */
+/** The bytes of a later version of `known`, with these links and its owner's signature. */
 export function laterVersion(
-  crypto: Crypto,
   known: PeerRecord,
   { version, signature }: { readonly version: number; readonly signature: Uint8Array },
   packed: Uint8Array,
-  keyOfId: KeyOfId,
-): PeerRecord {
+): Uint8Array {
   const fields = { epoch: known.incarnation, version, content: encodeContent(known, packed) };
-  const bytes = joinRecord(signature, known.publicKey, fields);
-  const signed = digested(crypto, { author: known.key, bytes, id: recordId(crypto, bytes) });
-  return { ...known, version, packed, ...signed, ...resolved(packed, keyOfId) };
+  return joinRecord(signature, known.publicKey, fields);
 }
 
 /** Resolves the record's link to a peer that is now known. Returns the same object if there is no such unresolved link. */
@@ -134,18 +130,6 @@ export function resolveLink(record: PeerRecord, { key: peer, publicKey }: PeerRe
   const at = placeIn(linked, peer);
   if (linked[at] === peer) return record;
   return { ...record, linked: linked.toSpliced(at, 0, peer), unresolved: record.unresolved - 1 };
-}
-
-/** Finds the peers of the links. */
-function resolved(packed: Uint8Array, keyOfId: KeyOfId): Pick<PeerRecord, "linked" | "unresolved"> {
-  const linked: PeerKey[] = [];
-  let unresolved = 0;
-  forEachLink(packed, (at) => {
-    const peer = keyOfId(idAt(packed, at));
-    if (peer === undefined) unresolved++;
-    else linked.push(peer);
-  });
-  return { linked, unresolved };
 }
 
 /** The record's links to known peers, sorted. O(links) for each call. */
@@ -185,7 +169,20 @@ export function decodeRecord(
   crypto: Crypto,
   bytes: Uint8Array,
   keyOfId: KeyOfId = () => undefined,
+  decodeCache: DecodeCache = noDecodeCache,
 ): Result<PeerRecord> {
+  const decoded = decodeCache(domain.kind, bytes, () => decodeUnresolved(crypto, bytes));
+  if (!decoded.ok) return decoded;
+  const { record, linkIds } = decoded.value;
+  const linked = linkIds.map(keyOfId).filter((peer) => peer !== undefined);
+  return ok({ ...record, linked, unresolved: linkIds.length - linked.length });
+}
+
+/** The record as a host reads it that knows none of the linked peers, and the ids of these peers. */
+function decodeUnresolved(
+  crypto: Crypto,
+  bytes: Uint8Array,
+): Result<{ readonly record: PeerRecord; readonly linkIds: readonly LinkId[] }> {
   const signed = bytes.length > recordBytesMax ? undefined : openRecord(crypto, bytes);
   if (signed === undefined) return failed("record-length");
   const decoded = decodeSafely(signed.content, (content) => mesh.PeerRecord.decode(content));
@@ -197,11 +194,15 @@ export function decodeRecord(
   if (!isPort(port)) return failed("record-port");
   const links = checkLinks(decoded.value.links);
   if (!links.ok) return links;
-  return ok({
+  const linkIds: LinkId[] = [];
+  forEachLink(links.value, (at) => linkIds.push(idAt(links.value, at)));
+  const publicKey = keyBytes(signed.author);
+  const record = {
     key: signed.author,
-    publicKey: keyBytes(signed.author),
-    hostId: hostIdOf(crypto, keyBytes(signed.author)),
-    ...resolved(links.value, keyOfId),
+    publicKey,
+    hostId: hostIdOf(crypto, publicKey),
+    linked: [],
+    unresolved: linkIds.length,
     ...digested(crypto, signed),
     packed: links.value,
     shortId,
@@ -210,7 +211,8 @@ export function decodeRecord(
     port,
     withdrawn,
     isStub,
-  });
+  };
+  return ok({ record, linkIds });
 }
 
 export function verifyRecord(crypto: Crypto, record: PeerRecord): boolean {

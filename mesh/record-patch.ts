@@ -11,7 +11,6 @@ import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
 import { encodeAs } from "../base/wire-fields.ts";
-import type { Crypto } from "../crypto/crypto.ts";
 import {
   checkLinks,
   countLinks,
@@ -22,7 +21,7 @@ import {
   linksOfIds,
   patchLinks,
 } from "./packed-links.ts";
-import { counterMax, type KeyOfId, laterVersion, type PeerRecord, verifyRecord } from "./peer-record.ts";
+import { counterMax, laterVersion, type PeerRecord } from "./peer-record.ts";
 import { linksPerRecordMax } from "./wire.ts";
 
 export interface RecordPatch {
@@ -77,18 +76,11 @@ export function decodePatch(bytes: Uint8Array): Result<RecordPatch> {
   });
 }
 
-/** The record that results from `known`, or why there is none: `gap` costs nothing, `unverified` a signature's check. */
-export function patched(
-  crypto: Crypto,
-  known: PeerRecord,
-  patch: RecordPatch,
-  keyOfId: KeyOfId,
-): PeerRecord | "gap" | "unverified" {
-  if (known.withdrawn || !goesOnto(patch, known)) return "gap";
+/** The bytes of the record that results from `known`, still to be decoded and verified. Undefined: the patch does not apply. */
+export function patched(known: PeerRecord, patch: RecordPatch): Uint8Array | undefined {
+  if (known.withdrawn || !goesOnto(patch, known)) return undefined;
   const packed = patchLinks(known.packed, patch.changed, patch.gone);
-  if (countLinks(packed) > linksPerRecordMax) return "gap";
-  const record = laterVersion(crypto, known, patch, packed, keyOfId);
-  return verifyRecord(crypto, record) ? record : "unverified";
+  return countLinks(packed) > linksPerRecordMax ? undefined : laterVersion(known, patch, packed);
 }
 
 export function goesOnto(

@@ -10,9 +10,11 @@
  */
 
 import { bytesEqual } from "../base/bytes.ts";
+import type { Result } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
+import { type DecodeCache, noDecodeCache } from "../gossip/decode-cache.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
 import { authorOf } from "../gossip/signed-record.ts";
@@ -56,6 +58,7 @@ export interface TopologyOptions {
 export class Topology implements ChannelState {
   readonly #crypto: Crypto;
   readonly #options: TopologyOptions;
+  readonly #decodeCache: DecodeCache;
   readonly #index: KeyIndex;
   /** Covers only the records that we pass on: those of reachable or withdrawn peers. */
   readonly #digest = new RecordDigest<PeerRecord>();
@@ -65,7 +68,8 @@ export class Topology implements ChannelState {
   readonly #proven = new Set<PeerKey>();
   #isReached: (peer: PeerKey) => boolean = () => false;
 
-  constructor(crypto: Crypto, options: TopologyOptions) {
+  constructor(crypto: Crypto, options: TopologyOptions, decodeCache: DecodeCache = noDecodeCache) {
+    this.#decodeCache = decodeCache;
     this.#crypto = crypto;
     this.#options = options;
     this.#index = new KeyIndex(options.self);
@@ -93,7 +97,7 @@ export class Topology implements ChannelState {
   merge(bytes: Uint8Array): MergeOutcome {
     const same = this.records.get(authorOf(bytes));
     if (same && bytesEqual(same.bytes, bytes)) return { kind: "known" };
-    const decoded = decodeRecord(this.#crypto, bytes, this.#index.keyOfId);
+    const decoded = this.#decode(bytes);
     if (!decoded.ok) return { kind: "refused", reason: decoded.error };
     const record = decoded.value;
     const known = this.records.get(record.key);
@@ -114,10 +118,17 @@ export class Topology implements ChannelState {
     if (!known) return { kind: "gap", unverified: false };
     const order = known.incarnation - patch.incarnation || known.version - patch.version;
     if (order >= 0) return { kind: "known" };
-    const record = patched(this.#crypto, known, patch, this.#index.keyOfId);
-    if (record === "gap" || record === "unverified") return { kind: "gap", unverified: record === "unverified" };
+    const result = patched(known, patch);
+    const decodedResult = result && this.#decode(result);
+    if (!decodedResult?.ok) return { kind: "gap", unverified: false };
+    const record = decodedResult.value;
+    if (!verifyRecord(this.#crypto, record)) return { kind: "gap", unverified: true };
     if (record.key === this.#options.self) return { kind: "own", record };
     return { kind: "news", record, completed: this.#keep(record), evicted: undefined };
+  }
+
+  #decode(bytes: Uint8Array): Result<PeerRecord> {
+    return decodeRecord(this.#crypto, bytes, this.#index.keyOfId, this.#decodeCache);
   }
 
   digest(): Uint8Array {

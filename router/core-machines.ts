@@ -46,15 +46,23 @@ export type InnerMessage = {
 }[keyof Inputs];
 
 export function machinesOf(deps: RouterDeps, options: RouterOptions) {
-  const { crypto, random, durable } = deps;
+  const { crypto, random, durable, decodeCache } = deps;
   const identity = identityOf(crypto, options.identitySeed);
   const clockAheadMs = (peer: PeerKey): number | undefined => mesh.clockAheadMs(peer);
   const members = new Members(
-    { crypto, durable, clockAheadMs },
+    { crypto, durable, decodeCache, clockAheadMs },
     { identity, name: options.name, ...options.membership },
   );
   const mesh = new Mesh(
-    { crypto, random, durable, secrets: () => members.secrets(), nameOf: (peer) => members.nameOf(peer), members },
+    {
+      crypto,
+      random,
+      durable,
+      decodeCache,
+      secrets: () => members.secrets(),
+      nameOf: (peer) => members.nameOf(peer),
+      members,
+    },
     { ...options, identity, relays: options.relayKbits !== 0, rangeText: formatCidr(options.range) },
   );
   const roundTripMs = () => mesh.roundTripMs();
@@ -71,7 +79,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       name: members.nameOf(peer),
     });
   const ipam = new Ipam(
-    { crypto, random, durable, authority: members, idOf, labelOf, roundTripMs },
+    { crypto, random, durable, decodeCache, authority: members, idOf, labelOf, roundTripMs },
     { ...options, identity, hasTargets: options.targets.length > 0 },
   );
   const datapath = new DatapathControl(

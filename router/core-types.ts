@@ -6,6 +6,7 @@ import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { DatapathInput, DatapathOptions, DatapathOutput } from "../datapath/datapath-types.ts";
 import type { ToProcess } from "../datapath/process-messages.ts";
+import type { DecodeCache } from "../gossip/decode-cache.ts";
 import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../gossip/shared-values.ts";
 import type { SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
 import type { IpamOptions, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
@@ -17,6 +18,7 @@ export interface RouterDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
+  readonly decodeCache?: DecodeCache | undefined;
   /** See `SharedValuesDeps`. */
   readonly validateValue?: SharedValuesDeps["validate"];
   /** See `shared-values.ts`. Absent: confined hosts share nothing. */

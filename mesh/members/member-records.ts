@@ -14,6 +14,7 @@ import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
+import type { DecodeCache } from "../../gossip/decode-cache.ts";
 import { Changes } from "../../gossip/record-changes.ts";
 import { type RecordChanges, RecordSet } from "../../gossip/record-set.ts";
 import {
@@ -40,6 +41,7 @@ import {
 export interface MembersDeps {
   readonly crypto: Crypto;
   readonly durable: DurableState;
+  readonly decodeCache?: DecodeCache | undefined;
   /** A neighbour's clock minus ours; undefined: unknown. */
   readonly clockAheadMs?: (peer: PeerKey) => number | undefined;
 }

@@ -6,6 +6,7 @@ import { defaultOf } from "../../api/launch-options.ts";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import { seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
@@ -16,6 +17,7 @@ import { unixStartMs } from "../simulation/host-options.ts";
 import { Trace } from "../simulation/trace.ts";
 import { LightDatapath } from "./light-datapath.ts";
 import { found } from "./members.ts";
+import { sharedDecoding } from "./shared-decoding.ts";
 import { CountingNetwork } from "./traffic.ts";
 
 export interface LargeMeshOptions {
@@ -59,6 +61,7 @@ export class LargeMesh {
     this.network = new CountingNetwork(this.time, random(0), hosts);
     const { time, network } = this;
     const trace = new NoTrace();
+    const decodeCache = sharedDecoding();
     const twinAt = (index: number) => this.host(index).twin;
     this.hosts = Array.from({ length: hosts }, (_, index) => {
       const deps = {
@@ -66,6 +69,7 @@ export class LargeMesh {
         network,
         twin: new LightDatapath(index, time, network, random(hosts + index + 1), twinAt),
         crypto: standInCrypto,
+        decodeCache,
         random: random(index + 1),
         trace,
         onEvent: () => undefined,
@@ -161,25 +165,23 @@ function reachesExactly(host: Host, wanted: ReadonlySet<PeerKey>): boolean {
   return reached === wanted.size;
 }
 
+/** A view never changes, so its sum is computed once for all polls. */
+const sums = new WeakMap<TopologyView, number>();
+
 /** A number for all links between reachable peers, as the host sees them. */
 function linksSeenBy(host: Host): number {
+  const view = viewOf(host);
+  return view ? getOrCreate(sums, view, () => sumOfView(view)) : 0;
+}
+
+function sumOfView({ peers }: TopologyView): number {
   let sum = 0;
-  for (const { key, reachable, connections } of viewOf(host)?.peers.values() ?? [])
+  for (const { key, reachable, connections } of peers.values())
     if (reachable) sum = (sum + sumOfLinks(key, connections)) % 2 ** 40;
   return sum;
 }
 
-/** Caches the sums of lists that hosts share. */
-const sums = new WeakMap<PeerView["connections"], number>();
-
 function sumOfLinks(key: PeerKey, links: PeerView["connections"]): number {
-  const known = sums.get(links);
-  if (known !== undefined) return known;
   const weight = Number.parseInt(key.slice(0, 8), 16);
-  const sum = links.reduce(
-    (all, { peer }) => (all + weight * (Number.parseInt(peer.slice(0, 4), 16) + 1)) % 2 ** 40,
-    0,
-  );
-  sums.set(links, sum);
-  return sum;
+  return links.reduce((sum, { peer }) => (sum + weight * (Number.parseInt(peer.slice(0, 4), 16) + 1)) % 2 ** 40, 0);
 }

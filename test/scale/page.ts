@@ -1,4 +1,4 @@
-/** The table of figures in docs/design/scale.md: reads its rows, and formats new ones. */
+/** The table of figures in docs/design/scale.md: reads its rows, compares measurements with them, and formats new ones. */
 import { readFileSync } from "node:fs";
 import { bytesPerHost, type EventName, eventNames, type Measurement } from "./events.ts";
 
@@ -41,6 +41,19 @@ export function rowOf({ hosts, connectionLimit }: MeshSize, measurement: Measure
   const kilobytes = (bytesPerHost(measurement) / 1_000).toLocaleString("en", { maximumSignificantDigits: 3 });
   const size = `${hosts.toLocaleString("en")} | ${connectionLimit}`;
   return `| ${size} | \`${event}\` |${event === "idle" ? "" : seconds} | ${kilobytes} kB |`;
+}
+
+/** Any change of the router shifts its random timers, and so changes the figures as another `--seed` does. */
+const tolerance = { idleBytes: 0.1, eventBytes: 0.25, lateMs: 5_000 };
+
+/** Returns a message if the hosts agreed later than the row says, or sent more or fewer bytes. */
+export function differenceFrom(row: Row, measurement: Measurement): string | undefined {
+  const share = row.event === "idle" ? tolerance.idleBytes : tolerance.eventBytes;
+  const isInTime = measurement.agreedMs <= row.agreedMs + tolerance.lateMs;
+  const hasSameBytes = Math.abs(bytesPerHost(measurement) - row.bytesPerHost) <= share * row.bytesPerHost;
+  if (isInTime && hasSameBytes) return undefined;
+  const measured = `${rowOf(row, measurement)} (${largestKinds(measurement)})`;
+  return `measured ${measured}, but the page has ${row.agreedMs / 1_000} s and ${row.bytesPerHost / 1_000} kB. If that is intended, correct docs/design/scale.md`;
 }
 
 /** The kinds of messages that cost most, for a person who looks for the cause of a change. */

@@ -4,7 +4,7 @@ import type { Millis } from "../../base/time.ts";
 import { peersMax } from "../../mesh/topology.ts";
 import { type EventName, eventNames } from "./events.ts";
 import { defaultConnectionLimit } from "./large-mesh.ts";
-import { largestKinds, rowOf } from "./page.ts";
+import { differenceFrom, largestKinds, rowOf, rowsOfPage } from "./page.ts";
 import { measureMean, samplesOf } from "./samples.ts";
 
 interface Options {
@@ -30,7 +30,10 @@ const options = new Command("test/scale/run")
   .option("--conn-limit <n>", "limit the control connections of each host", wholeNumber(2), defaultConnectionLimit)
   .addOption(new Option("--until <event>", "stop after this event").choices(eventNames).default("eject"))
   .option("--seed <n>", "draw other keys, delays and timers", wholeNumber(1), 1)
-  .addHelpText("after", "\nProgress goes to standard error. The exit status is 1 if the hosts did not agree.")
+  .addHelpText(
+    "after",
+    "\nProgress goes to standard error. The exit status is 1 if the hosts did not agree, or if the page has other figures for this mesh.",
+  )
   .parse()
   .opts<Options>();
 
@@ -48,10 +51,14 @@ function onProgress(now: Millis): void {
 }
 
 const size = { hosts: options.hosts, connectionLimit: options.connLimit };
+const rows = rowsOfPage().filter((row) => row.hosts === size.hosts && row.connectionLimit === size.connectionLimit);
 const samples = samplesOf({ ...size, seed: options.seed, onProgress });
 for (const event of eventNames.slice(0, eventNames.indexOf(options.until) + 1)) {
   const measurement = measureMean(samples, event);
   console.log(rowOf(size, measurement));
   console.error(`  ${largestKinds(measurement)}; ${usage()}`);
-  if (!Number.isFinite(measurement.agreedMs)) process.exitCode = 1;
+  const row = rows.find((candidate) => candidate.event === event);
+  const difference = row && differenceFrom(row, measurement);
+  if (difference) console.error(`  ${difference}`);
+  if (difference || !Number.isFinite(measurement.agreedMs)) process.exitCode = 1;
 }

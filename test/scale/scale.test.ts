@@ -4,15 +4,13 @@
  */
 import { describe, expect, test } from "vitest";
 import { cyclesFor } from "../../mesh/connections/connection-choice.ts";
-import { bytesPerHost, eventNames, MeasuredMesh, type Measurement } from "./events.ts";
+import { eventNames, MeasuredMesh, type Measurement } from "./events.ts";
 import { defaultConnectionLimit } from "./large-mesh.ts";
-import { largestKinds, type Row, rowOf, rowsOfPage } from "./page.ts";
+import { differenceFrom, type Row, rowsOfPage } from "./page.ts";
 import { measureMean, samplesOf, smallHostsMax } from "./samples.ts";
 
-/** The full run plays all meshes up to the first size at which the default limit of connections takes effect. */
+/** The full run plays all meshes up to the first size at which the default limit of connections takes effect. Larger ones have a nightly job. */
 const hostsMax = process.env["WEAVE_TEST_FULL"] === "1" ? defaultConnectionLimit + 1 : smallHostsMax;
-/** Any change of the router shifts its random timers, and so changes the figures as another `--seed` does. */
-const tolerance = { idleBytes: 0.1, eventBytes: 0.25, lateMs: 5_000 };
 const timeout = 1_800_000;
 
 const rows = rowsOfPage();
@@ -22,11 +20,7 @@ const meshes = Map.groupBy(
 );
 
 function expectAsOnPage(row: Row, measurement: Measurement): void {
-  const message = `measured ${rowOf(row, measurement)} (${largestKinds(measurement)}). If that is intended, correct docs/design/scale.md`;
-  const share = row.event === "idle" ? tolerance.idleBytes : tolerance.eventBytes;
-  expect(measurement.agreedMs, message).toBeLessThanOrEqual(row.agreedMs + tolerance.lateMs);
-  expect(bytesPerHost(measurement), message).toBeLessThanOrEqual((1 + share) * row.bytesPerHost);
-  expect(bytesPerHost(measurement), message).toBeGreaterThanOrEqual((1 - share) * row.bytesPerHost);
+  expect(differenceFrom(row, measurement)).toBeUndefined();
 }
 
 /** Every router is in the mode that the number of its peers calls for, and is back at its limit of connections. */

@@ -6,6 +6,7 @@ import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
+import type { DecodeCache } from "../../gossip/decode-cache.ts";
 import type { RouterCore } from "../../router/core.ts";
 import type { RouterOptions, RouterOutput } from "../../router/core-types.ts";
 import type { Holder } from "./address-ledger.ts";
@@ -43,6 +44,7 @@ export interface HostDeps {
   readonly network: Network;
   readonly twin: DatapathTwin;
   readonly crypto: Crypto;
+  readonly decodeCache?: DecodeCache | undefined;
   readonly random: Random;
   readonly trace: Trace;
   /** The true date, in milliseconds since 1970. */

@@ -117,7 +117,7 @@ export class Host {
   /** Launches the router (and the datapath process where none lives) from the durable state. */
   start(): void {
     if (this.router) return;
-    const { crypto, random, time, network } = this.#deps;
+    const { crypto, decodeCache, random, time, network } = this.#deps;
     this.launches++;
     this.fenced = false;
     this.launchedAt = time.now;
@@ -125,7 +125,7 @@ export class Host {
     assert(launch.membership, "a host founds a mesh or joins one");
     this.observer?.launching();
     const router = createRouterCore(
-      { crypto, random: seededRandom(random.uint32()), durable: disk, validateValue, isWithinNetworks },
+      { crypto, random: seededRandom(random.uint32()), durable: disk, decodeCache, validateValue, isWithinNetworks },
       {
         ...launch,
         ...membershipOptions(launch.membership, disk, this.#deps.unixMs()),
