@@ -105,6 +105,8 @@ export const apiErrors = {
   CLUSTER_NAME_TAKEN: "refused",
   /** Each admin undoes its own ejection. */
   EJECTED_BY_ANOTHER: "refused",
+  /** The admin has not received the host's admission, so it cannot repeat the host's networks and cluster. */
+  ADMISSION_UNKNOWN: "refused",
   /** No connected host has this recovery key. */
   RECOVERY_KEY_UNKNOWN: "unknown",
   /** No such invitation is open. Facts: id. */

@@ -189,7 +189,7 @@ export const routes = {
     summary: "Take back the ejection of a host",
     request: AdmitRequest,
     answer: ChangeView,
-    errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "EJECTED_BY_ANOTHER", "ADMIN_FULL"],
+    errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "EJECTED_BY_ANOTHER", "ADMISSION_UNKNOWN", "ADMIN_FULL"],
   },
   "POST /v1/members/nodes": {
     summary: "Admit a new key as a node of a Kubernetes cluster, or make this admin one",

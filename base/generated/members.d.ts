@@ -79,6 +79,7 @@ export namespace members {
         keepsToken: boolean;
         renames: number;
         revision: number;
+        termsUnknown: boolean;
         static encode(message: members.Host.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Host & members.Host.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -96,6 +97,7 @@ export namespace members {
             keepsToken?: (boolean|null);
             renames?: (number|null);
             revision?: (number|null);
+            termsUnknown?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Host.$Properties;

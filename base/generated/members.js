@@ -267,6 +267,7 @@ export const members = $root.members = (() => {
         Host.prototype.keepsToken = false;
         Host.prototype.renames = 0;
         Host.prototype.revision = 0;
+        Host.prototype.termsUnknown = false;
 
         Host.encode = function (message, writer, _depth) {
             if (!writer)
@@ -295,6 +296,8 @@ export const members = $root.members = (() => {
                 writer.uint32(72).uint32(message.renames);
             if (message.revision != null && $Object.hasOwnProperty.call(message, "revision") && message.revision !== 0)
                 writer.uint32(80).uint32(message.revision);
+            if (message.termsUnknown != null && $Object.hasOwnProperty.call(message, "termsUnknown") && message.termsUnknown !== false)
+                writer.uint32(88).bool(message.termsUnknown);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -413,6 +416,15 @@ export const members = $root.members = (() => {
                             message.revision = value;
                         else
                             delete message.revision;
+                        continue;
+                    }
+                case 11: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.termsUnknown = value;
+                        else
+                            delete message.termsUnknown;
                         continue;
                     }
                 }

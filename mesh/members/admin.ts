@@ -209,8 +209,12 @@ export class Admin {
     return !this.#membership.wasMember(peer) || this.#membership.originOf(peer).terms.cluster === cluster;
   }
 
-  #admit(host: NamedPeer): MembersReply {
+  #admit({ peer, name, isNewKey = false }: Extract<AdminRequest, { readonly kind: "admit" }>): MembersReply {
+    const host = { peer, name };
     if (this.#membership.isMember(host.peer)) return done;
+    // The host's token may have confined it. With a password, no host has terms.
+    const mayHaveTerms = !isNewKey && this.#context.password === undefined;
+    if (mayHaveTerms && !this.#membership.knowsTermsOf(peer)) return admissionUnknown(host);
     if (this.#isFull() && this.#membership.standingOf(host.peer).state === "unknown") return full;
     // A host that returns may have lost its name.
     const statement = this.#statementOf(host);
@@ -292,7 +296,8 @@ export class Admin {
   }
 
   #ejectionOf(host: NamedPeer, afterSeconds: number, keepsToken: boolean): HostStatement {
-    return { ...this.#statementOf(host), ejected: true, releaseSeconds: afterSeconds, keepsToken };
+    const termsUnknown = !this.#membership.knowsTermsOf(host.peer);
+    return { ...this.#statementOf(host), ejected: true, releaseSeconds: afterSeconds, keepsToken, termsUnknown };
   }
 
   #recover(recoveryKey: Identity | undefined, dismiss: readonly PeerKey[]): MembersReply {
@@ -385,4 +390,12 @@ function without(key: PeerKey): InvitationsChange {
 
 function mustBeDismissed({ name }: NamedPeer): MembersReply {
   return refused("HOST_IS_ADMIN", `${name} is an admin: dismiss it first with weave recover --dismiss HOST`);
+}
+
+function admissionUnknown({ name }: NamedPeer): MembersReply {
+  const host = name || "the host";
+  return refused(
+    "ADMISSION_UNKNOWN",
+    `cannot admit ${host} again: this admin has not received its admission, and so does not know which networks it may use. Repeat the command when this admin is connected to the other hosts. If that does not help, run weave reset on ${host}, and join with a new token`,
+  );
 }

@@ -55,8 +55,11 @@ export type AdminRequest =
   | { readonly kind: "cancel-invitation"; readonly invitation: PeerKey }
   /** Its addresses are reclaimed after `releaseSeconds`. Without `keepsToken` its invitation is cancelled. */
   | ({ readonly kind: "eject"; readonly releaseSeconds: number; readonly keepsToken?: boolean } & NamedPeer)
-  /** Takes back an ejection by this host, or admits a host without an invitation. */
-  | ({ readonly kind: "admit" } & NamedPeer)
+  /**
+   * Takes back an ejection by this host, on the terms that the host had. `isNewKey`: the caller knows that no admin has admitted the key
+   * before, and admits it without an invitation and without terms. The API cannot know that.
+   */
+  | ({ readonly kind: "admit"; readonly isNewKey?: boolean } & NamedPeer)
   /** Admits a new key as a node of the cluster, or makes this admin one. */
   | ({ readonly kind: "admit-node"; readonly cluster: string } & NamedPeer)
   /** Gives a member another name. */

@@ -667,6 +667,40 @@ test("a dismissed admin cannot confine a host that a present admin has admitted"
   expect(membership.originOf(peer)).toMatchObject({ terms: { networks: undefined }, revision: 0 });
 });
 
+const blindEjection: Signed = ["self", about({ ejected: true, termsUnknown: true })];
+
+testVariants(
+  "an ejection is not taken back while the host's terms are unknown",
+  (facts: { ejection?: Signed; other?: Signed; hasPassword: boolean; isNewKey: boolean }) => {
+    const { admin, membership } = meshWith(...[facts.ejection, facts.other].filter((record) => record !== undefined));
+    const request = { kind: "admit", peer, name: "host", isNewKey: facts.isNewKey } as const;
+    const code = codeOf(admin("self", facts.hasPassword ? recoveryKey : undefined).answer(request));
+    return membership.isMember(peer) ? (membership.standingOf(peer).terms.networks ?? "all networks") : code;
+  },
+  { ejection: blindEjection, hasPassword: false, isNewKey: false },
+  "ADMISSION_UNKNOWN",
+  [
+    ["ejection", undefined as never, "ADMISSION_UNKNOWN"],
+    ["ejection", ["self", about({ ejected: true })], "all networks"],
+    ["other", ["second", about({ terms: confinedTo(robots) })], [robots]],
+    ["other", ["former", about({ terms: confinedTo(robots) })], [robots]],
+    ["other", ["second", about({ terms: confinedTo(robots) }, "other")], "ADMISSION_UNKNOWN"],
+    ["other", ["recoveryKey", appointing("host", true)], "all networks"],
+    ["hasPassword", true, "all networks"],
+    ["isNewKey", true, "all networks"],
+  ],
+);
+
+test.each([true, false])("a successor and a new recovery key repeat that terms are unknown: %s", (termsUnknown) => {
+  const statement = about({ ejected: true, termsUnknown });
+  const succession = { self: keys.self.key, dismissed: new Set([keys.second.key]), present: new Set([peer]), seconds };
+  const repeated = [
+    ...successionOf(meshWith(["second", statement]).membership, succession),
+    ...formerMembersOf(meshWith(["former", statement]).membership, seconds),
+  ].filter((written) => written.peer === peer);
+  expect(repeated.map((written) => written.termsUnknown)).toEqual([termsUnknown, termsUnknown]);
+});
+
 testVariants(
   "a member has the cluster and the networks of its terms",
   ({ isEjected, network }: { isEjected: boolean; network: number }) => {

@@ -165,7 +165,7 @@ test("a stolen admin that learns of its dismissal cannot make another admin keep
   const accomplice = new Host(4);
   successor.request({ kind: "recover", recoveryKey, dismiss: [stolen.key] });
   other.exchange(successor);
-  stolen.request({ kind: "admit", peer: accomplice.key, name: "h4" });
+  stolen.request({ kind: "admit", peer: accomplice.key, name: "h4", isNewKey: true });
   other.exchange(stolen);
   expect(other.members.isMember(accomplice.key)).toBe(true);
   other.wait();
@@ -472,7 +472,7 @@ test("a node that lost its admission with a dismissal is admitted again, and ano
   const first = new Host(1, { found: recoveryKey });
   const second = joined(2, invite(first), first);
   const [node, laptop] = [new Host(3), new Host(4)];
-  first.request({ kind: "admit", peer: laptop.key, name: laptop.name });
+  first.request({ kind: "admit", peer: laptop.key, name: laptop.name, isNewKey: true });
   first.request({ kind: "admit-node", peer: node.key, name: node.name, cluster: "kubernetes" });
   second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
   second.exchange(first);
@@ -540,6 +540,26 @@ test("a confined host that lost its admission with a dismissal is admitted again
   second.exchange(first);
   expect(second.members.isMember(robot.key)).toBe(false);
   second.request({ kind: "admit", peer: robot.key, name: "h4" });
+  expect([0, 7].map((number) => second.members.mayUseNetwork(robot.key, number))).toEqual([false, true]);
+});
+
+test("an admin that ejected a host before it received the admission takes that back only on the token's terms", () => {
+  const [first, second, third] = withTwoAdmins();
+  const robot = joined(4, inviteOn(first, 1, { networks: [robots] }), first);
+  const undo = { kind: "admit", peer: robot.key, name: "h4" } as const;
+  expect(second.request(undo)).toBe("ADMISSION_UNKNOWN");
+  second.request(ejection(robot));
+  expect(second.request(undo)).toBe("ADMISSION_UNKNOWN");
+
+  // A successor signs the ejection again, and so does the owner of a new phrase.
+  third.exchange(second);
+  third.request({ kind: "recover", recoveryKey, dismiss: [second.key] });
+  expect(third.request(undo)).toBe("ADMISSION_UNKNOWN");
+  third.request({ kind: "replace-key", recoveryKey: newKey });
+  expect(third.request(undo)).toBe("ADMISSION_UNKNOWN");
+
+  second.exchange(first);
+  expect(second.request(undo)).toBe("done");
   expect([0, 7].map((number) => second.members.mayUseNetwork(robot.key, number))).toEqual([false, true]);
 });
 

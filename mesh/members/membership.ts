@@ -144,13 +144,24 @@ export class Membership {
    * dismissed admins count here: a host that lost its admission must not return with more rights.
    */
   originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms" | "revision"> {
-    const current = this.statementsAbout(peer).map(({ statement }) => statement);
-    const statements = (current.length > 0 ? current : (this.#statements.get(peer) ?? [])).map(({ value }) => value);
+    const all = this.#statementsWithTerms(peer);
+    const current = this.statementsAbout(peer).flatMap(({ statement }) => (all.includes(statement) ? statement : []));
+    const statements = (current.length > 0 ? current : all).map(({ value }) => value);
     return {
       invitation: statements.find(({ invitation }) => invitation)?.invitation,
       terms: current.length > 0 ? newestTerms(statements) : strictestOf(statements.map(({ terms }) => terms)),
       revision: revisionOf(statements),
     };
+  }
+
+  /** False if no record shows on which terms the host was a member: the key is new, or its admission has not arrived here. */
+  knowsTermsOf(peer: PeerKey): boolean {
+    return this.wasAdmin(peer) || this.#statementsWithTerms(peer).length > 0;
+  }
+
+  /** Includes the statements of dismissed admins. */
+  #statementsWithTerms(peer: PeerKey): readonly HostRecord[] {
+    return (this.#statements.get(peer) ?? []).filter(({ value }) => !value.termsUnknown);
   }
 
   /** The signed name; empty: unknown. */

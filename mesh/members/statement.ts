@@ -82,6 +82,7 @@ export function admissionOf({ peer, name }: Pick<HostStatement, "peer" | "name">
     terms: noTerms,
     revision: 0,
     keepsToken: false,
+    termsUnknown: false,
   };
 }
 
@@ -165,6 +166,8 @@ const statements = {
       revision: v.number(),
       /** For an ejected host: another host may reuse its invitation. */
       keepsToken: v.boolean(),
+      /** For an ejected host: the author had received no admission of the host, so `terms` says nothing. */
+      termsUnknown: v.boolean(),
     }),
     v.transform(({ key, ...others }) => ({ peer: key, ...others })),
   ),

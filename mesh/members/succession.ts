@@ -40,6 +40,7 @@ export function successionOf(
       releaseSeconds: grace,
       ...membership.originOf(peer),
       ...membership.namingOf(peer),
+      termsUnknown: !membership.knowsTermsOf(peer),
     });
   }
   const membersFirst = inherited.toSorted((a, b) => Number(a.ejected) - Number(b.ejected));
@@ -59,5 +60,6 @@ export function formerMembersOf(membership: Membership, seconds: number): readon
       ...membership.originOf(peer),
       ejected: true,
       releaseSeconds,
+      termsUnknown: !membership.knowsTermsOf(peer),
     }));
 }

@@ -48,7 +48,7 @@ class Victim {
   constructor() {
     this.router = this.#launch({ found: recoveryKey, unixMs: startMs });
     this.pass(100);
-    for (const { key: peer } of [hostile, other]) this.request({ kind: "admit", peer, name: "" });
+    for (const { key: peer } of [hostile, other]) this.request({ kind: "admit", peer, name: "", isNewKey: true });
   }
 
   restart(): void {

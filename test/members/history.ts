@@ -248,6 +248,7 @@ export class History {
     const { key, name } = host;
     const reply = admin.request(this.world.nowMs, { kind: "admit", peer: key, name });
     this.world.log(`${admin.name} admits ${name}, which was ejected: ${reply}`);
+    if (reply === "ADMISSION_UNKNOWN") return;
     this.ejections.delete(`${name} by ${admin.name}`);
     this.pardoned.add(host);
   }

@@ -178,13 +178,13 @@ function* promisesHold(history: History): Generator<string> {
 
 /** A host that a token or a command confined uses no other network, unless some command granted it that network. */
 function* confinementsHold(history: History): Generator<string> {
-  const { tickets, confinements, granted, tampered, pardoned, audit } = history;
+  const { tickets, confinements, granted, tampered, audit } = history;
   const [judge] = history.members();
   if (!judge) return;
   const invitationOf = ({ key }: SimHost) => judge.members.status().hosts.find(({ peer }) => peer === key)?.invitation;
-  // An admin may eject and pardon a key that its token never admitted, and a cluster may vouch for it. The token's terms then do not apply.
+  // A cluster may vouch for a key that its token never admitted. The token's terms then do not apply.
   const cameByToken = (host: SimHost, ticket: Ticket) =>
-    invitationOf(host) === ticket.key || !(pardoned.has(host) || audit.admittedNodes.has(host.key));
+    invitationOf(host) === ticket.key || !audit.admittedNodes.has(host.key);
   const promised = [
     ...tickets.flatMap((ticket) =>
       ticket.joiners.filter((host) => cameByToken(host, ticket)).map((host) => ({ host, ...ticket.terms })),

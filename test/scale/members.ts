@@ -30,7 +30,7 @@ export function found(hosts: readonly Host[]): void {
 
 /** Admits a host that has not presented the token. */
 export function admit(admin: Host, { identity, name }: Host): void {
-  command(admin, { kind: "admit", peer: identity.key, name });
+  command(admin, { kind: "admit", peer: identity.key, name, isNewKey: true });
 }
 
 /** Also cancels the token, so no host can join afterwards. */

@@ -64,6 +64,8 @@ interface Ejection {
   /** Where the operator gave the command. */
   admin?: Host | undefined;
   isUndone?: boolean;
+  /** How often an admin of the healed mesh has refused the undo, because it has not received the host's admission. */
+  refusals?: number;
 }
 
 const reviewEveryMs: Millis = 2_000;
@@ -74,8 +76,6 @@ const hourSeconds = 3_600;
 
 export class Operator {
   readonly ejections: Map<PeerKey, Ejection> = new Map();
-  /** Keys that an admin ejected without knowing their admission. Its record about them cannot repeat their terms. */
-  readonly ejectedUnknown = new Set<PeerKey>();
   readonly confinements = new Confinements();
   readonly clusters: Clusters;
   /** When the operator last had something to do. */
@@ -257,11 +257,7 @@ export class Operator {
   #reviewEjection(peer: PeerKey, ejection: Ejection): void {
     const { name } = ejection.host;
     if (ejection.isUndone) {
-      for (const admin of this.#runningAdmins()) {
-        const shown = shownOn(admin, peer);
-        if (shown?.state === "ejected" && shown.by === admin.identity.key)
-          this.#command(admin, { kind: "admit", peer, name });
-      }
+      this.#reviewUndo(peer, ejection);
       return;
     }
     const issuer =
@@ -275,11 +271,27 @@ export class Operator {
     if (!admin?.running) return;
     if (admin !== ejection.admin && this.#world.takenOver.has(peer)) this.#excuseUnseen(admin, peer, ejection);
     ejection.admin = admin;
-    if (shownOn(admin, peer) === undefined) this.ejectedUnknown.add(peer);
     if (shownOn(admin, peer)?.state !== "ejected")
       this.#command(admin, { kind: "eject", peer, name, releaseSeconds: ejection.releaseSeconds });
     else if (this.#isPostponed(admin, peer, ejection))
       this.#command(admin, { kind: "eject", peer, name, releaseSeconds: 0 });
+  }
+
+  /** An admission that no host has any more, or that never existed, cannot be repeated. The operator then leaves the host ejected. */
+  #reviewUndo(peer: PeerKey, ejection: Ejection): void {
+    if (reviewEveryMs * (ejection.refusals ?? 0) > joinPatienceMs) {
+      ejection.isUndone = false;
+      ejection.host.ejected = true;
+      return;
+    }
+    const noteRefusal = (code: string) => {
+      if (code === "ADMISSION_UNKNOWN" && this.#world.healed) ejection.refusals = (ejection.refusals ?? 0) + 1;
+    };
+    for (const admin of this.#runningAdmins()) {
+      const shown = shownOn(admin, peer);
+      if (shown?.state === "ejected" && shown.by === admin.identity.key)
+        this.#command(admin, { kind: "admit", peer, name: ejection.host.name }, undefined, noteRefusal);
+    }
   }
 
   /** Only the admin that invited the cluster carries out its requests, and one ejection must not have two admins. */
@@ -331,13 +343,14 @@ export class Operator {
     return admins.length > 0 ? pick(this.#random, admins) : undefined;
   }
 
-  #command(admin: Host, request: RouterRequest, done?: () => void): void {
+  #command(admin: Host, request: RouterRequest, done?: () => void, refused?: (code: string) => void): void {
     const world = this.#world;
     this.busyAt = world.time.now;
     admin.request(request, (reply) => {
       const about = "name" in request ? ` ${request.name}` : "";
       world.log(`COMMAND on ${admin.name}: ${request.kind}${about}: ${reply.ok ? "done" : reply.code}`);
       if (reply.ok) done?.();
+      else refused?.(reply.code);
     });
   }
 }

@@ -321,8 +321,8 @@ it("homes whose NATs keep weave's port go on without a server that has no UDP", 
   expect(outcome.eventsByName).toMatchObject({ "homes-rebooted": 1 });
 });
 
-it("an admin that takes back the ejection of a node whose admission it never saw shows no cluster for it meanwhile", async () => {
-  const outcome = await outcomeOf({ hosts: alike(3), healAt: 20_000 }, [
+it("an admin takes back the ejection of a node only when it has received the admission, which names the cluster", async () => {
+  const scenario = scenarioOf({ hosts: alike(3), healAt: 20_000 }, [
     { at: 0, fault: { kind: "cluster", host: 2, cluster: "east" } },
     { at: 3_000, work: { kind: "recover", host: 1, dismisses: false } },
     { at: 4_000, fault: { kind: "partition", groups: [[0, 2], [1]], forMs: 16_000 } },
@@ -333,7 +333,10 @@ it("an admin that takes back the ejection of a node whose admission it never saw
     { at: 11_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
     { at: 12_500, work: { kind: "undo-eject", host: 2 } },
   ]);
-  expect([outcome.violations, Object.keys(outcome.excused)]).toEqual([[], ["terms: admitted without a token"]]);
+  const replies = new Set<string>();
+  const outcome = await played(scenario, (line) => replies.add(/COMMAND on h2: admit h3: (\w+)/.exec(line)?.[1] ?? ""));
+  expect([outcome.violations, outcome.excused]).toEqual([[], {}]);
+  expect([...replies].filter(Boolean)).toEqual(["ADMISSION_UNKNOWN", "done"]);
 });
 
 it("a dial that a router has given up makes no connection when the clog ends", async () => {

@@ -50,20 +50,16 @@ export class TermsChecker {
 
   #look(): void {
     const world = this.#world;
-    const { confinements, clusters, ejectedUnknown } = world.operator;
+    const { confinements, clusters } = world.operator;
     for (const host of world.hosts.filter(isIdle)) {
       this.#known.set(host, { launches: host.launches, members: host.members });
       for (const subject of world.hosts.filter(({ launch }) => !launch.spare)) {
         const shown = shownOn(host, subject.identity.key);
         if (shown?.state !== "member") continue;
-        // An admin admitted this key itself, by taking back an ejection, and never saw the token's terms (docs/guides/members.md).
-        const hasNoToken = ejectedUnknown.has(shown.peer) && shown.invitation === undefined;
-        const broken = (rule: string) =>
-          hasNoToken ? world.excuses.count("terms: admitted without a token") : world.violate(rule);
         if (confinements.isConfinedFromStart(shown.peer) && shown.terms.networks === undefined)
-          broken(`${host.name} grants ${subject.name} more networks than its token did`);
+          world.violate(`${host.name} grants ${subject.name} more networks than its token did`);
         if (shown.terms.cluster !== clusters.of(subject))
-          broken(`${host.name} shows ${subject.name} as a node of ${shown.terms.cluster ?? "no cluster"}`);
+          world.violate(`${host.name} shows ${subject.name} as a node of ${shown.terms.cluster ?? "no cluster"}`);
       }
     }
   }
