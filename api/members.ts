@@ -8,13 +8,15 @@ const time = about(integer, "Seconds since 1970.");
 const expiry = about(integer, `Seconds since 1970; ${neverExpires}: never.`);
 const peer = about(word, "A name, id or key of a host.");
 
+const networks = () =>
+  v.nullable(
+    v.array(v.object({ name: v.string(), subnet: about(v.nullable(v.string()), "Null for the default network.") })),
+  );
+/** Null: all networks. */
+export type NetworksView = Json<ReturnType<typeof networks>>;
+
 const terms = {
-  networks: about(
-    v.nullable(
-      v.array(v.object({ name: v.string(), subnet: about(v.nullable(v.string()), "Null for the default network.") })),
-    ),
-    "The only networks that a host may use. Null: all.",
-  ),
+  networks: about(networks(), "The only networks that an admin lets a host use. Null: all."),
   ephemeralSeconds: about(v.nullable(integer), "A host is ejected after it has been gone for so long. Null: never."),
   cluster: about(v.nullable(v.string()), "The Kubernetes cluster of which a host is a node. Null: none."),
 };
@@ -29,6 +31,10 @@ const MemberView = v.object({
   reachable: v.boolean(),
   invitation: about(v.nullable(v.string()), "The id of the invitation by which it came."),
   ...terms,
+  limit: about(
+    networks(),
+    "The networks for which the host joined, and those that its root has accepted since. It uses no others, whatever `networks` grants. Null: no limit.",
+  ),
 });
 export type MemberView = Json<typeof MemberView>;
 
@@ -128,6 +134,10 @@ export const RenameRequest = v.object({ peer, name: about(word, "1 to 63 letters
 export const ConfineRequest = v.object({
   peer,
   networks: about(v.nullable(listOf(word)), "The only networks that the host may use from now on. Null: all."),
+});
+
+export const AcceptRequest = v.object({
+  networks: about(v.nullable(listOf(word)), "Further networks that this host uses if an admin grants them. Null: all."),
 });
 
 export const RecoverRequest = v.object({

@@ -203,14 +203,26 @@ paths:
                                   subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
                                 required: [name, subnet]
                             - {type: "null"}
-                          description: "The only networks that a host may use. Null: all."
+                          description: "The only networks that an admin lets a host use. Null: all."
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
                           description: "A host is ejected after it has been gone for so long. Null: never."
                         cluster:
                           anyOf: [{type: string}, {type: "null"}]
                           description: "The Kubernetes cluster of which a host is a node. Null: none."
-                      required: [key, id, name, state, by, at, reachable, invitation, networks, ephemeralSeconds, cluster]
+                        limit:
+                          anyOf:
+                            - type: array
+                              items:
+                                type: object
+                                properties:
+                                  name: {type: string}
+                                  subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
+                                required: [name, subnet]
+                            - {type: "null"}
+                          description: "The networks for which the host joined, and those that its root has accepted since. It uses no others,
+                            whatever `networks` grants. Null: no limit."
+                      required: [key, id, name, state, by, at, reachable, invitation, networks, ephemeralSeconds, cluster, limit]
                   invitations:
                     type: array
                     items:
@@ -231,7 +243,7 @@ paths:
                                   subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
                                 required: [name, subnet]
                             - {type: "null"}
-                          description: "The only networks that a host may use. Null: all."
+                          description: "The only networks that an admin lets a host use. Null: all."
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
                           description: "A host is ejected after it has been gone for so long. Null: never."
@@ -317,7 +329,7 @@ paths:
                             subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
                           required: [name, subnet]
                       - {type: "null"}
-                    description: "The only networks that a host may use. Null: all."
+                    description: "The only networks that an admin lets a host use. Null: all."
                   ephemeralSeconds:
                     anyOf: [{type: integer}, {type: "null"}]
                     description: "A host is ejected after it has been gone for so long. Null: never."
@@ -475,6 +487,34 @@ paths:
         default:
           description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, HOST_IS_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, NETWORK_UNKNOWN,
             ADMIN_FULL
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/members/accept:
+    post:
+      summary: Agree that this host uses more networks than those for which it joined
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                networks:
+                  anyOf:
+                    - {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                    - {type: "null"}
+                  description: "Further networks that this host uses if an admin grants them. Null: all."
+              required: [networks]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, NETWORK_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/eject:
     post:

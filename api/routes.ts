@@ -28,6 +28,7 @@ import { HostContainersView, HostView } from "./hosts.ts";
 import { lanRoutes } from "./lan.ts";
 import { LaunchOrders } from "./launch-orders.ts";
 import {
+  AcceptRequest,
   AdmitRequest,
   ConfineRequest,
   EjectRequest,
@@ -222,6 +223,12 @@ export const routes = {
       "NETWORK_UNKNOWN",
       "ADMIN_FULL",
     ],
+  },
+  "POST /v1/members/accept": {
+    summary: "Agree that this host uses more networks than those for which it joined",
+    request: AcceptRequest,
+    answer: ChangeView,
+    errors: ["NETWORK_UNKNOWN"],
   },
   "POST /v1/members/eject": {
     summary: "Eject a host: all members refuse it, and remove its names and labels",

@@ -153,7 +153,7 @@ export interface MeshContext extends SharingDeps {
   readonly mayUseNetwork: (host: PeerKey, network: number) => boolean;
   /** The Kubernetes cluster of which the host is a node, as an admin signed it; undefined: it is not a member, or not a node. O(1). */
   readonly clusterOf: (host: PeerKey) => string | undefined;
-  /** The only networks that this host may use, as an admin signed them; undefined: it may use all. */
+  /** The only networks that this host may use: those that an admin signed, within its own limit. Undefined: it may use all. */
   readonly confinement: () => readonly GrantedNetwork[] | undefined;
 }
 

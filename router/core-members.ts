@@ -9,7 +9,7 @@ import { exclusionOf } from "./status/exclusion.ts";
 
 export function isAboutMembers(body: RouterRequest): body is MembersRequest {
   const ofAdmins = ["invite", "cancel-invitation", "eject", "admit", "admit-node", "rename", "confine", "recover"];
-  return [...ofAdmins, "vouch", "replace-key", "accept-key"].includes(body.kind);
+  return [...ofAdmins, "vouch", "replace-key", "accept-key", "accept-networks"].includes(body.kind);
 }
 
 /** Also at each start: the router may have ended after it stored an ejection, and before it acted on it. */

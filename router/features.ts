@@ -28,6 +28,7 @@ import { lanFeature } from "../features/lan/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
 import { addressReserveFeature } from "../features/networks/address-reserve.ts";
 import { Networks } from "../features/networks/host-networks.ts";
+import { limitReportFeature } from "../features/networks/limit-report.ts";
 import { reversePathFeature } from "../features/networks/reverse-path.ts";
 import { policyFeature } from "../features/policy/feature.ts";
 import { publishFeature } from "../features/publish/feature.ts";
@@ -136,6 +137,7 @@ export function featuresOf(
     names,
     reversePathFeature(context, networks),
     hostNameFeature(context, config),
+    limitReportFeature(context),
     routes,
     sourcesFeature({ ...context, table, announced: routes.announcements }),
     publishFeature({ ...context, ...publishing, table, directory, ingress, networks, isNode: config.isNode }),

@@ -14,6 +14,7 @@ import { realCrypto } from "../crypto/primitives.ts";
 import { gatewayAddressIn, hostAddressIn, isHostExposed } from "../features/containers/owners.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import type { HostAddresses } from "../features/host-addresses/feature.ts";
+import { reportedLimit } from "../features/networks/limit-report.ts";
 import { flowsMax } from "../gossip/survey/description.ts";
 import type { SurveyStatus } from "../gossip/survey/survey-types.ts";
 import { overlayBridge } from "../host/bridge.ts";
@@ -173,6 +174,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       isReachable: (peer) => isConnected(drive.status(), peer),
       peerKeyOf: (text, isEjected) => peerKeyOf(drive.status(), text, isEjected),
       network: (name) => networks.get(name),
+      limitOf: (peer) => reportedLimit(context, peer),
       share: (targets) => parts.addresses.invited(targets),
       addresses: async () =>
         tokenAddressesOf(

@@ -7,6 +7,7 @@ import { lanPorts } from "../features/lan/settings.ts";
 import { tunnelEnds } from "../features/lan/tunnel-ends.ts";
 import { memberships } from "../features/multicast/memberships.ts";
 import { declarations } from "../features/networks/declaration.ts";
+import { networkLimits } from "../features/networks/limit-report.ts";
 import { policyValues } from "../features/policy/objects/shared-values.ts";
 import { publishApprovals } from "../features/publish/ports.ts";
 import type { SharedValue } from "../features/shared-value.ts";
@@ -25,6 +26,7 @@ const kinds: readonly Kind[] = [
   tunnelEnds,
   memberships,
   declarations,
+  networkLimits,
   ...policyValues,
   announcements,
   routeApprovals,

@@ -4,9 +4,11 @@ import type { RouteView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
 import { invalidField } from "../api/error.ts";
 import { hostLabel } from "../api/host-label.ts";
+import { findHost } from "../api/host-lookup.ts";
 import type { MembersView } from "../api/members.ts";
+import { unacceptedGrant, usableNetworks } from "../api/network-limit.ts";
 import { escapeControls } from "../base/printable.ts";
-import { type EjectOptions, eject, membersText } from "./members.ts";
+import { type EjectOptions, eject, membersText, waitingText } from "./members.ts";
 import { note, print } from "./output.ts";
 
 export async function list({ json = false }: { readonly json?: boolean }): Promise<void> {
@@ -31,10 +33,36 @@ export async function confine(
       `name the networks that ${host} may use, such as weave, or use --undo alone to allow all`,
     );
   const networks = undo ? null : [...new Set(named)];
-  const { changed } = await new WeaveClient().call("POST /v1/members/confine", { peer: host, networks });
-  print({ json }, { changed, host, networks }, () =>
-    networks === null ? `${host} may use all networks` : `${host} is confined to ${networks.join(", ")}`,
-  );
+  const client = new WeaveClient();
+  const { changed } = await client.call("POST /v1/members/confine", { peer: host, networks });
+  const { members } = await client.call("GET /v1/members");
+  const member = findHost(host, members, ({ state }) => state !== "ejected");
+  const waiting = member && unacceptedGrant(member);
+  print({ json }, { changed, host, networks, awaitedCommand: waiting?.command ?? null }, () => {
+    const granted =
+      networks === null ? `${host} may use all networks` : `${host} is confined to ${networks.join(", ")}`;
+    return member && waiting ? `${granted}\n${waitingText(member)}` : granted;
+  });
+}
+
+export async function accept(
+  named: readonly string[],
+  { json = false, all = false }: { readonly json?: boolean; readonly all?: boolean },
+): Promise<void> {
+  if (all === named.length > 0)
+    throw invalidField("networks", "name the networks that this host may use too, or use --all alone");
+  const client = new WeaveClient();
+  const { changed } = await client.call("POST /v1/members/accept", { networks: all ? null : named });
+  const [{ router }, { members }] = await Promise.all([client.call("GET /v1/status"), client.call("GET /v1/members")]);
+  const own = members.find(({ id }) => id === router.id);
+  const usable = own && usableNetworks(own);
+  print({ json }, { changed, networks: usable ?? null }, () => {
+    const now = `this host may use ${usable === undefined ? "all networks" : usable.join(", ") || "no network"}`;
+    const missing = named.filter((name) => usable?.includes(name) === false);
+    if (usable === undefined || (!all && missing.length === 0)) return now;
+    const words = all ? `--undo ${router.name}` : [router.name, ...usable, ...missing].join(" ");
+    return `${now}\nFor ${all ? "all networks" : missing.join(", ")}, an admin must also run: weave host confine ${words}`;
+  });
 }
 
 export async function remove(hosts: readonly string[], options: EjectOptions): Promise<void> {

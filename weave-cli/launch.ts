@@ -11,6 +11,7 @@ import { WeaveClient } from "../api/client.ts";
 import { invalidSetting, parseConfigFile } from "../api/config-file.ts";
 import { configFile, installedTokenFile, launchOptions, oneTimeOptions, routedLimits } from "../api/launch-options.ts";
 import type { MemberView } from "../api/members.ts";
+import { usableNetworks } from "../api/network-limit.ts";
 import { recoveryPhraseFile, runPaths } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
 import type { StatusView } from "../api/status.ts";
@@ -273,7 +274,7 @@ async function report(admitted: StatusView, flags: Flags, json: boolean, changed
   const { admission, admin, members } = await new WeaveClient().call("GET /v1/members");
   noteTakenName(storedValue("name") ?? hostname(), status.router.name, members);
   const own = members.find(({ id }) => id === status.router.id);
-  const granted = own?.networks?.map(({ name }) => name);
+  const granted = own && usableNetworks(own);
   const isWaiting = admission === "invitation" && own === undefined;
   if (isWaiting) note("weave: warning: this host has not joined its mesh yet. weave status shows why");
   print({ json }, { changed, ...status }, ({ router, ipam }) =>

@@ -8,6 +8,7 @@ import { apiError, invalidField } from "../api/error.ts";
 import { hostLabels } from "../api/host-label.ts";
 import { findHost } from "../api/host-lookup.ts";
 import type { MembersView, MemberView } from "../api/members.ts";
+import { unacceptedGrant, usableNetworks } from "../api/network-limit.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
 import type { StatusView } from "../api/status.ts";
@@ -316,6 +317,8 @@ export function membersText({
     state === "ejected" ? "" : reachable ? "reachable" : "not reachable",
   ]);
   const parts = [table([["HOST", "ID", "STATE", "BY", "SINCE", ...termsHeadings, ""], ...rows])];
+  const waiting = members.flatMap((member) => (member.state === "ejected" ? [] : (waitingText(member) ?? [])));
+  if (waiting.length > 0) parts.push(waiting.join("\n"));
   if (invitations.length > 0) {
     const open = invitations.map(({ id, by, uses, used, expires, ...terms }) => [
       id,
@@ -333,6 +336,14 @@ export function membersText({
     `fingerprint of the recovery key: ${fingerprint?.slice(0, 8)}... (--json shows all of it)\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,
   );
   return parts.join("\n\n");
+}
+
+/** Undefined unless an admin has granted the host more networks than its root has agreed to. */
+export function waitingText(member: MemberView): string | undefined {
+  const waiting = unacceptedGrant(member);
+  if (waiting === undefined) return undefined;
+  const used = usableNetworks(member)?.join(", ") || "no network";
+  return `${member.name} joined for fewer networks, and uses ${used}. For ${waiting.networks}, its root must run there: ${waiting.command}`;
 }
 
 function ageText(adminHeardMs: number | null): string {

@@ -4,9 +4,9 @@ import { changing } from "../../api/changes.ts";
 import { defaultInvitation, neverExpires, usesMax } from "../../api/defaults.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import { hostLabels } from "../../api/host-label.ts";
-import type { MembersView, MemberView } from "../../api/members.ts";
+import type { MembersView, MemberView, NetworksView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
-import { type Cidr, formatCidr } from "../../base/address.ts";
+import type { Cidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import type { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -16,7 +16,7 @@ import { asHostName } from "./host-name.ts";
 import { formatToken, invitationKeys, parseToken, shortId, tokenSecretBytes } from "./invitation.ts";
 import type { MembersRequest, MembersStatus, NamedPeer } from "./members-types.ts";
 import { newRecoveryPhrase, recoveryKeyOf } from "./recovery-phrase.ts";
-import { type GrantedNetwork, isClusterName, type Terms } from "./terms.ts";
+import { type GrantedNetwork, isClusterName, networksView, type Terms } from "./terms.ts";
 
 export interface TokenAddresses {
   /** `host:port`. */
@@ -38,6 +38,8 @@ export interface MembersOperations {
   peerKeyOf(peer: string, isEjected?: boolean): PeerKey;
   /** @throws NETWORK_UNKNOWN */
   network(name: string): GrantedNetwork;
+  /** The limit that another host has set to its own networks, as that host reports it. Null: none. */
+  limitOf(peer: PeerKey): NetworksView;
   /** Where new hosts reach this one, or other members. */
   addresses(): Promise<TokenAddresses>;
   /** Stores addresses that the user gave, and sends them to all members. */
@@ -135,6 +137,8 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       const granted = networks === null ? undefined : grantsOf(parts, networks);
       return declare({ kind: "confine", ...hostCalled(parts, peer), networks: granted });
     },
+    "POST /v1/members/accept": ({ networks }) =>
+      declare({ kind: "accept-networks", networks: networks === null ? undefined : offeredOf(parts, networks) }),
     "POST /v1/members/eject": ({ peer, releaseSeconds, keepToken: keepsToken }) =>
       declare({ kind: "eject", ...hostCalled(parts, peer), releaseSeconds, keepsToken }),
     "POST /v1/members/recover": async ({ phrase, dismiss }) => {
@@ -164,7 +168,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
   };
 }
 
-function declaredIn({ hosts, invitations }: MembersStatus): unknown {
+function declaredIn({ hosts, invitations, limit }: MembersStatus): unknown {
   const standings = hosts.map(({ peer, name, state, terms, releaseSeconds }) => [
     peer,
     name,
@@ -172,7 +176,7 @@ function declaredIn({ hosts, invitations }: MembersStatus): unknown {
     terms,
     releaseSeconds,
   ]);
-  return [standings, invitations.map(({ invitation }) => invitation)];
+  return [standings, invitations.map(({ invitation }) => invitation), limit];
 }
 
 /** In a repeated request the host has its new name already. One that was never renamed means that `peer` is mistyped. */
@@ -197,7 +201,7 @@ function assertHasRing(parts: MembersOperations): void {
 }
 
 function membersView(parts: MembersOperations): MembersView {
-  const { recoveryKey, admission, hosts, invitations, adminHeardMs } = parts.status();
+  const { recoveryKey, admission, hosts, invitations, adminHeardMs, limit } = parts.status();
   const label = hostLabels(hosts.filter(({ state }) => state === "admin"));
   const labels = new Map(hosts.map((host) => [host.peer, label(host)]));
   const shown = (peer: PeerKey) => labels.get(peer) ?? peer.slice(0, 12);
@@ -218,6 +222,7 @@ function membersView(parts: MembersOperations): MembersView {
           reachable: peer === parts.self || parts.isReachable(peer),
           invitation: invitation === undefined ? null : shortId(invitation),
           ...termsView(terms),
+          limit: peer === parts.self ? networksView(limit) : parts.limitOf(peer),
         }),
       )
       .toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || (a.name < b.name ? -1 : 1)),
@@ -240,10 +245,18 @@ function grantsOf(parts: MembersOperations, names: readonly string[]): readonly 
   });
 }
 
+/** The networks as an admin has granted them to this host, or else as the mesh has them. @throws NETWORK_UNKNOWN */
+function offeredOf(parts: MembersOperations, names: readonly string[]): readonly GrantedNetwork[] {
+  const granted = parts.status().hosts.find(({ peer }) => peer === parts.self)?.terms.networks ?? [];
+  const shown = networksView(granted) ?? [];
+  return [...new Set(names)].flatMap(
+    (name) => granted[shown.findIndex((network) => network.name === name)] ?? grantsOf(parts, [name]),
+  );
+}
+
 function termsView({ networks, ephemeralSeconds, cluster }: Terms): Pick<MemberView, keyof Terms> {
   return {
-    networks:
-      networks?.map(({ name, number, subnet }) => ({ name, subnet: number === 0 ? null : formatCidr(subnet) })) ?? null,
+    networks: networksView(networks),
     ephemeralSeconds: ephemeralSeconds ?? null,
     cluster: cluster ?? null,
   };

@@ -30,6 +30,8 @@ export interface NamedPeer {
 export type MembersRequest =
   | AdminRequest
   | Vouch
+  /** Raises this host's own limit by these networks; undefined: ends it. */
+  | { readonly kind: "accept-networks"; readonly networks: Terms["networks"] }
   /** Replaces the recovery key on this host, which becomes the only admin. */
   | { readonly kind: "replace-key"; readonly recoveryKey: Identity }
   /** Changes to the recovery key that another host made. The reply takes up to 28 s. */
@@ -117,6 +119,8 @@ export interface MembersStatus {
   readonly otherKeySeen: boolean;
   /** This host's token has no secret, so an admin must learn its key in another way. */
   readonly joinsByKey?: boolean;
+  /** The most networks that this host uses, whatever admins grant (network-limit.ts); undefined: all. */
+  readonly limit?: Terms["networks"];
   readonly hosts: readonly HostStatus[];
   readonly invitations: readonly InvitationStatus[];
 }

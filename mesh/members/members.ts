@@ -49,12 +49,13 @@ import {
   type Vouch,
 } from "./members-types.ts";
 import { NameClaim } from "./name-claim.ts";
+import { NetworkLimit } from "./network-limit.ts";
 import { NextKey } from "./next-key.ts";
 import { openKeyOf } from "./password.ts";
 import { expiryText, refusalProof, whyRefuse, withoutDismissed } from "./refusal.ts";
 import { admissionOf, membersKindName, type Statement } from "./statement.ts";
 import { statusOf } from "./status.ts";
-import { grantsNetwork, noTerms, type Terms } from "./terms.ts";
+import { fitsRecord, grantsNetwork, noTerms, type Terms } from "./terms.ts";
 
 const invitationKey = "members/invitation";
 const passwordMeshKey = "members/password-key";
@@ -92,6 +93,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #nameClaim: NameClaim | undefined;
   readonly #absences = new Absences();
   readonly #gracePeriods: GracePeriods;
+  readonly #limit: NetworkLimit;
   #present: ReadonlySet<PeerKey> = new Set();
   #now: Millis = 0;
   #unixMs: number;
@@ -105,6 +107,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#options = options;
     this.#self = options.identity.key;
     this.#gracePeriods = new GracePeriods(deps.durable, this.#self);
+    this.#limit = new NetworkLimit(deps.durable);
     this.#unixMs = options.unixMs ?? 0;
     const recoveryKey = storedRecoveryKey(deps.durable);
     this.#mesh = recoveryKey && new MemberRecords(deps, options.identity, recoveryKey);
@@ -145,10 +148,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return name || (peer === this.#self ? this.#options.name : "");
   }
 
-  /** An ejected host keeps its terms. */
+  /** An ejected host keeps its terms. This host has only the networks within its own limit; `status` shows the signed ones. */
   termsOf(peer: PeerKey): Terms {
     const isOfNext = this.#next?.mesh.membership.isMember(peer) === true && !this.#mesh?.membership.isMember(peer);
-    return (isOfNext ? this.#next?.mesh : this.#mesh)?.membership.standingOf(peer).terms ?? noTerms;
+    const signed = (isOfNext ? this.#next?.mesh : this.#mesh)?.membership.standingOf(peer).terms ?? noTerms;
+    return peer === this.#self ? this.#limit.appliedTo(signed) : signed;
   }
 
   /** Undefined: the host is not a member, or not a node. */
@@ -280,6 +284,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       adminHeardMs,
       otherKeySeen,
       joinsByKey,
+      limit: this.#limit.networks,
     };
   }
 
@@ -287,6 +292,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#started = true;
     this.#wasMember = this.#mesh?.membership.isMember(this.#self) ?? false;
     if (this.#mesh) this.#persist(this.#gracePeriods.update(this.#mesh.membership));
+    // The router may have ended after it stored its admission, and before it stored the limit.
+    if (this.#wasMember) this.#finishJoining();
     const { found, join, password } = this.#options;
     if (password) this.#admitSelf(password);
     if (!this.#mesh && found) this.#create(found.key, (admin) => admin.found(found));
@@ -331,6 +338,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #forgetMesh(): void {
     this.#mesh = undefined;
     this.#setInvitation(undefined);
+    if (this.#limit.networks !== undefined) this.#persist([this.#limit.set(undefined)]);
     this.#persist(this.#deps.durable.keys(`${membersKindName}/`).map((key) => ({ key, value: undefined })));
   }
 
@@ -349,6 +357,24 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#invitation = invitation;
     const value = invitation && encodeCredentials({ records: none, invitation });
     this.#outputs.push({ kind: "persist", writes: [{ key: invitationKey, value }] });
+  }
+
+  /** Call it when this host is a member. The networks of its first admission become its limit, which a later token does not raise. */
+  #finishJoining(): void {
+    if (!this.#invitation) return;
+    const { networks } = this.termsOf(this.#self);
+    if (networks !== undefined && this.#limit.networks === undefined) this.#persist([this.#limit.set(networks)]);
+    this.#setInvitation(undefined);
+  }
+
+  /** `networks` undefined: all, which ends the limit. */
+  #raiseLimit(networks: Terms["networks"]): MembersReply {
+    if (this.#limit.networks === undefined) return done;
+    const raised = this.#limit.raisedBy(networks);
+    if (!fitsRecord({ ...noTerms, networks: raised })) return limitIsFull;
+    this.#persist([this.#limit.set(raised)]);
+    this.#outputs.push({ kind: "members-changed" });
+    return done;
   }
 
   #merge(payload: Uint8Array): void {
@@ -408,13 +434,15 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (admission === "password" && ["invite", "confine"].includes(body.kind)) return meshHasPassword;
     if (body.kind === "vouch") return this.#vouch(mesh, body);
     if (body.kind === "accept-key") return this.#acceptKey(request, body.recoveryKey);
+    if (body.kind === "accept-networks") return this.#raiseLimit(body.networks);
+    // An admin writes policies and approvals for all networks. So a root that makes its host an admin agrees to all of them.
     if (body.kind === "replace-key") {
       this.#create(body.recoveryKey.key, (admin) => admin.replaceRecoveryKey(body.recoveryKey, mesh.membership));
-      return done;
+      return this.#raiseLimit(undefined);
     }
     const reply = this.#adminOf(mesh).answer(body);
     if (reply.ok && body.kind === "recover" && body.dismiss.length > 0) this.#outputs.unshift({ kind: "sign-again" });
-    return reply;
+    return reply.ok && body.kind === "recover" ? this.#raiseLimit(undefined) : reply;
   }
 
   /** Changes to a new recovery key. `sign` writes its first records, which are stored together with the key. */
@@ -504,7 +532,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#outputs.push({ kind: "members-changed" });
     for (const output of this.#events.after(membership, added, this.#seconds())) this.#outputs.push(output);
     const isMember = membership.isMember(this.#self);
-    if (isMember && this.#invitation) this.#setInvitation(undefined);
+    if (isMember) this.#finishJoining();
     this.#absences.update(this.#now, membership, this.#self, this.#present);
     if (isMember !== this.#wasMember)
       this.#outputs.push(isMember ? event("info", "admitted") : event("error", "ejected"));
@@ -519,6 +547,10 @@ const meshIsOpen = refused(
 const meshHasPassword = refused(
   "MESH_HAS_PASSWORD",
   "this mesh has a password, so every host has all rights. Add a host with `weave launch --password-file FILE HOST`, or replace the password with invitations: `weave recover --new`",
+);
+const limitIsFull = refused(
+  "API_REQUEST_INVALID",
+  "this host cannot accept so many single networks. Use weave host accept --all",
 );
 const keyNotFound = refused(
   "RECOVERY_KEY_UNKNOWN",

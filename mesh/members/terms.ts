@@ -3,7 +3,8 @@
  * every other record that an admin signs about the host repeats them. The host itself signs none of this.
  */
 import * as v from "valibot";
-import { type Cidr, networkOf } from "../../base/address.ts";
+import type { NetworksView } from "../../api/members.ts";
+import { type Cidr, formatCidr, networkOf } from "../../base/address.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { numberIn, printableUpTo, unlessDefault } from "../../base/wire-fields.ts";
 
@@ -58,6 +59,13 @@ export function grantsNetwork(networks: Terms["networks"], network: number): boo
 
 export function grantsDefaultNetwork(networks: Terms["networks"]): boolean {
   return grantsNetwork(networks, 0);
+}
+
+/** For the API. The number decides which network a grant opens, so the default network cannot hide behind another name. */
+export function networksView(networks: Terms["networks"]): NetworksView {
+  const view = ({ name, number, subnet }: GrantedNetwork) =>
+    number === 0 ? { name: "weave", subnet: null } : { name, subnet: formatCidr(subnet) };
+  return networks?.map(view) ?? null;
 }
 
 /** A DNS label in lower case, like the name of a namespace. */

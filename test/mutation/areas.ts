@@ -63,6 +63,7 @@ export const areas: Readonly<Record<string, Area>> = {
       ],
       "mesh/members/invitation.ts": ["signedBytes"],
       "mesh/members/clusters.ts": all,
+      "mesh/members/network-limit.ts": ["appliedTo", "raisedBy"],
       "mesh/members/succession.ts": all,
       "mesh/connections/peer-admission.ts": ["isOfOtherMesh", "introduced", "whyRefuse", "isIdTaken"],
       "mesh/members/refusal.ts": ["whyRefuse", "withoutDismissed"],
@@ -82,6 +83,7 @@ export const areas: Readonly<Record<string, Area>> = {
       "mesh/connections/peer-admission.access.test.ts",
       "mesh/members/members.access.test.ts",
       "mesh/members/members.test.ts",
+      "mesh/members/network-limit.access.test.ts",
     ],
   },
   records: {

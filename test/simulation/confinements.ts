@@ -61,6 +61,15 @@ export class Confinements {
     return granted && [granted];
   }
 
+  /** The command by which a host's root agrees to the wanted networks, once the host shows that an admin has granted them. */
+  acceptanceOn(host: Host): RouterRequest | undefined {
+    if (!this.#wanted.has(host)) return undefined;
+    const [granted, { key }] = [this.of(host), host.identity];
+    const shown = host.members.find(({ peer, state }) => peer === key && state === "member");
+    if (!shown || namesOf(shown.terms.networks) !== granted?.name || usedBy(host) === granted?.name) return undefined;
+    return { kind: "accept-networks", networks: granted && [granted] };
+  }
+
   /** The commands that are missing, by what `admin` shows. */
   commandsFor(admin: Host): readonly RouterRequest[] {
     return [...this.#wanted].flatMap(([{ identity, name }, granted]) => {
@@ -74,6 +83,11 @@ export class Confinements {
 /** Undefined: all networks. */
 export function namesOf(networks: Terms["networks"]): string | undefined {
   return networks?.map(({ name }) => name).join();
+}
+
+/** The networks that a running host uses itself, within its own limit. Undefined: all. */
+export function usedBy({ router, identity }: Host): string | undefined {
+  return namesOf(router?.machines.members.termsOf(identity.key).networks);
 }
 
 /** As `weave invite --network`: the grant of the default network has all addresses. */

@@ -227,6 +227,10 @@ export class Operator {
     this.clusters.review();
     for (const admin of this.#runningAdmins().slice(0, 1))
       for (const request of this.confinements.commandsFor(admin)) this.#command(admin, request);
+    for (const host of this.#world.runningHosts) {
+      const acceptance = this.confinements.acceptanceOn(host);
+      if (acceptance) this.#command(host, acceptance);
+    }
     this.#reviewRing();
   }
 

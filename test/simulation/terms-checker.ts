@@ -8,7 +8,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
-import { namesOf } from "./confinements.ts";
+import { namesOf, usedBy } from "./confinements.ts";
 import type { Host } from "./host.ts";
 import { isIdle } from "./members-checker.ts";
 import { shownOn } from "./operator.ts";
@@ -44,6 +44,8 @@ export class TermsChecker {
         if (host !== subject && String(host.twin.networksOf(subject.twin.shortId)) !== String(granted?.number))
           world.violate(`the datapath of ${host.name} does not have the networks of ${subject.name}`);
       }
+      if (usedBy(subject) !== granted?.name)
+        world.violate(`${subject.name} uses ${usedBy(subject) ?? "all networks"}, against the operator's will`);
       if (granted) this.#checkRefusals(subject);
     }
   }

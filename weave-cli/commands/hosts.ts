@@ -32,7 +32,7 @@ export function addCommands(program: Command): void {
     usage: "confine <host> [networks...]",
     summary: "Set the networks that a host may use",
     details:
-      "Run it on an admin. NETWORKS replace those that the host had; weave is the default network. All connected hosts enforce the change within seconds, also for open connections. A confined host uses a route only after weave route approve --use.",
+      "Run it on an admin. NETWORKS replace those that the host had; weave is the default network. All connected hosts enforce the change within seconds, also for open connections. A confined host uses a route only after weave route approve --use.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
     examples: [
       ["host confine vps weave", "only the default network"],
       ["host confine vps weave shop_back", ""],
@@ -41,6 +41,19 @@ export function addCommands(program: Command): void {
   })
     .option("--undo", "let the host use all networks")
     .action(lazily(async () => (await import("../host.ts")).confine));
+
+  command(host, {
+    usage: "accept [networks...]",
+    summary: "Agree that this host uses more networks than it joined for",
+    details:
+      "A host that joined with a token for some networks stays in those, whatever an admin grants later. Run this command on that host to let it use NETWORKS too, as soon as an admin grants them with weave host confine. weave status shows a grant that waits for you.\n\nThe network weave gives this host an address on the mesh, and its programs the mesh's names. With --all they also use the routes to private networks. Only weave reset takes an agreement back.",
+    examples: [
+      ["host accept backups", "one more network"],
+      ["host accept --all", "all networks, also future ones"],
+    ],
+  })
+    .option("--all", "use all networks that an admin grants")
+    .action(lazily(async () => (await import("../host.ts")).accept));
 
   command(host, {
     usage: "rm <hosts...>",

@@ -1,8 +1,10 @@
 /** The drops that weave makes on purpose, each with its remedy. They explain a failure, and never prove a success. Pure. */
+
 import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
 import { hostArgument } from "../../api/host-label.ts";
 import type { MemberView } from "../../api/members.ts";
+import { unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
 import type { PolicyOpeningsView, PolicyVerdictView } from "../../api/policy.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
@@ -96,10 +98,13 @@ function cutOff(end: End): string | undefined {
 
 function confinedHost({ from, to, route, members }: Connection): string | undefined {
   const outside = ({ host }: End, networks: readonly string[]) => {
-    const granted = members.find(({ id }) => id === host?.id)?.networks?.map(({ name }) => name);
+    const member = members.find(({ id }) => id === host?.id);
+    const granted = member && usableNetworks(member);
     if (granted === undefined || networks.length === 0 || networks.some((name) => granted.includes(name)))
       return undefined;
-    return `${host?.name} is confined to ${networksText(granted)}, and has no access to ${networksText(networks)}`;
+    const waiting = member && unacceptedGrant(member);
+    const remedy = waiting ? `. An admin has granted ${waiting.networks}. To agree, run there: ${waiting.command}` : "";
+    return `${host?.name} is confined to ${networksText(granted)}, and has no access to ${networksText(networks)}${remedy}`;
   };
   return (
     outside(from, route ? [defaultNetwork] : to.networks) ??
@@ -151,7 +156,7 @@ function unusableRoute({ from, route, port, controlPort, members }: Connection):
 
 function closedRoute({ from, to, route, uses, members }: Connection): string | undefined {
   const [host, [address = ""]] = [members.find(({ id }) => id === from.host?.id), to.addresses];
-  if (route === undefined || !host?.networks || route.host.id === host.id) return undefined;
+  if (route === undefined || !host || !usableNetworks(host) || route.host.id === host.id) return undefined;
   const opens = (network: string) =>
     network === "default" ? route.network === network : prefixContains(network as Prefix, address);
   if (uses.some((one) => one.host.id === host.id && opens(one.network))) return undefined;
