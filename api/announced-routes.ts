@@ -49,6 +49,10 @@ export const RouteView = v.object({
     v.nullable(v.string()),
     "A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to Services.",
   ),
+  unaccepted: about(
+    v.nullable(v.picklist(["public", "name-server", "limit"])),
+    "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: it has public addresses. `name-server`: it has a name server of this host. `limit`: this host joined for some networks only.",
+  ),
   services: about(
     v.nullable(v.object({ cluster: v.string(), domain: v.string(), refusal: v.nullable(v.string()) })),
     "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the domain.",
@@ -60,6 +64,7 @@ export const RoutesView = v.object({
   mode: about(v.nullable(v.picklist(["bridged", "routed"])), "Null: the mesh has no ring yet."),
   routes: v.array(RouteView),
   uses: about(v.array(v.object({ network, host })), "The addresses behind routes that confined hosts may use."),
+  accepted: about(v.array(v.string()), "The networks within which this host's root has accepted routes."),
   exported: about(
     v.array(v.string()),
     "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed mesh the host's blocks.",
@@ -89,6 +94,18 @@ export const announcedRoutes = {
     request: OfferRequest,
     answer: v.object({ client: about(v.nullable(v.string()), "The address with which pods see other hosts.") }),
     errors: ["ROUTE_INVALID", "ROUTE_REFUSED"],
+  },
+  "PUT /v1/routes/accepted": {
+    summary: "Let this host's own programs use the routes within a network",
+    request: RouteRequest,
+    answer: ChangeView,
+    errors: ["ROUTE_INVALID"],
+  },
+  "DELETE /v1/routes/accepted": {
+    summary: "Take back the acceptance of a network's routes",
+    request: RouteRequest,
+    answer: ChangeView,
+    errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN"],
   },
   "PUT /v1/routes/approvals": {
     summary: "Allow a host to be the gateway to a network, or to use its route",

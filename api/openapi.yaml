@@ -1132,6 +1132,11 @@ paths:
                     anyOf: [{type: string}, {type: "null"}]
                     description: A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to
                       Services.
+                  unaccepted:
+                    anyOf: [{enum: [public, name-server, limit], type: string}, {type: "null"}]
+                    description: "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: it has public
+                      addresses. `name-server`: it has a name server of this host. `limit`: this host joined for some
+                      networks only."
                   services:
                     anyOf:
                       - type: object
@@ -1144,7 +1149,7 @@ paths:
                     description: "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the
                       domain."
                   changed: {type: boolean, description: "False: it was already so."}
-                required: [network, host, state, twoWay, conflict, services, changed]
+                required: [network, host, state, twoWay, conflict, unaccepted, services, changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1200,6 +1205,54 @@ paths:
                 required: [client]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/routes/accepted:
+    put:
+      summary: Let this host's own programs use the routes within a network
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                network:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+              required: [network]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, ROUTE_INVALID
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Take back the acceptance of a network's routes
+      parameters:
+        - name: network
+          in: query
+          required: true
+          description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes/approvals:
     put:
@@ -3532,6 +3585,11 @@ components:
           anyOf: [{type: string}, {type: "null"}]
           description: A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to
             Services.
+        unaccepted:
+          anyOf: [{enum: [public, name-server, limit], type: string}, {type: "null"}]
+          description: "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: it has public
+            addresses. `name-server`: it has a name server of this host. `limit`: this host joined for some networks
+            only."
         services:
           anyOf:
             - type: object
@@ -3543,7 +3601,7 @@ components:
             - {type: "null"}
           description: "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the
             domain."
-      required: [network, host, state, twoWay, conflict, services]
+      required: [network, host, state, twoWay, conflict, unaccepted, services]
     RouterView:
       type: object
       properties:
@@ -3645,12 +3703,16 @@ components:
                 required: [id, name]
             required: [network, host]
           description: The addresses behind routes that confined hosts may use.
+        accepted:
+          type: array
+          items: {type: string}
+          description: The networks within which this host's root has accepted routes.
         exported:
           type: array
           items: {type: string}
           description: "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed
             mesh the host's blocks."
-      required: [mode, routes, uses, exported]
+      required: [mode, routes, uses, accepted, exported]
     SharedAddressView:
       type: object
       properties:

@@ -2,6 +2,7 @@
 
 import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
+import { type Cidr, isSameCidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { podmanFeature } from "../cni/netavark/feature.ts";
@@ -76,7 +77,8 @@ export function featuresOf(
   // Beside another pod network, the host is a gateway like any other.
   const isNode = config.expectPolicy;
   const ingress = new Ingress({ ...context, networks, isNode }, config.exposeFrom, names.servedDomain() !== undefined);
-  const hostAddress = new HostAddress({ ...context, networks, ingress }, !config.isNode);
+  const isAccepted = (range: Cidr): boolean => isSameCidr(range, config.range) || routes.accepted.covers(range);
+  const hostAddress = new HostAddress({ ...context, networks, ingress, isAccepted }, !config.isNode);
   const exposure = new Exposure({ ...context, networks, ingress, hostAddress });
   const routes = routesFeature(context, {
     ingress,
@@ -86,6 +88,7 @@ export function featuresOf(
     isNode,
     hasServices: config.isNode,
   });
+  routes.accepted.changed = () => void hostAddress.retry();
   names.server.resolvers = () => routes.resolvers();
   policy.services = () => routes.services();
   const ready = async (): Promise<ReadyView> =>

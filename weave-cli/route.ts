@@ -4,7 +4,10 @@ import type { RoutesView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
 import { invalidField } from "../api/error.ts";
 import { hostArgument } from "../api/host-label.ts";
+import { findHost } from "../api/host-lookup.ts";
+import { cidrContains, parseCidr } from "../base/address.ts";
 import { isIp, parsePrefix, prefixContains } from "../base/ip.ts";
+import { isPrivateNetwork } from "../base/private-networks.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { explainingWait } from "./address-wait.ts";
 import { note, type OutputOptions, print } from "./output.ts";
@@ -13,6 +16,7 @@ import { routesText } from "./routes-text.ts";
 export async function add(network: string, { json = false, twoWay = false }: OutputOptions & { twoWay?: boolean }) {
   const route = await explainingWait(new WeaveClient().call("PUT /v1/routes", { network, twoWay }), json);
   print({ json }, route, () => `${route.network}: ${route.state}`);
+  if (!json) noteIfPublic(route.network);
   if (route.state !== "unapproved" || json) return;
   note("weave: other hosts use the route after an admin has approved it. Run this on an admin:");
   const { members } = await new WeaveClient().call("GET /v1/members");
@@ -49,7 +53,41 @@ export async function approve(
       ...names.map(({ name, address }) => `${name} is ${address}`),
     ].join("\n"),
   );
-  if (!json) for (const warning of warnings) note(`weave: warning: ${warning}`);
+  if (json) return;
+  for (const warning of warnings) note(`weave: warning: ${warning}`);
+  await noteAcceptance(client, network, use ? host : undefined);
+}
+
+/** Says on which hosts a route waits for root. `user`: the host that may now use it. */
+async function noteAcceptance(client: WeaveClient, network: string, user: string | undefined): Promise<void> {
+  if (network === "default") return;
+  const member = user === undefined ? undefined : findHost(user, (await client.call("GET /v1/members")).members);
+  if (!member?.limit) return noteIfPublic(network);
+  const cidr = parseCidr(network);
+  const { routes } = await client.call("GET /v1/routes");
+  // The approval may name a part of a route, and the host accepts whole routes.
+  const whole = routes.find((route) => {
+    const outer = parseCidr(route.network);
+    return outer && cidr && outer.prefixLength <= cidr.prefixLength && cidrContains(outer, cidr.address);
+  });
+  note(
+    `weave: ${user} joined for some networks only. Its own programs use the route after its root has run there: weave route accept ${whole?.network ?? network}`,
+  );
+}
+
+function noteIfPublic(network: string): void {
+  const cidr = parseCidr(network);
+  if (cidr === undefined || cidr.prefixLength === 0 || isPrivateNetwork(cidr)) return;
+  note(
+    `weave: ${network} has public addresses. Another host's own programs use the route after its root has run there: weave route accept ${network}`,
+  );
+}
+
+export async function accept(network: string, { json = false, undo = false }: OutputOptions & { undo?: boolean }) {
+  const answer = await new WeaveClient().call(undo ? "DELETE /v1/routes/accepted" : "PUT /v1/routes/accepted", {
+    network,
+  });
+  print({ json }, answer, () => `this host ${undo ? "does not accept" : "accepts"} the routes within ${network}`);
 }
 
 /** Reads `printer=192.168.5.50`. @throws API_REQUEST_INVALID */

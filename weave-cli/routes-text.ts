@@ -5,7 +5,10 @@ import type { DatapathView } from "../api/status.ts";
 import { table } from "./render.ts";
 
 /** `datapath`: only of a routed mesh. */
-export function routesText({ routes, uses, exported }: RoutesView, datapath: DatapathView | undefined): string {
+export function routesText(
+  { routes, uses, accepted, exported }: RoutesView,
+  datapath: DatapathView | undefined,
+): string {
   const direct = datapath && directRoutesText(datapath);
   const tunnels = (datapath?.peers ?? []).flatMap(({ id, name, candidates }) =>
     candidates.filter(({ carrier = "route" }) => carrier !== "route").map(({ why }) => [hostLabel({ id, name }), why]),
@@ -15,20 +18,38 @@ export function routesText({ routes, uses, exported }: RoutesView, datapath: Dat
   return [
     rows.length > 0 ? table([["NETWORK", "HOST", "STATE", ""], ...rows]) : "No host announces a route.",
     ...uses.map(({ host, network }) => `${label(host)} may use the route to ${network}.`),
+    ...(accepted.length > 0 ? [`This host accepts the routes within ${accepted.join(", ")}.`] : []),
     ...(exported.length > 0 ? [`Two-way networks reach ${exported.join(", ")} through this host.`] : []),
     ...(direct === undefined ? [] : [`Routes between hosts: ${direct}.`]),
     ...(tunnels.length > 0 ? [table(tunnels, "  ")] : []),
   ].join("\n");
 }
 
-function noteOf({ twoWay, conflict, services }: RouteView): string {
+const unacceptedReasons = {
+  public: "it has public addresses",
+  "name-server": "it has a name server of this host",
+  limit: "this host joined for some networks only",
+} as const;
+
+/** Why a route waits for this host's root, with the command. Null: it does not wait. */
+export function unacceptedText({ network, unaccepted }: RouteView): string | null {
+  return unaccepted && `${unacceptedReasons[unaccepted]}. To agree, run weave route accept ${network}`;
+}
+
+function noteOf(route: RouteView): string {
+  const { twoWay, conflict, services } = route;
+  const waiting = unacceptedText(route);
   if (services !== null) {
-    const problem =
-      services.refusal ?? (conflict && `not used here, because this host reaches ${conflict} outside the mesh`);
+    const reason = conflict === null ? waiting : `this host reaches ${conflict} outside the mesh`;
+    const problem = services.refusal ?? (reason && `not used here, because ${reason}`);
     return `Services of ${services.cluster} (${services.domain})${problem === null ? "" : `: ${problem}`}`;
   }
   const conflicts = conflict === null ? [] : [`only for containers: this host has its own route to ${conflict}`];
-  return [...(twoWay ? ["two-way"] : []), ...conflicts].join("; ");
+  return [
+    ...(twoWay ? ["two-way"] : []),
+    ...conflicts,
+    ...(waiting === null ? [] : [`only for containers: ${waiting}`]),
+  ].join("; ");
 }
 
 const hostsShown = 3;

@@ -17,6 +17,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
+import { isPrivateNetwork } from "../../base/private-networks.ts";
 import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
@@ -35,6 +36,8 @@ import { hostAddressIn, hostOwner, isHostExposed } from "./owners.ts";
 type HostAddressDeps = FeatureContext & {
   readonly ingress: Pick<Ingress, "apply">;
   readonly networks: Pick<Networks, "separate">;
+  /** Whether this host's root has chosen the range, or has accepted routes to it. */
+  readonly isAccepted: (range: Cidr) => boolean;
 };
 
 /** Marks the address on the bridge. */
@@ -83,6 +86,12 @@ export class HostAddress {
     void this.reconcile();
   }
 
+  /** Tries again at once after a failure whose cause root may have removed. */
+  retry(): Promise<void> {
+    this.#failure = undefined;
+    return this.reconcile();
+  }
+
   close(): void {
     this.#isRunning = false;
   }
@@ -103,7 +112,10 @@ export class HostAddress {
   }
 
   async #ensure(): Promise<Cidr> {
-    if (this.#held() === undefined) await this.#allocate();
+    if (this.#held() === undefined) {
+      this.#assertRangeAccepted();
+      await this.#allocate();
+    }
     await this.#declare();
     this.#failure = undefined;
     return this.#held() as Cidr;
@@ -148,6 +160,16 @@ export class HostAddress {
   #isWanted(): boolean {
     const isAllowed = grantsDefaultNetwork(this.#deps.confinement());
     return isAllowed && (this.#isAutomatic || this.isNeededByRoutes || isHostExposed(this.#deps.store));
+  }
+
+  /** The address comes with a route to the whole range, and the founder may have chosen one with public addresses (decision 0160). */
+  #assertRangeAccepted(): void {
+    const { range } = this.#deps.settings();
+    if (isPrivateNetwork(range) || this.#deps.isAccepted(range)) return;
+    throw apiError(
+      "EXPOSE_REFUSED",
+      `the mesh's range ${formatCidr(range)} has public addresses, whose traffic would go to the mesh. To agree, run weave route accept ${formatCidr(range)}`,
+    );
   }
 
   /** The route to the range would cut the host off from machines outside the mesh that use the same addresses. */

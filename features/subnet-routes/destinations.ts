@@ -1,6 +1,7 @@
 /** The networks that a route may lead to, and the addresses that `default` covers. */
 
 import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
+import { privateNetworks } from "../../base/private-networks.ts";
 import { joined, overlaps, type Range, rangeOf, without } from "../../ipam-crdt/range.ts";
 
 export const everywhere: Cidr = { address: 0, prefixLength: 0 };
@@ -10,11 +11,8 @@ const prefixLengthMin = 8;
 const networks = (...texts: readonly string[]) => texts.map((text) => parseCidr(text) as Cidr);
 /** RFC 6890: this network, loopback, link-local (with the metadata service of clouds), multicast and reserved. */
 const reserved = networks("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3");
-/** `default` does not lead to these: the above, RFC 1918, RFC 6598, and the address of Azure's platform services. */
-export const notPublic: readonly Cidr[] = [
-  ...reserved,
-  ...networks("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "168.63.129.16/32"),
-];
+/** `default` does not lead to these: the above, private networks, and the address of Azure's platform services. */
+export const notPublic: readonly Cidr[] = [...reserved, ...privateNetworks, ...networks("168.63.129.16/32")];
 
 export const isDefault = ({ prefixLength }: Cidr): boolean => prefixLength === 0;
 export const overlap = (a: Cidr, b: Cidr): boolean => overlaps(rangeOf(a), rangeOf(b));

@@ -1,7 +1,7 @@
 /** Routes to networks behind hosts: `weave route`. */
 import type { Ingress } from "../containers/ingress.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
-import { routesHandlers } from "./handlers.ts";
+import { routesHandlers, unacceptedRoutesLine } from "./handlers.ts";
 import { MeshRoutes, type MeshRoutesDeps, routesKernel } from "./mesh-routes.ts";
 
 export function routesFeature(
@@ -14,5 +14,6 @@ export function routesFeature(
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, machine });
   others.ingress.routes = () => routes.destinations();
-  return Object.assign(routes, { handlers: routesHandlers({ ...context, routes }) });
+  const parts = { ...context, routes };
+  return Object.assign(routes, { handlers: routesHandlers(parts), statusLine: () => unacceptedRoutesLine(parts) });
 }

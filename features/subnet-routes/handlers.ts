@@ -14,6 +14,7 @@ import {
 } from "../../base/address.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { familyOf } from "../../base/ip.ts";
+import { abridged } from "../../base/lists.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
 import { alignedBlocks, joined } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
@@ -28,6 +29,8 @@ import { problemOf } from "./offers.ts";
 type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
 
 type RoutesParts = FeatureContext & { readonly routes: MeshRoutes };
+
+const routesNamedMax = 3;
 
 export function routesHandlers(parts: RoutesParts): RoutesHandlers {
   const { routes } = parts;
@@ -55,9 +58,20 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
       const client = clientAddress(parts);
       return { client: client === undefined ? null : formatIpv4(client.address) };
     },
+    "PUT /v1/routes/accepted": async ({ network }) => applied(routes.accepted.add(parseDestination(network))),
+    "DELETE /v1/routes/accepted": async ({ network }) => applied(routes.accepted.remove(parseDestination(network))),
     "PUT /v1/routes/approvals": (request) => setApproval(parts, request, true).then(applied),
     "DELETE /v1/routes/approvals": (request) => setApproval(parts, request, false).then(applied),
   };
+}
+
+/** For `weave status`; undefined: no route waits for this host's root. */
+export function unacceptedRoutesLine(parts: RoutesParts): string | undefined {
+  if (parts.routes.elections().length === 0) return undefined;
+  const waiting = routesView(parts).routes.flatMap(({ network, unaccepted }) => (unaccepted === null ? [] : network));
+  const [first] = waiting;
+  if (first === undefined) return undefined;
+  return `this host's programs use ${abridged(waiting, routesNamedMax)} only if you agree: weave route accept ${first}`;
 }
 
 function setApproval(
@@ -124,6 +138,7 @@ function routesView(parts: RoutesParts): RoutesView {
       network: destinationText(network),
       host: hostView(parts, host),
     })),
+    accepted: parts.routes.accepted.all().map(formatCidr),
     exported: exportedBlocks(parts).map(formatCidr),
   };
 }
@@ -140,6 +155,7 @@ function approvedSubnets(parts: RoutesParts): readonly RouteView[] {
     state: "active",
     twoWay: true,
     conflict: null,
+    unaccepted: null,
     services: null,
   }));
 }
@@ -156,6 +172,7 @@ function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Ele
     state,
     twoWay,
     conflict: conflict === undefined ? null : formatCidr(conflict),
+    unaccepted: (isForHost && conflict === undefined ? parts.routes.acceptanceCheck()(network) : undefined) ?? null,
     services: offer
       ? { cluster: offer.cluster, domain: offer.domain, refusal: problemOf(offer, hostView(parts, host).id) ?? null }
       : null,

@@ -3,15 +3,7 @@
  * host whose mesh has no routes starts no program, and has no rule for them.
  */
 
-import {
-  type Cidr,
-  cidrContains,
-  formatCidr,
-  formatIpv4,
-  type Ipv4,
-  parseCidr,
-  parseIpv4,
-} from "../../base/address.ts";
+import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
@@ -29,6 +21,7 @@ import type { HostAddress } from "../containers/host-address.ts";
 import type { Destinations } from "../containers/ingress.ts";
 import type { OfferedRoutes } from "../containers/offered-routes.ts";
 import type { FeatureContext } from "../feature.ts";
+import { type AcceptanceReason, AcceptedRoutes, whyUnaccepted } from "./accepted-routes.ts";
 import { Announcements, type HostRoute } from "./announcements.ts";
 import { clientAddress, setAnonymousClient } from "./anonymous-client.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
@@ -47,6 +40,8 @@ export const routesKernel = {
   removeGatewayRoutes,
   setAnonymousClient,
   ownNetworks,
+  nameServers: (): readonly Ipv4[] =>
+    [resolvConf, resolvedConf].flatMap(serversIn).flatMap((server) => parseIpv4(server) ?? []),
   probe: probeByTcp,
 };
 export type RoutesKernel = typeof routesKernel;
@@ -73,7 +68,7 @@ const probedMax = 64;
 const heardWithinMs = 2_500;
 
 export class MeshRoutes {
-  readonly name = "routes";
+  readonly name = "Routes";
   readonly tasks: readonly Task[] = [
     {
       everyMs: peersEveryMs,
@@ -84,6 +79,7 @@ export class MeshRoutes {
     },
   ];
   readonly announcements: Announcements;
+  readonly accepted: AcceptedRoutes;
   readonly #deps: MeshRoutesDeps;
   readonly #probes: Probes;
   #cancelProbe: (() => void) | undefined;
@@ -110,6 +106,7 @@ export class MeshRoutes {
     this.#deps = deps;
     this.#probes = new Probes(deps.machine.probe);
     this.announcements = new Announcements(deps);
+    this.accepted = new AcceptedRoutes(deps.store);
   }
 
   /** Brings the kernel up to date. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED, the errors of an allocation */
@@ -235,9 +232,18 @@ export class MeshRoutes {
 
   /** The host's own network, as last read, that keeps it from using a route. An offer must not draw its DNS queries either. */
   conflictOf(network: Cidr, isOffer: boolean): Cidr | undefined {
-    const servers = isOffer ? [resolvConf, resolvedConf].flatMap(serversIn) : [];
-    const own = servers.flatMap((server) => parseCidr(`${server}/32`) ?? []);
+    const servers = isOffer ? this.#deps.machine.nameServers() : [];
+    const own = servers.map((address) => ({ address, prefixLength: 32 }));
     return conflictOf(network, { networks: [...(this.#networks ?? []), ...own] });
+  }
+
+  /** Returns a function that says why a route waits for this host's root. It keeps the host's facts as they are now. */
+  acceptanceCheck(): (route: Cidr) => AcceptanceReason | undefined {
+    const { machine, confinement, members } = this.#deps;
+    // Only a confined host can have a limit, and `members` costs O(hosts).
+    const hasLimit = confinement() !== undefined && members().limit !== undefined;
+    const facts = { accepted: this.accepted.all(), nameServers: machine.nameServers(), hasLimit };
+    return (route) => whyUnaccepted(route, facts);
   }
 
   /** The addresses of the containers that use routes, floating ones too. */
@@ -267,8 +273,10 @@ export class MeshRoutes {
     this.#isUsed = true;
     const { address } = await this.#deps.hostAddress.take();
     const surroundings = await this.#surroundings();
+    const whyWaiting = this.acceptanceCheck();
+    // All containers get the route of an offer without asking for it, so they follow their host.
     const elections = this.#electionsHere().filter(
-      ({ network, gateway }) => !(gateway.offer && this.conflictOf(network, true)),
+      ({ network, gateway }) => !(gateway.offer && (this.conflictOf(network, true) || whyWaiting(network))),
     );
     const plan = planOf({
       ...surroundings,
@@ -277,6 +285,7 @@ export class MeshRoutes {
       address,
       own: own.routes,
       elections,
+      unaccepted: elections.flatMap(({ network }) => (whyWaiting(network) ? network : [])),
       containers: this.#users(),
       pods: this.#deps.isNode ? this.#pods() : undefined,
     });

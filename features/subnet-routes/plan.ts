@@ -24,6 +24,8 @@ export interface PlanInput extends Surroundings {
   /** The routes that this host announces, approved or not. */
   readonly own: readonly AnnouncedRoute[];
   readonly elections: readonly Election[];
+  /** The networks of the routes that wait for this host's root (accepted-routes.ts). Only `containers` and `pods` use them. */
+  readonly unaccepted: readonly Cidr[];
   /** The addresses of containers that were attached with `--route`. */
   readonly containers: readonly Ipv4[];
   readonly pods?: GatewayRoutes["pods"];
@@ -32,7 +34,10 @@ export interface PlanInput extends Surroundings {
 export function planOf(input: PlanInput): GatewayRoutes {
   const { range, own } = input;
   const remote = input.elections.filter((one) => !usesOwnWay(one, input)).map(({ gateway }) => gateway);
-  const forHost = remote.filter(({ network }) => !isDefault(network) && !conflictOf(network, input));
+  const isAccepted = (network: Cidr) => !input.unaccepted.some((other) => isSameCidr(other, network));
+  const forHost = remote.filter(
+    ({ network }) => !isDefault(network) && !conflictOf(network, input) && isAccepted(network),
+  );
   const via = ({ network, address }: (typeof remote)[number]) => [network, formatIpv4(address)] as const;
   const ownWays = own.map(({ network }) => [network, "throw"] as const);
   const underlay = input.peers.filter((peer) => forHost.some(({ network }) => cidrContains(network, peer)));

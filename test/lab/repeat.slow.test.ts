@@ -14,6 +14,8 @@ type Row = readonly [host: string, line: string, wrong?: readonly [line: string,
 const rows: readonly Row[] = [
   ["h1", "launch", ["launch --mtu 1300", 3]],
   ["h2", "join $(cat token) --name h2", ["join $(cat token) --name other", 3]],
+  ["h2", "host accept --all", ["host accept", 2]],
+  ["h1", "host confine --undo h2"],
   ["h2", "set relay=off", ["set relais=off", 2]],
   ["h2", "set --default relay"],
   ["h2", "connect 10.99.0.1"],
@@ -49,6 +51,8 @@ const rows: readonly Row[] = [
     "route approve 192.168.5.0/24 h2 --name printer=192.168.5.51",
     ["route approve 192.168.5.0/24 h2 --name printer=10.0.0.1", 2],
   ],
+  ["h1", "route accept 203.0.113.0/24", ["route accept --undo 203.0.113.0/25", 4]],
+  ["h1", "route accept --undo 203.0.113.0/24", ["route accept default", 2]],
   ["h1", "route revoke 192.168.5.0/24 h2", ["route revoke 192.168.6.0/24 h2", 4]],
   ["h2", "route rm 192.168.5.0/24"],
   ["h1", "dns approve scanner h2"],
@@ -123,7 +127,9 @@ describe("two hosts", () => {
       expect.soft([await changed(host, line), await changed(host, line)], line).toEqual([true, false]);
       if (wrong) expect.soft((await shell(host, `weave ${wrong[0]}`)).status, wrong[0]).toBe(wrong[1]);
       if (line !== "launch") continue;
-      writeFileSync(join(folder, "token"), await invite("h1"));
+      // With a token for all networks, `host accept` would have nothing to change.
+      const { token } = await lab.client("h1").call("POST /v1/members/invitations", { networks: ["weave"] });
+      writeFileSync(join(folder, "token"), token);
       await shell("h1", "mv /var/lib/weave/recovery-phrase phrase");
     }
     expect(await changed("h2", "reset")).toBe(false);

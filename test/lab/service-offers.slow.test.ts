@@ -179,6 +179,10 @@ test("a container's egress policy applies, and a separate network and a confined
   expect(await dig(name, apart)).not.toContain(services.h3);
   await sh("h5", `ip route del ${range}`);
   await sh("h1", `weave route approve --use ${range} h5`);
+  // The host joined for one network, so it also needs its own root's agreement.
+  await soon(() => sh("h5", "weave route ls")).toContain(`weave route accept ${range}`);
+  expect(await seenAt("h5", services.h2)).toBe("");
+  await sh("h5", `weave route accept ${range}`);
   await soon(() => seenAt("h5", services.h2)).toBe(clients.get(await gateway()));
 });
 

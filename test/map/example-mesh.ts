@@ -27,7 +27,17 @@ export function exampleMesh(size: number): MeshAnswers {
   return {
     map: { self: idOf(0), time: Date.now(), hosts, flows: [...flows, flowOf([2, 1], [1, 0]), refused] },
     members: { admin: true, members } as unknown as MembersView,
-    routes: [{ network: "192.168.5.0/24", host, state: "active", twoWay: false, conflict: null, services: null }],
+    routes: [
+      {
+        network: "192.168.5.0/24",
+        host,
+        state: "active",
+        twoWay: false,
+        conflict: null,
+        unaccepted: null,
+        services: null,
+      },
+    ],
   };
 }
 

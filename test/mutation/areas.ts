@@ -190,6 +190,8 @@ export const areas: Readonly<Record<string, Area>> = {
         "candidates",
         "#isApproved",
       ],
+      "features/subnet-routes/accepted-routes.ts": ["whyUnaccepted", "isCovered"],
+      "base/private-networks.ts": ["isPrivateNetwork"],
       "features/subnet-routes/offers.ts": ["judgeOffers", "isAccepted", "hasRange", "isUsual", "refusalOf"],
       "features/publish/ports.ts": ["portsText", "idOf", "covers", "approvalsAmong"],
       "features/publish/publisher.ts": ["isNamed", "granted", "approvalsOf", "#isApproved", "#mayGet"],
@@ -197,6 +199,7 @@ export const areas: Readonly<Record<string, Area>> = {
     },
     tests: [
       "features/publish/approvals.access.test.ts",
+      "features/subnet-routes/accepted-routes.access.test.ts",
       "features/subnet-routes/approvals.access.test.ts",
       "features/publish/publisher.test.ts",
       "features/subnet-routes/offers.test.ts",

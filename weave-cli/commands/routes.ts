@@ -6,7 +6,8 @@ export function addCommands(program: Command): void {
   const route = command(program, {
     usage: "route",
     summary: "Reach networks behind other hosts",
-    details: "All hosts use the routes. A container uses them if you attach it with --route.",
+    details:
+      "All hosts use the routes to private networks, and others after weave route accept. A container uses a route if you attach it with --route.",
     examples: [
       ["route add 192.168.5.0/24", "on a host in that network"],
       ["route ls", ""],
@@ -69,6 +70,19 @@ export function addCommands(program: Command): void {
       repeated,
     )
     .action(lazily(async () => (await import("../route.ts")).approve));
+
+  command(route, {
+    usage: "accept <network>",
+    summary: "Let this host's programs use the routes within a network",
+    details:
+      "A gateway can read and change the traffic of its route. So a host's own programs wait for this command if a route has public addresses or one of the host's name servers, or if the host joined for some networks only. weave route ls shows such routes.\n\nIt holds for all routes within NETWORK, also for future ones and other gateways. Containers with the label weave.route need no acceptance.",
+    examples: [
+      ["route accept 203.0.113.0/24", ""],
+      ["route accept --undo 203.0.113.0/24", ""],
+    ],
+  })
+    .option("--undo", "take the acceptance back")
+    .action(lazily(async () => (await import("../route.ts")).accept));
 
   command(route, {
     usage: "revoke <network> <host>",

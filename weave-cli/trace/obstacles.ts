@@ -8,6 +8,7 @@ import { unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
 import type { PolicyOpeningsView, PolicyVerdictView } from "../../api/policy.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { unacceptedText } from "../routes-text.ts";
 import type { Sender } from "./attempt.ts";
 import { defaultNetwork, type End, isIpv6 } from "./ends.ts";
 
@@ -151,6 +152,8 @@ function unusableRoute({ from, route, port, controlPort, members }: Connection):
   if (state === "down") return `${host.name}, the gateway to ${network}, does not answer`;
   if (conflict !== null && (from.isHost || services !== null) && from.host?.state === "self")
     return `${from.text} does not use the route to ${network}, because ${from.isHost ? "its" : "its host's"} own network ${conflict} overlaps it`;
+  if (route.unaccepted !== null && (from.isHost || services !== null) && from.host?.state === "self")
+    return `${from.text} does not use the route to ${network}, because ${unacceptedText(route)}`;
   return port === controlPort ? `a gateway does not forward to port ${port}, which routers use` : undefined;
 }
 

@@ -1,0 +1,83 @@
+/**
+ * The routes that this host's own programs use only after its root has accepted them (decision 0160). A gateway can read and forge
+ * the traffic of its route, and an admin can make any host a gateway. The list is private to this host.
+ */
+import type { RouteView } from "../../api/announced-routes.ts";
+import { apiError } from "../../api/error.ts";
+import { type Cidr, cidrContains, formatCidr, type Ipv4, parseCidr } from "../../base/address.ts";
+import { isPrivateNetwork } from "../../base/private-networks.ts";
+import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import type { FeatureContext } from "../feature.ts";
+import { isDefault } from "./destinations.ts";
+
+const keyPrefix = "routes/accepted/";
+const present = Uint8Array.of(1);
+
+export type AcceptanceReason = NonNullable<RouteView["unaccepted"]>;
+
+/** The facts about this host that decide whether a route needs its root's agreement. */
+export interface HostFacts {
+  readonly accepted: readonly Cidr[];
+  readonly nameServers: readonly Ipv4[];
+  /** The host joined for some networks only, and its root has not ended that limit. */
+  readonly hasLimit: boolean;
+}
+
+/** Why the host's programs do not use the route yet; undefined: they may. They never use `default`, so it waits for nothing. */
+export function whyUnaccepted(
+  route: Cidr,
+  { accepted, nameServers, hasLimit }: HostFacts,
+): AcceptanceReason | undefined {
+  if (isDefault(route) || isCovered(route, accepted)) return undefined;
+  if (!isPrivateNetwork(route)) return "public";
+  if (nameServers.some((server) => cidrContains(route, server))) return "name-server";
+  return hasLimit ? "limit" : undefined;
+}
+
+function isCovered(route: Cidr, accepted: readonly Cidr[]): boolean {
+  return accepted.some((network) => covers(rangeOf(network), rangeOf(route)));
+}
+
+export class AcceptedRoutes {
+  /** Called after each change. */
+  changed = (): void => {};
+  readonly #store: FeatureContext["store"];
+
+  constructor(store: FeatureContext["store"]) {
+    this.#store = store;
+  }
+
+  all(): readonly Cidr[] {
+    return this.#store.keys(keyPrefix).flatMap((key) => parseCidr(key.slice(keyPrefix.length)) ?? []);
+  }
+
+  covers(route: Cidr): boolean {
+    return isCovered(route, this.all());
+  }
+
+  /** Accepts all routes within the network, also future ones. False: it was accepted already. @throws ROUTE_INVALID */
+  add(network: Cidr): boolean {
+    if (isDefault(network)) {
+      const text = "cannot accept default: only containers with the label weave.route=default use it. Name a network";
+      throw apiError("ROUTE_INVALID", text, { network: "default" });
+    }
+    return this.#set(network, present);
+  }
+
+  /** False: it was not accepted. @throws ROUTE_UNKNOWN if an overlapping network stays accepted, which the user may have meant */
+  remove(network: Cidr): boolean {
+    if (this.#set(network, undefined)) return true;
+    const other = this.all().find((one) => cidrContains(one, network.address) || cidrContains(network, one.address));
+    if (other === undefined) return false;
+    const text = `this host has accepted ${formatCidr(other)}, and not ${formatCidr(network)}. Name that network`;
+    throw apiError("ROUTE_UNKNOWN", text, { network: formatCidr(network) });
+  }
+
+  #set(network: Cidr, value: Uint8Array | undefined): boolean {
+    const key = keyPrefix + formatCidr(network);
+    if ((this.#store.get(key) === undefined) === (value === undefined)) return false;
+    this.#store.write([{ key, value }]);
+    this.changed();
+    return true;
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * docs/guides/share.md: the admin h1 cannot take more of a host than that host's root has agreed to. h2 is the friend, and h3 has joined for
+ * all networks. h1 is the gateway to a site, whose machine also has a public address and answers with the client's address.
+ */
+import { expect, test } from "vitest";
+import { meshLab } from "./mesh-lab.ts";
+import { scratchPods } from "./scratch-pods.ts";
+import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
+import { eventually, failure, stepsOn, underlayOf } from "./steps.ts";
+
+const lab = meshLab({ hosts: 3, containers: 0 });
+const { weave, tries, sh, invite, pings, reaches, statusOf } = stepsOn(lab);
+const [publicNetwork, publicAddress] = ["203.0.113.0/24", "203.0.113.9"];
+const site = siteOf(lab, [publicAddress]);
+const newPod = scratchPods();
+const [admin, friend, member] = ["h1", "h2", "h3"] as const;
+const gateway = siteAddressOf(admin);
+
+async function attach(host: string, ...words: string[]) {
+  const pod = await newPod();
+  const address = /[\d.]{7,}/.exec(await weave(host, "attach", ...words, pod.path))?.[0] ?? "";
+  return { address, pod };
+}
+const join = async (host: string, ...flags: string[]) =>
+  weave(host, "join", await invite(admin, `--address=${underlayOf(admin)}`, ...flags), `--name=${host}`);
+const restart = (host: string) => sh(host, "weave stop; weave launch; weave status --ready --wait 60");
+const routeOn = async (host: string, network: string) =>
+  (await lab.client(host).call("GET /v1/routes")).routes.find((route) => route.network === network);
+const hasMeshAddress = async (host: string) => (await sh(host, "ip -4 address")).includes("weave:host");
+let web = "";
+
+test("the friend stays in its network when the admin ends the confinement, and both see what waits", async () => {
+  await sh(admin, "weave network create shared; weave network create backups");
+  await site.connect(admin);
+  await sh(admin, `ip route add ${publicNetwork} via ${machine}`);
+  await weave(friend, "reset", "--force");
+  await weave(admin, "host", "rm", friend);
+  expect(await join(friend, "--network=shared")).toContain("this host may use:    shared");
+  web = (await attach(admin)).address;
+  const [theirs, own] = [await attach(admin, "--network=shared"), await attach(friend, "--network=shared")];
+  await sh(admin, `weave route add ${siteNetwork}`);
+  expect((await tries(admin, "route", "add", publicNetwork)).stderr).toContain(`weave route accept ${publicNetwork}`);
+  await eventually(async () => (await lab.client(admin).call("GET /v1/members")).members[1]?.limit).toHaveLength(1);
+
+  const awaited = /h2 joined for fewer networks, and uses shared\. .*: weave host accept --all/;
+  expect(await weave(admin, "host", "confine", "--undo", friend)).toMatch(awaited);
+  expect(await weave(admin, "host", "ls")).toMatch(awaited);
+  await site.becomes(member, machine, gateway);
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await restart(friend);
+    await eventually(() => weave(friend, "status")).toMatch(/^Networks: shared\. .*: weave host accept --all$/m);
+    expect((await own.pod.run("ping", "-c1", "-w20", theirs.address)).status).toBe(0);
+    expect(await hasMeshAddress(friend)).toBe(false);
+    const reached = [await pings(friend, web), await site.seenAs(friend, machine)];
+    expect([...reached, await site.seenAs(friend, publicAddress)]).toEqual([false, undefined, undefined]);
+    expect(await tries(friend, "attach", own.pod.path)).toMatchObject(failure(5, "confined to shared"));
+  }
+});
+
+test("the friend's root accepts one more network, and each route needs its agreement too", async () => {
+  const granted = await weave(admin, "host", "confine", friend, "shared", "backups", "weave");
+  expect(granted).toContain("weave host accept backups weave");
+  await eventually(() => weave(friend, "status")).toContain("weave host accept backups weave");
+  expect(await weave(friend, "host", "accept", "weave")).toContain("this host may use weave, shared");
+  await reaches(friend, web);
+  expect(await tries(friend, "attach", "--network=backups", (await newPod()).path)).toMatchObject(
+    failure(5, "confined"),
+  );
+  await eventually(() => weave(admin, "host", "ls")).toMatch(/uses weave, shared\. .*: weave host accept backups$/m);
+
+  const { stderr } = await tries(admin, "route", "approve", "--use", `${machine}/32`, friend);
+  expect(stderr).toContain(`weave route accept ${siteNetwork}`);
+  await eventually(() => routeOn(friend, siteNetwork)).toMatchObject({ state: "active", unaccepted: "limit" });
+  expect(await site.seenAs(friend, machine)).toBeUndefined();
+  await weave(friend, "route", "accept", siteNetwork);
+  await site.becomes(friend, machine, gateway);
+});
+
+test("a host's own programs keep their way to a public address until its root accepts the route", async () => {
+  // The real server is behind the member's default route.
+  await sh(friend, `ip address add ${publicAddress}/32 dev lo`);
+  await lab.start(friend, process.execPath, "-e", addressServer, "80").printed("listening");
+  await sh(member, `ip route replace default via ${underlayOf(friend)}`);
+  await eventually(() => routeOn(member, publicNetwork)).toMatchObject({ state: "active", unaccepted: "public" });
+  const { pod } = await attach(member, `--route=${publicNetwork}`);
+  const curl = ["curl", "-s", "--noproxy", "*", "-m2", `http://${publicAddress}/`] as const;
+  await eventually(async () => (await pod.run(...curl)).stdout).toBe(gateway);
+  expect(await site.seenAs(member, publicAddress)).toBe(underlayOf(member));
+  const remedy = `weave route accept ${publicNetwork}`;
+  for (const words of [["status"], ["route", "ls"]]) expect(await weave(member, ...words)).toContain(remedy);
+
+  await weave(member, "route", "accept", "203.0.113.0/25");
+  expect(await site.seenAs(member, publicAddress)).toBe(underlayOf(member));
+  await sh(member, remedy);
+  await site.becomes(member, publicAddress, gateway);
+  await restart(member);
+  expect(await routeOn(member, publicNetwork)).toMatchObject({ unaccepted: null });
+  await weave(member, "route", "accept", "--undo", publicNetwork);
+  expect(await site.seenAs(member, publicAddress)).toBe(underlayOf(member));
+});
+
+test("a route to the host's name server waits for its root too", async () => {
+  await site.becomes(member, machine, gateway);
+  await sh(member, `echo nameserver ${machine} >/run/resolv.conf; mount --bind /run/resolv.conf /etc/resolv.conf`);
+  await eventually(() => site.seenAs(member, machine)).toBeUndefined();
+  const traced = await tries(member, "trace", `${machine}:80`);
+  expect(traced.stdout).toContain(`it has a name server of this host. To agree, run weave route accept ${siteNetwork}`);
+  await weave(member, "route", "accept", siteNetwork);
+  await site.becomes(member, machine, gateway);
+});
+
+test("a mesh whose range is public gets a host's traffic only after its root accepts the range", async () => {
+  for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await sh(admin, `ip route del ${publicNetwork}; weave launch --name=h1 --ipalloc-range=${publicNetwork}`);
+  await lab.hostAddress(admin);
+  await join(member);
+  const remedy = `weave route accept ${publicNetwork}`;
+  await eventually(async () => JSON.stringify(await statusOf(member))).toContain(remedy);
+  expect(await site.seenAs(member, publicAddress)).toBe(underlayOf(member));
+  const { address } = await attach(admin);
+  await sh(member, remedy);
+  await reaches(member, address);
+});
