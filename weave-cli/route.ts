@@ -61,7 +61,8 @@ export async function approve(
 /** Says on which hosts a route waits for root. `user`: the host that may now use it. */
 async function noteAcceptance(client: WeaveClient, network: string, user: string | undefined): Promise<void> {
   if (network === "default") return;
-  const member = user === undefined ? undefined : findHost(user, (await client.call("GET /v1/members")).members);
+  const members = user === undefined ? [] : (await client.call("GET /v1/members")).members;
+  const member = findHost(user ?? "", members, ({ state }) => state !== "ejected");
   if (!member?.limit) return noteIfPublic(network);
   const cidr = parseCidr(network);
   const { routes } = await client.call("GET /v1/routes");
