@@ -37,6 +37,7 @@ import { type Guarded, groupGuard } from "./group-guard.ts";
 import { type Judge, judgeOf } from "./judge.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
 import { policyTable } from "./listing.ts";
+import { MemberAddresses } from "./member-addresses.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
@@ -104,6 +105,7 @@ export class HostPolicy {
   readonly #shared = new Objects("mesh");
   readonly #kubernetes: KubernetesObjects;
   readonly #mesh: MeshObjects;
+  readonly #memberAddresses: MemberAddresses;
   readonly #outsideCluster: OtherDomains;
   readonly #outsideMesh: OtherDomains;
   readonly #kernel: PolicyKernel;
@@ -125,6 +127,8 @@ export class HostPolicy {
     this.#deps = deps;
     this.#kubernetes = new KubernetesObjects(this.#handedIn, deps.store, (told) => deps.event(told));
     this.#mesh = new MeshObjects(this.#shared, deps);
+    this.#memberAddresses = new MemberAddresses(deps);
+    for (const objects of [this.#handedIn, this.#shared]) objects.hosts = () => this.#memberAddresses.all();
     this.#outsideCluster = new OtherDomains(this.#handedIn, deps.directory, this.#shared);
     this.#outsideMesh = new OtherDomains(this.#shared, deps.directory, this.#shared);
   }
@@ -160,9 +164,15 @@ export class HostPolicy {
 
   /** A node learns the name of its cluster with its admission. */
   membersChanged(): void {
+    this.#memberAddresses.membersChanged();
+    this.ownersChanged();
     if (!this.#hasBegun || !this.#handedIn.setCluster(this.#deps.clusterOf(this.#deps.self))) return;
     this.#readOutsideCluster();
     void this.#reconcileOrRetry();
+  }
+
+  ownersChanged(): void {
+    if (this.#hasBegun && (this.#handedIn.deniesHosts || this.#shared.deniesHosts)) void this.#reconcileOrRetry();
   }
 
   #readOutsideCluster(): void {
@@ -385,7 +395,10 @@ export class HostPolicy {
       if (tag !== undefined) here.set(tag, here.has(tag) ? [...new Set(here.get(tag)).union(new Set(texts))] : texts);
     }
     this.#objects.place(here, this.isOfKubernetes ? [] : egressAddressesOfAll(this.#deps.endpoints.all()));
-    for (const objects of [this.#handedIn, this.#shared]) objects.setPodRanges(rangesOf(this.#deps.ipam()));
+    for (const objects of [this.#handedIn, this.#shared]) {
+      objects.setPodRanges(rangesOf(this.#deps.ipam()));
+      objects.followHosts();
+    }
     try {
       // Rules of an earlier launch stay in force until the objects are known. A failure of either step must not prevent the other.
       if (this.#isKnown) await this.#writeRules().finally(() => this.#reconcilePodLabels());

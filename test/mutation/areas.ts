@@ -164,8 +164,9 @@ export const areas: Readonly<Record<string, Area>> = {
       "features/policy/objects/objects.ts": ["has", "#podOf", "idOf"],
       "features/policy/mesh-objects.ts": ["uidOf", "#readUnlabelled", "isContainer", "podOf"],
       "features/policy/other-domains.ts": all,
+      "features/policy/member-addresses.ts": ["all"],
     },
-    tests: ["features/policy/subjects.access.test.ts"],
+    tests: ["features/policy/subjects.access.test.ts", "test/policy/denied-hosts.access.test.ts"],
   },
   "policy-keys": {
     code: {

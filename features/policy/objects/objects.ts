@@ -14,6 +14,7 @@ import type {
   RefusedObject,
 } from "../../../api/policy-types.ts";
 import type { Report } from "../../../base/json-schema.ts";
+import { areSameItems } from "../../../base/lists.ts";
 import { recordTag } from "../../../host/attachment.ts";
 import type { Cluster } from "./cluster.ts";
 import { contains, linkLocalBlock, type NumberedIp, parseBlock, readIp } from "./ip.ts";
@@ -22,7 +23,7 @@ import type { Pod } from "./pod.ts";
 import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
 import { readPolicy } from "./read.ts";
-import { readClusterPolicy } from "./read-cluster-policy.ts";
+import { type HostAddresses, readClusterPolicy } from "./read-cluster-policy.ts";
 
 /**
  * Finds the pod of an interface. In Kubernetes it is the `recordTag` of the pod's uid, which the interface's row has; two pods of a
@@ -36,6 +37,8 @@ export type PodTag = string;
  */
 export type PodSource = "kubernetes" | "mesh";
 
+const noHosts: readonly HostAddresses[] = [];
+
 export class Objects implements Cluster {
   namespaces: ReadonlyMap<string, Labels> = new Map();
   /** By uid. */
@@ -47,6 +50,10 @@ export class Objects implements Cluster {
   egressAddresses: readonly string[] = [];
   /** The signed name of the cluster whose objects these are. */
   cluster: string | undefined;
+  /** Returns the members with their addresses: the same list until they change. Call `followHosts` when they may have. */
+  hosts = (): readonly HostAddresses[] => noHosts;
+  /** The list at the last `followHosts`. */
+  #followedHosts: readonly HostAddresses[] | undefined;
   readonly #source: PodSource;
   readonly #podObjects = new Map<string, PodObject>();
   readonly #policyObjects = new Map<string, PolicyObject>();
@@ -152,6 +159,24 @@ export class Objects implements Cluster {
     this.#rereadClusterPolicies();
   }
 
+  /** Whether a rule depends on `hosts`. */
+  get deniesHosts(): boolean {
+    return [...this.#clusterPolicyObjects.keys()].some((name) => this.policies.get(name)?.deniesHosts);
+  }
+
+  /** Updates the rules that deny whole hosts. A policy whose addresses are unchanged keeps its object, so it is not compiled again. */
+  followHosts(): void {
+    if (!this.deniesHosts || this.hosts() === this.#followedHosts) return;
+    this.#followedHosts = this.hosts();
+    for (const [name, object] of this.#clusterPolicyObjects) {
+      const before = this.policies.get(name);
+      if (!before?.deniesHosts) continue;
+      // Its errors were reported when it arrived.
+      const after = readClusterPolicy(object, this.#podNetwork(), () => {});
+      if (!areSameItems(peersIn(before), peersIn(after))) this.policies = new Map(this.policies).set(name, after);
+    }
+  }
+
   #rereadClusterPolicies(): void {
     if (this.#clusterPolicyObjects.size === 0) return;
     const [policies, network] = [new Map(this.policies), this.#podNetwork()];
@@ -164,7 +189,7 @@ export class Objects implements Cluster {
 
   #podNetwork() {
     const nodes = [...this.#nodes.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    return { nodes, ranges: this.podRanges.flatMap((text) => parseBlock(text) ?? []) };
+    return { nodes, ranges: this.podRanges.flatMap((text) => parseBlock(text) ?? []), hosts: () => this.hosts() };
   }
 
   #changePolicies({ set, removed }: PolicyChanges): readonly RefusedObject[] {
@@ -319,6 +344,11 @@ function ownerOf(addresses: readonly string[], objects: readonly PodObject[]): P
     objects.find((object) => object.addresses.length === 0) ??
     objects[0]
   );
+}
+
+/** The texts of all peers, each with its rule. */
+function peersIn({ ingress = [], egress = [] }: Policy): readonly string[] {
+  return [...ingress, ...egress].flatMap(({ id, peers = [] }) => peers.map(({ text }) => `${id} ${text}`));
 }
 
 function idOf({ namespace, name }: { readonly namespace: string; readonly name: string }): string {

@@ -3,7 +3,7 @@
  * first, and a pod only the second.
  */
 import type { Labels } from "../../../api/policy-types.ts";
-import type { Selector } from "./selector.ts";
+import { type Selector, selects } from "./selector.ts";
 
 const hostLabel = "weave.host";
 const clusterLabel = "weave.cluster";
@@ -23,4 +23,22 @@ export function requiresOwner({ requirements }: Selector): boolean {
   return requirements.some(
     ({ key, operator }) => (key === hostLabel || key === clusterLabel) && (operator === "In" || operator === "Exists"),
   );
+}
+
+/** A member of the mesh, as an admin signed it. */
+export interface SignedHost {
+  readonly name: string;
+  readonly isNode: boolean;
+}
+
+/** Whether the selectors ask for `weave.host` and for nothing that a host chooses itself. They then stand for whole hosts (decision 0161). */
+export function namesOnlyHosts(selectors: readonly Selector[]): boolean {
+  const requirements = selectors.flatMap((selector) => selector.requirements);
+  return requirements.length > 0 && requirements.every(({ key }) => key === hostLabel);
+}
+
+/** Pods lack the label, so `Exists` means "all containers", and must not match the nodes. A node counts only if its name is listed. */
+export function selectsHost(selectors: readonly Selector[], { name, isNode }: SignedHost): boolean {
+  const isListed = selectors.some(({ requirements }) => requirements.some(({ operator }) => operator === "In"));
+  return (isListed || !isNode) && selectors.every((selector) => selects(selector, { [hostLabel]: name }));
 }

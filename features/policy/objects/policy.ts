@@ -26,6 +26,8 @@ export interface Policy {
   /** Undefined: it does not concern that direction; empty: nothing may pass. */
   readonly ingress: readonly Rule[] | undefined;
   readonly egress: readonly Rule[] | undefined;
+  /** A rule denies whole hosts, so its blocks follow the ring. */
+  readonly deniesHosts?: boolean;
 }
 
 export interface Rule {

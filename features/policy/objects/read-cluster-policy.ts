@@ -7,10 +7,12 @@ import * as v from "valibot";
 import type { ClusterPolicyObject, NodeObject, Protocol } from "../../../api/policy-types.ts";
 import { isFields } from "../../../base/fields.ts";
 import type { IpRange } from "../../../base/ip.ts";
+import { unionOf } from "../../../base/ip-ranges.ts";
 import * as json from "../../../base/json-schema.ts";
 import { printable } from "../../../base/printable.ts";
 import { Block, LabelSelector, ObjectName, PortName, PortNumber } from "./fields.ts";
 import { contains, linkLocalBlock, readIp } from "./ip.ts";
+import { namesOnlyHosts, type SignedHost, selectsHost } from "./owner-labels.ts";
 import { blockPeerOf, deniedPeerOf, type Peer, type Policy, podPeerOf, protocols, type Rule } from "./policy.ts";
 import { selectorOf, selects } from "./selector.ts";
 
@@ -100,11 +102,18 @@ const specFields = {
   egress: v.unknown(),
 };
 
+/** A member with all addresses that the ring lets it use, in both families. */
+export interface HostAddresses extends SignedHost {
+  readonly ranges: readonly IpRange[];
+}
+
 /** The network that the pods are in. */
 interface PodNetwork {
   readonly nodes: readonly NodeObject[];
   /** Where pods get their addresses from. */
   readonly ranges: readonly IpRange[];
+  /** Called only for a rule that denies whole hosts. */
+  readonly hosts?: () => readonly HostAddresses[];
 }
 
 /**
@@ -122,6 +131,11 @@ export function readClusterPolicy(
   const id = json.read(ObjectName, metadata.name, "metadata.name");
   const { tier, priority, subject, ...spec } = json.read(json.fieldsOf(specFields), given, "spec");
   const isUnderstood = json.readOr(tolerate, json.onlyFieldsOf(specFields), given, "spec") !== undefined;
+  let deniesHosts = false;
+  const hosts = () => {
+    deniesHosts = true;
+    return network?.hosts?.() ?? [];
+  };
   const rulesOf = (direction: keyof typeof Rules) => {
     const values = json.readOr(tolerate, json.listOf(v.unknown(), itemsMax), spec[direction], `spec.${direction}`);
     // A list that cannot be read counts as one rule that denies everything.
@@ -130,23 +144,41 @@ export function readClusterPolicy(
       const rule = isUnderstood && values && json.readOr(tolerate, Rules[direction], value, `spec.${direction}[${at}]`);
       if (rule && network === undefined && "to" in rule && rule.to.some(({ kind }) => kind === "nodes"))
         tolerate(json.fieldError("spec.egress", "there are no nodes without Kubernetes. Use networks"));
-      else if (rule) return withStrangers({ ...place, ...ruleOf(rule, network?.nodes ?? []) }, network);
+      else if (rule) return withStrangers({ ...place, ...ruleOf(rule, network?.nodes ?? [], hosts) }, network);
       return isFields(value) && value["action"] === "Accept"
         ? { ...place, action: "Accept", peers: [], ports: undefined }
         : { ...place, action: "Deny", peers: undefined, ports: undefined };
     });
     return rules.length === 0 ? undefined : rules;
   };
-  return { id, tier, priority, subjects: subject, ingress: rulesOf("ingress"), egress: rulesOf("egress") };
+  const [ingress, egress] = [rulesOf("ingress"), rulesOf("egress")];
+  return { id, tier, priority, subjects: subject, ingress, egress, deniesHosts };
 }
 
-function ruleOf(rule: v.InferOutput<(typeof Rules)[keyof typeof Rules]>, nodes: PodNetwork["nodes"]) {
+function ruleOf(
+  rule: v.InferOutput<(typeof Rules)[keyof typeof Rules]>,
+  nodes: PodNetwork["nodes"],
+  hosts: () => readonly HostAddresses[],
+) {
   const { name, action, protocols: ports } = rule;
   const given = "from" in rule ? rule.from : rule.to;
   const read = given.flatMap((peer) => peersOf(peer, nodes));
-  const peers = action === "Deny" ? read.map(deniedPeerOf) : read;
+  const peers =
+    action === "Deny" ? [...read.map(deniedPeerOf), ...read.flatMap((peer) => wholeHostsOf(peer, hosts))] : read;
   if (action === "Deny" && given.some(({ kind }) => kind !== "networks")) peers.push(linkLocal);
   return { ...(name && { name: printable(name, 4 * ruleNameLengthMax) }), action, peers, ports };
+}
+
+/**
+ * The addresses of the hosts that a denied peer names. They come from the ring, because a host writes its own record, and could list
+ * any of its addresses as something other than a container.
+ */
+function wholeHostsOf(peer: Peer, hosts: () => readonly HostAddresses[]): readonly Peer[] {
+  if (peer.kind !== "pods" || typeof peer.namespaces === "string") return [];
+  const selectors = [peer.namespaces, peer.pods];
+  if (!namesOnlyHosts(selectors)) return [];
+  const named = hosts().filter((host) => selectsHost(selectors, host));
+  return unionOf(named.flatMap(({ ranges }) => ranges)).map((range) => blockPeerOf(range));
 }
 
 /**
