@@ -32,7 +32,7 @@ export function addCommands(program: Command): void {
     usage: "confine <host> [networks...]",
     summary: "Set the networks that a host may use",
     details:
-      "Run it on an admin. NETWORKS replace those that the host had; weave is the default network. All connected hosts enforce the change within seconds, also for open connections. A confined host uses a route only after weave route approve --use.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
+      "Run it on an admin. NETWORKS replace those that the host had; weave is the default network. All connected hosts enforce the change within seconds, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
     examples: [
       ["host confine vps weave", "only the default network"],
       ["host confine vps weave shop_back", ""],
