@@ -1338,10 +1338,17 @@ paths:
                         ports: {type: string, description: The container's.}
                         hostPorts: {type: string}
                         masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
+                        mayMove: {type: boolean, description: The port follows the container's name to any host.}
                         target: {type: string, description: The address of the container that gets the connections.}
-                        host: {type: string, description: The name of that container's host.}
+                        host: {type: string, description: The name of the container's host.}
                         problem: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
-                      required: [name, network, ports, hostPorts, masquerade]
+                        whyIpv4Only:
+                          type: string
+                          description: "Why the port refuses IPv6 clients. Absent: it serves them, or has no container."
+                        warning:
+                          type: string
+                          description: Completes the sentence "the port ...", if another host claims the name.
+                      required: [name, network, ports, hostPorts, masquerade, mayMove]
                   approvals:
                     type: array
                     items:
@@ -1376,6 +1383,16 @@ paths:
                   type: boolean
                   description: The container sees this host's address in place of the client's.
                   default: false
+                host:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: "The name, id or key of the host with which the port stays. Absent: its present host, or the only one that
+                    has the container."
+                mayMove:
+                  type: boolean
+                  description: The port follows the container's name to any host.
+                  default: false
               required: [name, ports]
       responses:
         "200":
@@ -1390,13 +1407,21 @@ paths:
                   ports: {type: string, description: The container's.}
                   hostPorts: {type: string}
                   masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
+                  mayMove: {type: boolean, description: The port follows the container's name to any host.}
                   target: {type: string, description: The address of the container that gets the connections.}
-                  host: {type: string, description: The name of that container's host.}
+                  host: {type: string, description: The name of the container's host.}
                   problem: {type: string, description: 'Completes the sentence "the port ...". Absent: it works.'}
+                  whyIpv4Only:
+                    type: string
+                    description: "Why the port refuses IPv6 clients. Absent: it serves them, or has no container."
+                  warning:
+                    type: string
+                    description: Completes the sentence "the port ...", if another host claims the name.
                   changed: {type: boolean, description: "False: it was already so."}
-                required: [name, network, ports, hostPorts, masquerade, changed]
+                required: [name, network, ports, hostPorts, masquerade, mayMove, changed]
         default:
-          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED
+          description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED, PEER_UNKNOWN,
+            PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
       summary: Stop forwarding ports of this host, and end their connections

@@ -5,6 +5,7 @@ import { about, ChangeView, changed, type Json, word } from "./schema.ts";
 const ports = about(word, "Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.");
 const service = { name: about(word, "The container's name."), network: v.optional(word, "weave"), ports };
 const masquerade = about(v.boolean(), "The container sees this host's address in place of the client's.");
+const mayMove = about(v.boolean(), "The port follows the container's name to any host.");
 const ApprovalRequest = v.object({ ...service, host: about(word, "The publishing host's name, id or key.") });
 const serviceView = { name: v.string(), network: v.string(), ports: about(v.string(), "The container's.") };
 
@@ -13,9 +14,15 @@ export const PublicationView = v.object({
   ...serviceView,
   hostPorts: v.string(),
   masquerade,
+  mayMove,
   target: about(v.optional(v.string()), "The address of the container that gets the connections."),
-  host: about(v.optional(v.string()), "The name of that container's host."),
+  host: about(v.optional(v.string()), "The name of the container's host."),
   problem: about(v.optional(v.string()), 'Completes the sentence "the port ...". Absent: it works.'),
+  whyIpv4Only: about(
+    v.optional(v.string()),
+    "Why the port refuses IPv6 clients. Absent: it serves them, or has no container.",
+  ),
+  warning: about(v.optional(v.string()), 'Completes the sentence "the port ...", if another host claims the name.'),
 });
 
 const refusals = ["PUBLISH_INVALID", "NAME_INVALID", "NETWORK_UNKNOWN", "PUBLISH_UNKNOWN", "PUBLISH_REFUSED"] as const;
@@ -33,9 +40,17 @@ export const publishRoutes = {
   },
   "PUT /v1/published": {
     summary: "Forward ports of this host to a container",
-    request: v.object({ ...service, masquerade: v.optional(masquerade, false) }),
+    request: v.object({
+      ...service,
+      masquerade: v.optional(masquerade, false),
+      host: about(
+        v.optional(word),
+        "The name, id or key of the host with which the port stays. Absent: its present host, or the only one that has the container.",
+      ),
+      mayMove: v.optional(mayMove, false),
+    }),
     answer: v.object({ ...PublicationView.entries, changed }),
-    errors: refusals,
+    errors: [...refusals, "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "DELETE /v1/published": {
     summary: "Stop forwarding ports of this host, and end their connections",

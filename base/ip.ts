@@ -149,6 +149,8 @@ export function unmapped(ip: Ip): Ip {
 
 /** IPv6 addresses that are valid on one link only. */
 export const linkLocalIpv6 = "fe80::/10" as Prefix;
+/** Global unicast addresses (RFC 4291, 2.4). */
+export const publicIpv6 = "2000::/3" as Prefix;
 
 function ipv6Bytes(text: string): Uint8Array | undefined {
   const lastGroup = text.lastIndexOf(":") + 1;

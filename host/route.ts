@@ -4,7 +4,7 @@
  * neither do the routes and addresses of our bridges. A VPN's table counts like the main table.
  */
 
-import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
+import { type Cidr, cidrContains, formatCidr, type Ipv4, parseAddressWithPrefix } from "../base/address.ts";
 import { ipFamilies, ipOf, linkLocalIpv6, prefixContains } from "../base/ip.ts";
 import { defaultPieceLength, isCatchAll } from "./kernel/routing-rules.ts";
 import { listRoutes, localTable, mainTable } from "./netlink/route.ts";
@@ -39,6 +39,14 @@ export async function routesOverlapping(range: Cidr, netns?: string): Promise<re
 /** The networks to which the host has routes outside the mesh. */
 export async function ownNetworks(): Promise<readonly Cidr[]> {
   return (await outsideRoutes(undefined)).map(({ to }) => to);
+}
+
+/** The host's IPv4 addresses outside the mesh. */
+export async function ownIpv4Addresses(): Promise<readonly Ipv4[]> {
+  const routes = await routesIn(localTable, undefined);
+  return routes.flatMap((own) =>
+    own.type === "local" && own.to.prefixLength === 32 && !isOurs(own) ? own.to.address : [],
+  );
 }
 
 /** The host's addresses and networks outside the mesh, as sorted prefixes of both families, without IPv6 link-local ones. */

@@ -5,7 +5,7 @@
  * These rules are part of the anti-spoofing tables (spoof-rules.ts), so every host has them. The family `bridge` judges frames that
  * the bridge passes on, because it sees their port. The family `inet` judges packets for the host's IP stack, because it sees the routes.
  */
-import { type IpFamily, ipFamilies, linkLocalIpv6 } from "../base/ip.ts";
+import { familyOf, type IpFamily, ipFamilies, linkLocalIpv6 } from "../base/ip.ts";
 import { namePrefix } from "./attachment.ts";
 import { acceptedMark, misaddressedPriority, priorityFor, sleeveMark } from "./bridge.ts";
 import { type ChainSpec, chainsFrom, type SetSpec, setOf } from "./kernel/state.ts";
@@ -43,7 +43,7 @@ export interface Sources {
 }
 
 export interface PublishedPorts {
-  /** IPv4. */
+  /** Of either family. */
   readonly address: string;
   readonly protocol: "tcp" | "udp";
   readonly ports: Interval;
@@ -66,12 +66,6 @@ const forHostMark = 0x02;
 
 const headerOf = { IPv4: "ip", IPv6: "ip6" } as const;
 const groupsOf = { IPv4: ["224.0.0.0/4", "255.255.255.255"], IPv6: ["ff00::/8"] } as const;
-const publishedPorts: NamedSet = {
-  name: "published_ports",
-  key: ["ipv4_addr", "inet_proto", "inet_service"],
-  flags: ["interval"],
-};
-const publishedContainers: NamedSet = { name: "published_containers", key: "ipv4_addr" };
 
 const leave = { verdict: "return" } as const;
 const forged = drop("forged_source");
@@ -81,8 +75,16 @@ const isPathError = match("icmp type", "==", ["destination-unreachable", "time-e
 /** A strict reverse-path check (RFC 3704) that does not depend on `rp_filter`. */
 const hasNoReturnRoute = match("fib saddr . iif oif", "==", 0);
 
-const setName = (list: AddressList, family: IpFamily) => `${list}${family === "IPv4" ? 4 : 6}`;
-const isIn = (end: "saddr" | "daddr", list: AddressList, family: IpFamily) =>
+const pathErrors = {
+  IPv4: isPathError,
+  IPv6: match("icmpv6 type", "==", ["destination-unreachable", "packet-too-big", "time-exceeded"]),
+};
+const laterFragments = { IPv4: match("ip frag-off", "==", 0x1fff), IPv6: match("frag frag-off", "==", 0xfff8) };
+
+type SetName = AddressList | "published_containers" | "published_ports";
+
+const setName = (list: SetName, family: IpFamily) => `${list}${family === "IPv4" ? 4 : 6}`;
+const isIn = (end: "saddr" | "daddr", list: SetName, family: IpFamily) =>
   match(`${headerOf[family]} ${end}`, "==", set(setName(list, family)));
 const inBothFamilies = (ruleOf: (family: IpFamily) => Rule) => ipFamilies.map(ruleOf);
 
@@ -91,6 +93,23 @@ function addressSet(sources: Sources | undefined, list: AddressList, family: IpF
   const named: NamedSet = { name: setName(list, family), key: addressType[family], flags: ["interval"] };
   const isOfFamily = ({ from }: Interval) => String(from).includes(":") === (family === "IPv6");
   return sources === undefined ? named : setOf(named, sources[list].filter(isOfFamily));
+}
+
+function publishedSets(sources: Sources | undefined, family: IpFamily): readonly SetSpec[] {
+  const published = sources?.published.filter(({ address }) => familyOf(address) === family);
+  return [
+    {
+      name: setName("published_ports", family),
+      key: [addressType[family], "inet_proto", "inet_service"],
+      flags: ["interval"],
+      elements: published?.map(({ address, protocol, ports }) => ({ key: [address, protocol, ports] })),
+    },
+    {
+      name: setName("published_containers", family),
+      key: addressType[family],
+      elements: published?.map(({ address }) => ({ key: address })),
+    },
+  ];
 }
 
 const frameChains: Readonly<Record<string, readonly Rule[]>> = {
@@ -115,10 +134,13 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
   /** A LAN port may lead to a network that the host is on too, or to one with the same addresses. Its devices still reach each other. */
   from_elsewhere: [...inBothFamilies((family) => [isIn("daddr", "receivers", family), forged]), [notrack]],
   from_internet: [
-    [match("ip daddr", "==", set(publishedContainers.name)), isPathError, leave],
+    ...inBothFamilies((family) => [isIn("daddr", "published_containers", family), pathErrors[family], leave]),
     // Only the first fragment has the port, and the container discards the others without it.
-    [match("ip daddr", "==", set(publishedContainers.name)), match("ip frag-off", "==", 0x1fff), leave],
-    [match(["ip daddr", "meta l4proto", "th dport"], "==", set(publishedPorts.name)), leave],
+    ...inBothFamilies((family) => [isIn("daddr", "published_containers", family), laterFragments[family], leave]),
+    ...inBothFamilies((family) => [
+      match([`${headerOf[family]} daddr`, "meta l4proto", "th dport"], "==", set(setName("published_ports", family))),
+      leave,
+    ]),
     [forged],
   ],
 };
@@ -126,13 +148,10 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
 /** For the family `bridge`. `sources` undefined: as they are. */
 export function sourceFrames(sources: Sources | undefined): Part {
   const lists = ["mesh", "receivers", "elsewhere", "internet"] as const;
-  const ports = sources?.published.map(({ address, protocol, ports }) => ({ key: [address, protocol, ports] }));
-  const containers = sources?.published.map(({ address }) => ({ key: address }));
   return {
     sets: [
       ...lists.flatMap((list) => ipFamilies.map((family) => addressSet(sources, list, family))),
-      { ...publishedPorts, elements: ports },
-      { ...publishedContainers, elements: containers },
+      ...ipFamilies.flatMap((family) => publishedSets(sources, family)),
     ],
     chains: chainsFrom(frameChains),
     arriving: [

@@ -15,7 +15,16 @@ import { coalesced } from "./serialize.ts";
 
 /** IPCTNL_MSG_CT_* of linux/netfilter/nfnetlink_conntrack.h, with their subsystem. */
 const [CT_GET, CT_DELETE] = [0x101, 0x102];
-const CTA = { TUPLE_ORIG: 1, TUPLE_REPLY: 2, TUPLE_IP: 1, IP_V4_SRC: 1, IP_V4_DST: 2, IP_V6_SRC: 3, LABELS: 22 };
+const CTA = {
+  TUPLE_ORIG: 1,
+  TUPLE_REPLY: 2,
+  TUPLE_IP: 1,
+  IP_V4_SRC: 1,
+  IP_V4_DST: 2,
+  IP_V6_SRC: 3,
+  IP_V6_DST: 4,
+  LABELS: 22,
+};
 const CTA_PROTO = { TUPLE: 2, NUM: 1, SRC_PORT: 2, DST_PORT: 3 };
 
 const socket = new NetlinkSocket(NETLINK_NETFILTER);
@@ -48,7 +57,7 @@ export function forgetUnlabelled(label: number, isMeant: (address: string) => bo
   return forget((connection) => !hasLabel(connection) && sendersOf(connection).some(isMeant));
 }
 
-/** The IPv4 address and the port that a client asked for, and the address and port that answer after destination NAT. */
+/** The address and the port that a client asked for, and the address and port that answer after destination NAT. */
 export type Destination = Readonly<
   Record<"protocol" | "port" | "serverPort", number | undefined> & Record<"address" | "server", string | undefined>
 >;
@@ -59,7 +68,8 @@ export function forgetByDestination(isMeant: (destination: Destination) => boole
     const original = connection.attributes.nested(CTA.TUPLE_ORIG);
     const ports = original?.nested(CTA_PROTO.TUPLE);
     const [protocol, port] = [ports?.number(CTA_PROTO.NUM), ports?.number(CTA_PROTO.DST_PORT)];
-    const address = decodeIp(original?.nested(CTA.TUPLE_IP)?.bytes(CTA.IP_V4_DST));
+    const ends = original?.nested(CTA.TUPLE_IP);
+    const address = decodeIp(ends?.bytes(CTA.IP_V4_DST) ?? ends?.bytes(CTA.IP_V6_DST));
     const serverPort = connection.attributes
       .nested(CTA.TUPLE_REPLY)
       ?.nested(CTA_PROTO.TUPLE)

@@ -20,7 +20,7 @@ import { otherControlPortsMax } from "../datapath/kernel/fast-path-rules.ts";
 import { ensureRouted, guardRouted, isRoutedTap } from "../datapath/kernel/routed.ts";
 import type { KernelSettings } from "../datapath/kernel/settings.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
-import { forwardFrom } from "../features/containers/forwarding-interfaces.ts";
+import { forwardFrom, noInterfaces } from "../features/containers/forwarding-interfaces.ts";
 import { releaseLanPorts, tapMtu } from "../features/lan/lan-interface.ts";
 import { reconcileAttachments, rejoinNetwork, removeAttachments } from "../host/attach.ts";
 import type { Attachment } from "../host/attachment.ts";
@@ -227,7 +227,7 @@ export async function takeDownNetwork({ endpoints, values, role }: RunPaths): Pr
   await removeAllRouting();
   await removeAllLinks();
   // Other interfaces stop forwarding before their guard goes.
-  await forwardFrom([], () => removeAllTables());
+  await forwardFrom(noInterfaces, () => removeAllTables());
   // Last, because another program may hold the lock of iptables.
   await withdrawForwarding();
 }

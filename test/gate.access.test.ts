@@ -8,6 +8,8 @@ import { closedPortsState } from "../features/containers/closed-ports.ts";
 import type { EndpointRow } from "../features/containers/endpoint-row.ts";
 import { rowOf } from "../features/containers/testing/memory-mesh.ts";
 import { isolationState } from "../features/networks/network-isolation.ts";
+import { publishedConnections } from "../features/publish/forwarding-rules.ts";
+import { parsePorts } from "../features/publish/ports.ts";
 import { namePrefix } from "../host/attachment.ts";
 import { acceptedMark, linkLocalAddress } from "../host/bridge.ts";
 import { GateKeeper } from "../host/kernel/gate-keeper.ts";
@@ -151,7 +153,12 @@ test.each([true, false])(
       // A published port of a container on each link.
       `nft 'table ip nat { chain in { type nat hook prerouting priority -100; ${names.map((_, at) => `udp dport ${8_000 + at} dnat to 10.0.${at}.3`).join("; ")}; }; }'`,
     ]);
-    for (const table of isolationState([0, 7], hasDocker).tables ?? []) await writeTable(table, undefined, host.path);
+    // `weave publish` forwards the host's public address 10.0.4.1 to the container on the default network.
+    const publication = { network: "weave", name: "web", ...parsePorts("8000/udp"), masquerade: false, boundTo: null };
+    const clients = { excluded: ["10.0.0.0/22"], ofGateway: [["weave", "10.0.0.2"] as const] };
+    const publicPort = publishedConnections([{ ...publication, target: "10.0.0.3" }], clients);
+    for (const table of isolationState([0, 7], hasDocker, publicPort).tables ?? [])
+      await writeTable(table, undefined, host.path);
 
     const datagram = (from: number, target: string, port = 9, source = `10.0.${from}.2`) =>
       [from, `ipv4("${hostMac}", "${source}", "${target}", 17, udp(999, ${port}))`] as const;
@@ -160,6 +167,8 @@ test.each([true, false])(
       ...pairs.map(([from, to]) => [`${names[from]} > ${names[to]}`, datagram(from, `10.0.${to}.3`)] as const),
       ["back > published on docker", datagram(1, "10.0.1.1", 8_003)],
       ["back > published on default", datagram(1, "10.0.1.1", 8_000)],
+      ["back > public port on default", datagram(1, "10.0.4.1", 8_000)],
+      ["default > public address, another program's port on back", datagram(0, "10.0.4.1", 8_001)],
       ["query", datagram(3, linkLocalAddress, 53)],
       ["query with a forged source", datagram(3, linkLocalAddress, 53, "10.0.1.2")],
       ["other packet with a forged source", datagram(3, "10.0.3.1", 53, "10.0.1.2")],
@@ -190,6 +199,7 @@ test.each([true, false])(
       "docker > client",
       ...(hasDocker ? [] : ["back > published on docker"]),
       "back > published on default",
+      "default > public address, another program's port on back",
       "query with a forged source",
     ]);
   },

@@ -4,10 +4,16 @@ import type { PublicationView } from "../api/publish.ts";
 import { note, type OutputOptions, print } from "./output.ts";
 import { table } from "./render.ts";
 
-type Options = OutputOptions & { readonly network?: string; readonly masquerade?: boolean; readonly undo?: boolean };
+interface Options extends OutputOptions {
+  readonly network?: string;
+  readonly masquerade?: boolean;
+  readonly host?: string;
+  readonly mayMove?: boolean;
+  readonly undo?: boolean;
+}
 
-export async function add(name: string, ports: string, { json = false, network, masquerade }: Options) {
-  const answer = await new WeaveClient().call("PUT /v1/published", { name, ports, network, masquerade });
+export async function add(name: string, ports: string, { json = false, network, masquerade, host, mayMove }: Options) {
+  const answer = await new WeaveClient().call("PUT /v1/published", { name, ports, network, masquerade, host, mayMove });
   print({ json }, answer, (one) => publishedText([one]));
   if (answer.problem) note(`weave: the port ${answer.hostPorts} does not work yet: it ${answer.problem}`);
 }
@@ -34,11 +40,15 @@ export async function approve(host: string, name: string, ports: string, { json 
 }
 
 function publishedText(published: readonly PublicationView[]): string {
-  const rows = published.map(({ hostPorts, name, ports, host, masquerade, problem }) => [
-    hostPorts,
-    `${name}:${ports}`,
-    host ?? "-",
-    problem ?? (masquerade ? "active, masqueraded" : "active"),
-  ]);
-  return table([["PORT", "CONTAINER", "HOST", "STATE"], ...rows]);
+  const rows = published.map((one) => [one.hostPorts, `${one.name}:${one.ports}`, one.host ?? "-", stateOf(one)]);
+  const warnings = published.flatMap(({ hostPorts, warning }) => (warning ? `The port ${hostPorts} ${warning}` : []));
+  const notes = published.flatMap(({ hostPorts, whyIpv4Only }) =>
+    whyIpv4Only ? `The port ${hostPorts} refuses IPv6 clients: ${whyIpv4Only}` : [],
+  );
+  return [table([["PORT", "CONTAINER", "HOST", "STATE"], ...rows]), ...warnings, ...notes].join("\n");
+}
+
+function stateOf({ problem, masquerade, mayMove, whyIpv4Only }: PublicationView): string {
+  const details = [masquerade && "masqueraded", mayMove && "may move", whyIpv4Only && "IPv4 only"].filter(Boolean);
+  return problem ?? ["active", ...details].join(", ");
 }

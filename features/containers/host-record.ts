@@ -12,7 +12,7 @@ import type { Task } from "../../host/periodic.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
-import { exposedOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
+import { exposedOwner, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
 import { entriesOf, pagesOf, type RecordEntry, recordPages, textOf } from "./record-entry.ts";
 import type { StoredNames } from "./stored-names.ts";
 
@@ -210,6 +210,7 @@ function entriesOfHost({ ipam, store }: Deps): readonly RecordEntry[] {
     if (network === undefined) return [];
     const isExposed = container === exposedOwner || (container === hostOwner.container && isHostExposed(store));
     const addresses = held.map(({ address }) => formatIpv4(address));
-    return { kind: "host", id: exposedOwner, network, addresses, names: [], ...(isExposed && { isExposed }) };
+    const roles = { ...(isExposed && { isExposed }), ...(container === gatewayOwner && { isGateway: true }) };
+    return { kind: "host", id: exposedOwner, network, addresses, names: [], ...roles };
   });
 }

@@ -6,7 +6,7 @@
  * (routed-rules.ts).
  */
 
-import { familyOf, parseNetwork } from "../../base/ip.ts";
+import { familyOf, type IpFamily, ipFamilies, parseNetwork } from "../../base/ip.ts";
 import { namePrefix } from "../../host/attachment.ts";
 import { linkLocalAddress, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
 import { dnsPort, uncountedQueryRules } from "../../host/dns-ports.ts";
@@ -33,7 +33,10 @@ import { uTurnChains } from "./u-turn-rules.ts";
 export const ingressTable = sectionOf("inet", "ingress");
 /** Only rules of this family see the port by which a packet came. */
 export const markingTable = sectionOf("bridge", "ingress");
-export const openedSet: NamedSet = { name: "opened", key: "ifname" };
+export const openedSets: Readonly<Record<IpFamily, NamedSet>> = {
+  IPv4: { name: "opened", key: "ifname" },
+  IPv6: { name: "opened6", key: "ifname" },
+};
 
 interface BridgeAddress {
   readonly bridge: string;
@@ -48,8 +51,10 @@ export interface IngressGuard {
   /** The host's addresses at which the default network's origins reach the DNS server. */
   readonly dnsAddresses: readonly string[];
   /** Interfaces that forward only for the mesh (forwarding-interfaces.ts), and the bridges among them. */
-  readonly opened: readonly string[];
+  readonly opened: Readonly<Record<IpFamily, readonly string[]>>;
   readonly openedBridges: readonly string[];
+  /** The bridges to which the host forwards the ports of `weave publish`. */
+  readonly published: Readonly<Record<IpFamily, readonly string[]>>;
   /** The mesh's range in each family, as networks. */
   readonly ranges: readonly string[];
   /** The subnets outside the range in which the host has an address on the mesh. */
@@ -71,6 +76,8 @@ export interface IngressGuard {
   readonly sites: readonly Interval[];
   /** `announced` without offers of Services. A node's external and load balancers' addresses may be in it. */
   readonly approved: readonly Interval[];
+  /** The host's own public IPv4 addresses, if it has the route `default`. The route's users reach the ports that it publishes there. */
+  readonly exitAddresses: readonly string[];
 }
 
 /** Whether the text is an address, a network without host bits, or the name of an interface outside the mesh. */
@@ -89,6 +96,7 @@ const fromDefault = match("iifname", "==", overlayBridge);
 const toOutside = match("oifname", "!=", anyBridge);
 const isOutside = match("iifname", "!=", anyBridge);
 const isIpv4 = match("meta nfproto", "==", "ipv4");
+const isIpv6 = match("meta nfproto", "==", "ipv6");
 const isReply = match("ct state", "==", ["established", "related"]);
 const isRelated = match("ct state", "==", "related");
 const isTranslated = match("ct status", "==", "dnat");
@@ -106,7 +114,7 @@ const isNot = (end: "saddr" | "daddr", network: string) => match(`${protocolOf(n
 /** Before destination NAT. */
 const wasTo = (addresses: string | Interval) =>
   typeof addresses === "string" && familyOf(addresses) === "IPv6"
-    ? [match("meta nfproto", "==", "ipv6"), match("ct original ip6 daddr", "==", addresses)]
+    ? [isIpv6, match("ct original ip6 daddr", "==", addresses)]
     : [isIpv4, match("ct original ip daddr", "==", addresses)];
 const isFromOrigin = (origin: string) => (isNetwork(origin) ? isFrom(origin) : match("iifname", "==", origin));
 const isToOrigin = (origin: string) => (isNetwork(origin) ? isTo(origin) : match("oifname", "==", origin));
@@ -115,6 +123,12 @@ const bridgesOf = (addresses: readonly BridgeAddress[]) => [...new Set(addresses
 const isNotOn = (addresses: readonly BridgeAddress[]) =>
   bridgesOf(addresses).map((bridge) => match("iifname", "!=", bridge));
 const hasPrivateGateway = ({ gateways, isNode }: IngressGuard) => gateways.length > 0 && !isNode;
+
+/** The host translates connections from the mesh to its published ports, and sends them back into the mesh. */
+const hasHairpins = ({ published, exitAddresses, gateways }: IngressGuard) =>
+  published.IPv4.length > 0 && exitAddresses.length + gateways.length > 0;
+/** Replies to the host need neighbour discovery, and the bridge forgets groups whose queries get no answer. */
+const isDiscovery = match("icmpv6 type", "==", ["nd-neighbor-solicit", "nd-neighbor-advert", "mld-listener-query"]);
 
 const isOwnContainer = match("meta mark &", "==", ownContainerMark);
 
@@ -126,8 +140,7 @@ function gatewayClientRules({ gateways }: IngressGuard, isClient: Rule): readonl
 function privateGatewayRules({ gateways, exposed }: IngressGuard): readonly Rule[] {
   const isForeign = [fromMesh, match("meta mark &", "!=", ownContainerMark)];
   return [
-    // Replies to the host need neighbour discovery, and the bridge forgets groups whose queries get no answer.
-    [fromMesh, match("icmpv6 type", "==", ["nd-neighbor-solicit", "nd-neighbor-advert", "mld-listener-query"]), accept],
+    [fromMesh, isDiscovery, accept],
     [fromMesh, match("igmp type", "==", "membership-query"), accept],
     [...isForeign, ...isNotOn(exposed), notExposed],
     ...gateways.map(({ address }) => [...isForeign, isTo(address), notExposed]),
@@ -176,13 +189,20 @@ function markingRules(guard: IngressGuard): readonly Rule[] {
 function forwardedRules(guard: IngressGuard): readonly Rule[] {
   const delegatedIn = (range: string) => guard.delegated.filter((one) => protocolOf(one) === protocolOf(range));
   return [
+    // The source is a public address afterwards, which only the sleeve carries.
+    ...(hasHairpins(guard) ? [[fromMesh, match("oifname", "==", anyBridge), isTranslated, addToMark(sleeveMark)]] : []),
     [fromMesh, match("oifname", "==", anyBridge), accept],
     [fromMesh, goto("leaving")],
     // With br_netfilter, bridged frames pass this hook too.
     ...guard.openedBridges.map((name) => [match("iifname", "==", name), match("oifname", "==", name), accept]),
-    ...(guard.opened.length === 0
-      ? []
-      : [[isIpv4, match("iifname", "==", set(openedSet.name)), toOutside, notExposed]]),
+    ...ipFamilies
+      .filter((family) => guard.opened[family].length > 0)
+      .map((family) => [
+        family === "IPv4" ? isIpv4 : isIpv6,
+        match("iifname", "==", set(openedSets[family].name)),
+        toOutside,
+        notExposed,
+      ]),
     [toOutside, accept],
     ...guard.ranges.flatMap((range) =>
       delegatedIn(range).length === 0
@@ -239,6 +259,7 @@ function leavingRules(guard: IngressGuard): readonly Rule[] {
       accept,
     ]),
     ...guard.sites.map((network) => [fromDefault, isTranslated, ...wasTo(network), accept]),
+    ...guard.exitAddresses.map((address) => [fromDefault, ...fromRange, ...wasTo(address), accept]),
     ...guard.announced.map((network) => [fromDefault, ...fromRange, match("ip daddr", "==", network), accept]),
     ...Array.from(Map.groupBy(guard.delegated, protocolOf), ([protocol, addresses]) => [
       fromDefault,
@@ -298,6 +319,7 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
     // spoof-rules.ts has dropped all but DNS.
     [isTo(linkLocalAddress), accept],
     ...guard.sites.map((network) => [fromDefault, ...wasTo(network), accept]),
+    ...Array.from(new Set(guard.published.IPv6), (bridge) => [match("iifname", "==", bridge), isDiscovery, accept]),
     [fromMesh, ...isNotOn([...guard.exposed, ...guard.gateways]), notExposed],
     ...(hasPrivateGateway(guard) ? privateGatewayRules(guard) : []),
     ...guard.hidden.map((address) => [isTo(address), notExposed]),
@@ -341,7 +363,9 @@ function dnsRules({ origins, dnsAddresses }: IngressGuard): readonly Rule[] {
 
 export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
   const own = [...guard.exposed, ...guard.gateways].map(({ address }) => address);
-  const uTurns = guard.isNode ? uTurnChains(guard.mac, [...own, ...guard.approved].map(wasTo)) : undefined;
+  const served = guard.isNode ? [...own, ...guard.approved] : guard.exitAddresses;
+  const uTurns =
+    guard.isNode || hasHairpins(guard) ? uTurnChains(guard.mac, served.map(wasTo), hasHairpins(guard)) : undefined;
   const chains = [
     { name: "errors", rules: errorRules(guard) },
     { name: "leaving", rules: leavingRules(guard) },
@@ -359,7 +383,7 @@ export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
   const mark = [addToMark(ownContainerMark), assign("meta priority", priorityFor(ownContainerMark))];
   const marking = stageChains({ frame_to_host: [[match("iifname", "==", `${namePrefix}*`), ...mark]] });
   return [
-    { ...markingTable, chains: guard.gateways.length > 0 ? [...marking, ...(uTurns?.frames ?? [])] : [] },
-    { ...ingressTable, sets: [setOf(openedSet, guard.opened)], chains },
+    { ...markingTable, chains: [...(guard.gateways.length > 0 ? marking : []), ...(uTurns?.frames ?? [])] },
+    { ...ingressTable, sets: ipFamilies.map((family) => setOf(openedSets[family], guard.opened[family])), chains },
   ];
 }

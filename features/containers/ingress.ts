@@ -4,7 +4,7 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { jsonIn } from "../../base/fields.ts";
-import { familyOf } from "../../base/ip.ts";
+import { ipFamilies } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { mainTableRule } from "../../host/kernel/routing-rules.ts";
@@ -17,9 +17,16 @@ import { coalesced } from "../../host/serialize.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { forwardFrom, forwardingOf } from "./forwarding-interfaces.ts";
+import {
+  forwardFrom,
+  forwardingOf,
+  type Interfaces,
+  noInterfaces,
+  outsideInterfaces,
+} from "./forwarding-interfaces.ts";
 import { type IngressGuard, ingressRules, ingressTable, isNetwork, isOrigin, markingTable } from "./ingress-rules.ts";
 import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
+import { allowUTurns } from "./u-turn-port.ts";
 
 type IngressDeps = FeatureContext & {
   readonly networks: Pick<Networks, "here">;
@@ -27,7 +34,7 @@ type IngressDeps = FeatureContext & {
   readonly isNode: boolean;
 };
 
-export type Destinations = Pick<IngressGuard, "announced" | "twoWay" | "sites" | "approved">;
+export type Destinations = Pick<IngressGuard, "announced" | "twoWay" | "sites" | "approved" | "exitAddresses">;
 
 const keyPrefix = "expose/from/";
 const originsMax = 64;
@@ -42,9 +49,17 @@ export class Ingress {
   /** `weave launch --expose-from`, for the default network. */
   readonly #origins: readonly string[];
   /** The networks to which this host forwards. Subnet routes set it. */
-  routes = async (): Promise<Destinations> => ({ announced: [], twoWay: [], sites: [], approved: [] });
+  routes = async (): Promise<Destinations> => ({
+    announced: [],
+    twoWay: [],
+    sites: [],
+    approved: [],
+    exitAddresses: [],
+  });
   /** The bridges to which this host forwards the ports of `weave publish`. That feature sets it. */
-  published: readonly string[] = [];
+  published: Interfaces = noInterfaces;
+  /** As of the last `apply`. `isExit`: the host has a public address and the route `default`. `bridges`: it is its own containers' gateway there. */
+  gatewayFor: { readonly isExit: boolean; readonly bridges: readonly string[] } = { isExit: false, bridges: [] };
   readonly #servesDns: boolean;
   /** The guard depends on the host's other interfaces. */
   #isForwarding = false;
@@ -93,7 +108,9 @@ export class Ingress {
       .filter(({ address }) => !cidrContains(range, address));
     const beyond = outsideRange.map(subnetOf).map(formatCidr);
     await this.#declare({
-      hidden: textsOf(hidden),
+      // Only `weave publish` gives a host that is not exposed an IPv6 address.
+      hidden: this.published.IPv6.length > 0 ? onBridges(hidden).map(({ address }) => address) : textsOf(hidden),
+      published: this.published,
       exposed: onBridges(own.filter((one) => !hidden.includes(one) && !gateways.includes(one))),
       dnsAddresses: this.#servesDns ? textsOf(own.filter(({ owner }) => owner.interface === overlayBridge)) : [],
       ranges: rangesOf({ range, ipv6Prefix }),
@@ -117,20 +134,27 @@ export class Ingress {
   async #declare(guard: Omit<IngressGuard, "opened" | "openedBridges">): Promise<void> {
     const origins = Object.values(guard.origins).flat();
     // A network or a client may be behind any interface.
-    const needsAll = guard.announced.length + this.published.length > 0 || origins.some(isNetwork);
+    const needsAll = guard.announced.length + guard.published.IPv4.length > 0 || origins.some(isNetwork);
     this.#isForwarding = needsAll || origins.length > 0;
-    const wanted = needsAll ? [...origins, ...(await outsideInterfaces())] : origins;
+    const wanted = {
+      IPv4: needsAll ? [...origins, ...(await outsideInterfaces("IPv4"))] : origins,
+      IPv6: guard.published.IPv6.length > 0 ? await outsideInterfaces("IPv6") : [],
+    };
     const entered = Object.keys(guard.origins).filter((bridge) => this.originsOf(bridge).length > 0);
-    const sysctls = Object.fromEntries([...entered, ...this.published].map((bridge) => [forwardingOf(bridge), "1"]));
-    await forwardFrom(
-      [...new Set(wanted)].filter((origin) => !isNetwork(origin)),
-      async (opened) => {
-        const bridges = opened.length === 0 ? [] : await listLinks("bridge");
-        const openedBridges = bridges.map(({ name }) => name).filter((name) => opened.includes(name));
-        const tables = ingressRules({ ...guard, opened, openedBridges });
-        await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
-      },
+    const forwarding = { ...guard.published, IPv4: [...entered, ...guard.published.IPv4] };
+    const sysctls = Object.fromEntries(
+      ipFamilies.flatMap((family) => forwarding[family].map((bridge) => [forwardingOf(bridge, family), "1"])),
     );
+    await forwardFrom({ ...wanted, IPv4: wanted.IPv4.filter((origin) => !isNetwork(origin)) }, async (opened) => {
+      const names = [...opened.IPv4, ...opened.IPv6];
+      const bridges = names.length === 0 ? [] : await listLinks("bridge");
+      const openedBridges = bridges.map(({ name }) => name).filter((name) => names.includes(name));
+      const tables = ingressRules({ ...guard, opened, openedBridges });
+      await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
+    });
+    this.gatewayFor = { isExit: guard.exitAddresses.length > 0, bridges: guard.gateways.map(({ bridge }) => bridge) };
+    // A node's TAP device always allows them (router/network.ts).
+    if (!this.isNode) await allowUTurns(this.gatewayFor.isExit && guard.published.IPv4.length > 0);
   }
 
   warnings(): readonly string[] {
@@ -156,14 +180,8 @@ export class Ingress {
     const networks = (await hasChain(ingressTable, "input_access")) ? this.#deps.networks.here() : [];
     for (const network of networks) if ((await listAddresses(bridgeOf(network))).length > 0) return;
     const tables = [ingressTable, markingTable].map((table) => ({ ...table, chains: [] }));
-    await forwardFrom([], () => this.#deps.kernel.set(this.name, { tables }));
+    await forwardFrom(noInterfaces, () => this.#deps.kernel.set(this.name, { tables }));
   }
-}
-
-/** Those with an IPv4 address. */
-async function outsideInterfaces(): Promise<readonly string[]> {
-  const addressed = (await listAddresses()).flatMap((one) => (familyOf(one.address) === "IPv4" ? one.device : []));
-  return addressed.filter((name) => name !== "lo" && !name.startsWith(overlayBridge));
 }
 
 /** @throws API_REQUEST_INVALID */

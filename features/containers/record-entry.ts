@@ -85,6 +85,8 @@ const Entry = v.object({
   resolvers: v.optional(validItems(Address, addressesMax)),
   /** Containers may connect to the host. Readers then give the addresses the host's signed name. */
   isExposed: v.optional(v.boolean()),
+  /** The host has these addresses as the gateway of its containers of CNI or podman. */
+  isGateway: v.optional(v.boolean()),
 });
 
 export const recordPages = new SharedValue({

@@ -18,6 +18,7 @@ import type { Millis } from "../../base/time.ts";
 import { dockerPid } from "../../host/docker.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Rule } from "../../host/nftables/rules.ts";
 import type { Task } from "../../host/periodic.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
@@ -60,6 +61,7 @@ export class Networks implements Feature {
   readonly #holds = new Map<string | symbol, Network>();
   readonly #listeners: (() => void | Promise<void>)[] = [];
   /** Serializes changes of devices and of this host's declarations. */
+  #allowedBetween: readonly Rule[] = [];
   readonly #serialize = oneAtATime();
   #view: { readonly mesh: MeshNetworks; readonly present: ReadonlySet<PeerKey> } | undefined;
   /** Until then the devices do not show which networks this host uses. */
@@ -404,8 +406,18 @@ export class Networks implements Feature {
     await this.#redeclare();
   }
 
+  /** Replaces the connections that the host routes between networks. @throws HOST_NFTABLES_REFUSED */
+  async allowBetween(connections: readonly Rule[]): Promise<void> {
+    if (JSON.stringify(connections) === JSON.stringify(this.#allowedBetween)) return;
+    this.#allowedBetween = connections;
+    await this.#serialize(() => this.#isolate());
+  }
+
   #isolate(): Promise<void> {
-    return this.#deps.kernel.set("networks", isolationState(this.here(), dockerPid() !== undefined));
+    return this.#deps.kernel.set(
+      "networks",
+      isolationState(this.here(), dockerPid() !== undefined, this.#allowedBetween),
+    );
   }
 
   async #notify(): Promise<void> {

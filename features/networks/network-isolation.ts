@@ -25,8 +25,13 @@ const forgedQueries: Rule = [
 /**
  * @param networks those that have a bridge on this host
  * @param hasDocker the exception for Docker's published ports turns on connection tracking, which other hosts do not need
+ * @param allowed each matches connections that may pass between networks, because they are for a public port of this host
  */
-export function isolationState(networks: readonly number[], hasDocker: boolean): KernelState {
+export function isolationState(
+  networks: readonly number[],
+  hasDocker: boolean,
+  allowed: readonly Rule[] = [],
+): KernelState {
   if (networks.every((network) => network === defaultNetwork)) return { tables: [{ ...table, chains: [] }] };
   const between = (from: string, to: string) => [match("iifname", "==", from), match("oifname", "==", to)];
   const rules: readonly Rule[] = [
@@ -34,6 +39,7 @@ export function isolationState(networks: readonly number[], hasDocker: boolean):
     [match(["iifname", "oifname"], "==", set(same.name)), accept],
     [...between(overlayBridge, clientDevice), accept],
     [...between(clientDevice, overlayBridge), accept],
+    ...allowed.map((connections) => [...between(anyBridge, anyBridge), ...connections, accept]),
     [...between(anyBridge, anyBridge), drop("isolated")],
     ...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []),
     [...between(anyBridge, egressBridge), drop("isolated")],

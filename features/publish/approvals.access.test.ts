@@ -1,5 +1,6 @@
 /** How far the approval of a published port reaches. */
 import { expect, test } from "vitest";
+import type { PeerKey } from "../../base/host-id.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
@@ -17,22 +18,25 @@ const published = {
   host: b,
   kind: "container" as RecordEntry["kind"],
   name: "web",
+  network: 0,
+  boundTo: null as PeerKey | null,
 };
 
 /** Whether the host forwards to the entry, and the return routes that its own containers get. */
-async function forwards({ ports, masquerade, approvedFor, approved, host, kind, name }: typeof published) {
+async function forwards(facts: typeof published) {
+  const { ports, masquerade, approvedFor, approved, host, kind, name, network, boundTo } = facts;
   const mesh = new MemoryMesh();
   const own = mesh.launch(a);
   const owner = { container: "weave:expose", interface: "weave" };
   own.allocations.push({ owner, addresses: rowOf("", "10.32.0.1").addresses });
   await own.record.begin();
-  const publication = { network: "weave", name: "web", ...parsePorts(ports), masquerade };
+  const publication = { network: "weave", name: "web", ...parsePorts(ports), masquerade, boundTo };
   const returnRoutes = [returnRouteId("10.32.0.1", publication.ports)];
   const address = host === a ? "10.32.0.2" : "10.40.0.2";
   const entry = {
     kind,
     id: "web",
-    network: 0,
+    network,
     addresses: [address],
     names: [{ name: `${name}.${domain}` }],
     returnRoutes,
@@ -41,7 +45,7 @@ async function forwards({ ports, masquerade, approvedFor, approved, host, kind, 
   else mesh.set(recordPages.nameOf({ host, id: "0" }), recordPages.write([entry]));
   mesh.set(publishApprovals.nameOf({ host: approvedFor, id: approved }), publishApprovals.write({}));
   const names = new NameIndex({ isOwn: () => true, networkName: () => "weave" });
-  names.add({ ...entry, name: `web.${domain}`, host, owner: "web", level: "container", isAway: false });
+  names.add({ ...entry, network: 0, name: `web.${domain}`, host, owner: "web", level: "container", isAway: false });
   const publisher = new Publisher({ ...own.context, ...own, names, domain, ingress: {} } as unknown as PublishDeps);
   publisher.replace([publication]);
   return { hasTarget: publisher.all[0]?.target === address, granted: publisher.granted().length };
@@ -62,6 +66,16 @@ testVariants("an approved port leads to a container of another host", forwards, 
   ["approved", "weave/web/garbage", { hasTarget: false, granted: 1 }],
   ["kind", "host", { hasTarget: false, granted: 1 }],
   ["name", "db", { hasTarget: false, granted: 1 }],
+  ["network", 7, { hasTarget: false, granted: 1 }],
+  ["boundTo", b, isApproved],
+  ["boundTo", a, { hasTarget: false, granted: 1 }],
+]);
+
+testVariants("a bound port leads only to its host", forwards, { ...published, boundTo: b }, isApproved, [
+  ["host", a, { hasTarget: false, granted: 1 }],
+  ["kind", "host", { hasTarget: false, granted: 1 }],
+  ["name", "db", { hasTarget: false, granted: 1 }],
+  ["approvedFor", b, lacksApproval],
 ]);
 
 testVariants("a port without an approval does not", forwards, { ...published, approvedFor: b }, lacksApproval, [

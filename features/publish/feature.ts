@@ -2,7 +2,9 @@
 import { event } from "../../base/machine.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Feature } from "../feature.ts";
+import { rivalsWarning } from "./binding.ts";
 import { publishTable } from "./forwarding-rules.ts";
+import { GatewayHealth } from "./gateway-health.ts";
 import { publishHandlers } from "./handlers.ts";
 import { portsText } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
@@ -10,22 +12,25 @@ import { keepReturnRoutes } from "./return-routes.ts";
 
 export function publishFeature(deps: PublishDeps): Feature {
   const publisher = new Publisher(deps);
+  const health = new GatewayHealth(deps, () => void reconcile());
   let isRunning = false;
   let warnings: readonly string[] = [];
   const apply = coalesced(async () => {
     if (!isRunning) return;
     await publisher.reconcile();
-    warnings = await keepReturnRoutes(deps, publisher.granted());
+    if (isRunning) warnings = await keepReturnRoutes(deps, publisher.granted(), health);
   });
-  const reconcile = () =>
+  const reconcile = (): Promise<void> =>
     apply().catch(({ message }: Error) => {
       const warning = `cannot apply the rules of weave publish: ${message}`;
       if (!warnings.includes(warning)) deps.event(event("warn", "ports-not-published", { reason: message }));
       warnings = [warning];
     });
   const portWarnings = () =>
-    [...publisher.problems()].flatMap(([{ hostPorts }, problem]) =>
-      problem ? `the published port ${portsText(hostPorts)} ${problem}` : [],
+    [...publisher.problems()].flatMap(([publication, problem]) =>
+      [problem, rivalsWarning(deps, publication)].flatMap((text) =>
+        text ? `the published port ${portsText(publication.hostPorts)} ${text}` : [],
+      ),
     );
   return {
     name: "Published",
@@ -40,6 +45,7 @@ export function publishFeature(deps: PublishDeps): Feature {
     },
     close() {
       isRunning = false;
+      health.watch([]);
     },
     update: (names) => void (publisher.approved.update(names).length > 0 && reconcile()),
     presentChanged: () => void reconcile(),

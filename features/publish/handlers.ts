@@ -1,12 +1,14 @@
 /** The API's handlers for `weave publish`. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
+import type { PublicationView } from "../../api/publish.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { listeningPorts } from "../../host/port-holder.ts";
 import { invalid, nameFor } from "../containers/dns-name.ts";
 import { numberOf } from "../networks/network.ts";
+import { firstHostOf, rivalsWarning } from "./binding.ts";
 import {
   approvalsAmong,
   idOf,
@@ -37,16 +39,47 @@ function serviceOf(deps: PublishDeps, request: Record<"name" | "network" | "port
   return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
 }
 
+function viewOf(
+  deps: PublishDeps,
+  publisher: Publisher,
+  publication: Publication,
+  problem: string | undefined,
+): PublicationView {
+  const { name, network, masquerade, boundTo, target } = publication;
+  return {
+    name,
+    network,
+    hostPorts: portsText(publication.hostPorts),
+    ports: portsText(publication.ports),
+    masquerade,
+    mayMove: boundTo === null,
+    target,
+    host: boundTo === null ? deps.directory.at(target ?? "")?.hostName : deps.host(boundTo)?.name,
+    problem,
+    whyIpv4Only: publisher.whyIpv4Only(publication),
+    warning: rivalsWarning(deps, publication),
+  };
+}
+
+/** The value of `Publication.boundTo` that the user gave. Undefined: the user gave none. @throws PUBLISH_INVALID, PEER_UNKNOWN */
+function requestedHost(deps: PublishDeps, host: string | undefined, mayMove: boolean): PeerKey | null | undefined {
+  if (host === undefined) return mayMove ? null : undefined;
+  if (!mayMove) return deps.peerKeyOf(host);
+  throw apiError("PUBLISH_INVALID", "--host keeps the port on one host, and --may-move does not. Use only one of them");
+}
+
+function refusalOf(deps: PublishDeps, publisher: Publisher, one: Service & Pick<Publication, "hostPorts">) {
+  if (deps.isNode) return "a Kubernetes node publishes ports by a Service. Use a host outside the cluster";
+  if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
+  if (!deps.mayUseNetwork(deps.self, numberOf(one.network)))
+    return `this host is confined to other networks than ${one.network}. weave host ls lists them`;
+  const used = publisher.usedAmong(one.hostPorts, listeningPorts());
+  return used && `${used}. Choose another port of this host, as in HOST_PORT:${one.ports.first}`;
+}
+
 export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: () => Promise<void>) {
   const mayUse = ({ network }: Service) => deps.mayUseNetwork(deps.self, numberOf(network));
   const publishedAt = (ports: Publication["ports"]) => publisher.all.find(({ hostPorts }) => overlap(hostPorts, ports));
-  const viewOf = (one: Publication, problem: string | undefined) => ({
-    ...one,
-    hostPorts: portsText(one.hostPorts),
-    ports: portsText(one.ports),
-    host: deps.directory.at(one.target ?? "")?.hostName,
-    problem,
-  });
 
   /** Undefined withdraws the approval. @throws NOT_AN_ADMIN, PUBLISH_UNKNOWN */
   async function approve(host: PeerKey, service: Service, value: object | undefined) {
@@ -72,14 +105,6 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
     return { changed };
   }
 
-  function refusalOf(one: Publication): string | undefined {
-    if (deps.isNode) return "a Kubernetes node publishes ports by a Service. Use a host outside the cluster";
-    if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
-    if (!mayUse(one)) return `this host is confined to other networks than ${one.network}. weave host ls lists them`;
-    const used = publisher.usedAmong(one.hostPorts, listeningPorts());
-    return used && `${used}. Choose another port of this host, as in HOST_PORT:${one.ports.first}`;
-  }
-
   return {
     "GET /v1/published": () => {
       const approvals = approvalsAmong(publisher.approved).flatMap((one) => {
@@ -87,12 +112,16 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
         // A new host may have an ejected host's name, but never its approvals.
         return mayUse(one) && state !== "ejected" ? { ...one, ports: portsText(one.ports), host: name } : [];
       });
-      return { published: Array.from(publisher.problems(), ([one, problem]) => viewOf(one, problem)), approvals };
+      return {
+        published: Array.from(publisher.problems(), ([one, problem]) => viewOf(deps, publisher, one, problem)),
+        approvals,
+      };
     },
     "PUT /v1/published": async (request, signal) => {
       await deps.awaitRing(signal);
       const added = { ...serviceOf(deps, request), masquerade: request.masquerade };
-      const reason = refusalOf(added);
+      const host = requestedHost(deps, request.host, request.mayMove);
+      const reason = refusalOf(deps, publisher, added);
       if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${portsText(added.hostPorts)}: ${reason}`);
       // A mistyped name would keep the port, for whichever member takes that name.
       const isUnknown = () => !publishedAt(added.hostPorts) && !publisher.knows(added);
@@ -101,11 +130,12 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
         const text = `no container has the name ${added.name} on the network ${added.network}. Start it first; weave ps --all lists the names`;
         throw apiError("PUBLISH_UNKNOWN", text);
       }
-      const { changed } = await change(added.hostPorts, added);
-      const stored = () => publishedAt(added.hostPorts) ?? added;
+      const boundTo = host === undefined ? firstHostOf(deps, added, publishedAt(added.hostPorts)) : host;
+      const { changed } = await change(added.hostPorts, { ...added, boundTo });
+      const stored = () => publishedAt(added.hostPorts) ?? { ...added, boundTo };
       await waitWhile(() => publisher.awaitsReturnRoute(stored()));
       await apply();
-      return { changed, ...viewOf(stored(), publisher.problems().get(stored())) };
+      return { changed, ...viewOf(deps, publisher, stored(), publisher.problems().get(stored())) };
     },
     "DELETE /v1/published": ({ ports }) => {
       const { hostPorts } = parsePorts(ports);

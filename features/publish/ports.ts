@@ -4,6 +4,7 @@ import { apiError } from "../../api/error.ts";
 import { type Parsed, wholeNumber } from "../../api/schema.ts";
 import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { isIp } from "../../base/ip.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { SharedValue } from "../shared-value.ts";
@@ -21,7 +22,7 @@ export type Service = Pick<Publication, "network" | "name" | "ports">;
 /** `host` may publish the service with its clients' addresses. */
 export type Approval = Service & { readonly host: PeerKey };
 
-export type Publication = Parsed<typeof PublicationSchema>;
+export type Publication = Readonly<v.InferOutput<typeof PublicationSchema>>;
 
 export const isIpv4 = (text: string) => parseIpv4(text) !== undefined;
 
@@ -37,8 +38,12 @@ export const PublicationSchema = v.object({
   hostPorts: PortsSchema,
   ports: PortsSchema,
   masquerade: v.boolean(),
+  /** The key of the only host whose containers get the connections. Null: the port follows the name to any host. */
+  boundTo: v.nullable(v.custom<PeerKey>((key) => typeof key === "string")),
   /** The address of the container that gets the connections. */
   target: v.optional(v.pipe(v.string(), v.check(isIpv4))),
+  /** Its IPv6 address. Absent: the port refuses IPv6 clients. */
+  targetIpv6: v.optional(v.pipe(v.string(), v.check(isIp))),
 });
 
 /** Only its existence counts, and only admins write it. NAME is as `idOf` returns it. */
@@ -46,7 +51,7 @@ export const publishApprovals = new SharedValue({ name: "publish/KEY/NAME", sche
 
 export const portsText = ({ protocol, first, last }: Ports) => `${first}${last > first ? `-${last}` : ""}/${protocol}`;
 export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/${portsText(ports)}`;
-/** `gateway`: the publishing host's address. */
+/** `gateway`: the publishing host's address, in the family of the route. */
 export const returnRouteId = (gateway: string, ports: Ports) => `${gateway} ${portsText(ports)}`;
 /** The ports in a text of `returnRouteId`. */
 export const portsOfReturnRoute = (id: string) => readPorts(id.slice(id.indexOf(" ") + 1))?.ports;
@@ -57,6 +62,16 @@ export const covers = (whole: Service, part: Service) =>
   whole.ports.protocol === part.ports.protocol &&
   whole.ports.first <= part.ports.first &&
   part.ports.last <= whole.ports.last;
+
+/** The option that names the service's network in a command, with a space before it. Empty for the default network. */
+export const networkOption = ({ network }: Service) => (network === defaultNetworkName ? "" : ` --network ${network}`);
+
+/** The command that adds the publication, without the options that choose its host. */
+export function addCommand(publication: Publication): string {
+  const { name, hostPorts, ports, masquerade } = publication;
+  const from = hostPorts.first === ports.first ? "" : `${hostPorts.first}:`;
+  return `weave publish add ${name} ${from}${portsText(ports)}${networkOption(publication)}${masquerade ? " --masquerade" : ""}`;
+}
 
 export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): readonly Approval[] {
   return values.all().flatMap(([{ host, id }]) => {

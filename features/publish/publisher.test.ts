@@ -9,7 +9,7 @@ import { covers, parsePorts } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
 import { serves } from "./return-routes.ts";
 
-const web = { network: "weave", name: "web", ...parsePorts("80"), masquerade: true };
+const web = { network: "weave", name: "web", ...parsePorts("80"), masquerade: true, boundTo: null };
 
 /** `a` publishes, and `b` has a container `web` that owns these addresses. */
 async function publisherWith(stored: unknown, addresses: readonly string[] = [], hasAddress = true) {

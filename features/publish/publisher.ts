@@ -1,11 +1,12 @@
 /** The ports that this host publishes: stores them, chooses a container for each, and keeps the kernel in step. */
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
-import { formatCidr } from "../../base/address.ts";
+import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { jsonIn } from "../../base/fields.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { familyOf, ipOf } from "../../base/ip.ts";
+import { familyOf, type IpFamily, ipOf } from "../../base/ip.ts";
+import type { KernelState } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
 import { type ListeningPorts, listeningPorts } from "../../host/port-holder.ts";
@@ -22,12 +23,16 @@ import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { validItems } from "../shared-value.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
 import { isDefault, notPublic } from "../subnet-routes/destinations.ts";
-import { forwardingTable } from "./forwarding-rules.ts";
+import { hasName, hostNameOf } from "./binding.ts";
+import { type Clients, forwardingTable, publishedConnections } from "./forwarding-rules.ts";
+import { ipv6Beside, ipv6NextHops, ipv6ObstacleOfHost } from "./ipv6.ts";
 import {
   type Approval,
+  addCommand,
   approvalsAmong,
   covers,
   isIpv4,
+  networkOption,
   type Ports,
   type Publication,
   PublicationSchema,
@@ -41,8 +46,8 @@ import {
 export interface PublishDeps extends FeatureContext {
   readonly table: EndpointTable;
   readonly directory: DirectoryView;
-  readonly ingress: Pick<Ingress, "apply" | "published">;
-  readonly networks: Pick<Networks, "get">;
+  readonly ingress: Pick<Ingress, "apply" | "published" | "gatewayFor">;
+  readonly networks: Pick<Networks, "get" | "allowBetween">;
   readonly names: NameIndex;
   readonly domain: string;
   readonly isNode: boolean;
@@ -50,14 +55,18 @@ export interface PublishDeps extends FeatureContext {
 
 const storeKey = "publish/ports";
 const StoredSchema = v.fallback(validItems(PublicationSchema, Infinity), []);
-const bridgesOf = (all: readonly Publication[]) => all.map(({ network }) => bridgeOf(numberOf(network)));
+const bridgeFor = ({ network }: Publication) => bridgeOf(numberOf(network));
+const bridgesOf = (all: readonly Publication[]) => ({
+  IPv4: all.map(bridgeFor),
+  IPv6: all.filter(({ targetIpv6 }) => targetIpv6 !== undefined).map(bridgeFor),
+});
+const forwardingOf = (one: Publication) => [one.network, one.name, one.hostPorts, one.ports, one.masquerade];
 const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + Number(hostPorts.protocol === "udp");
-const isNamed = (entry: DirectoryEntry | undefined, name: string) =>
-  entry?.kind === "container" && entry.names.some((one) => one.name === name);
 
-/** This host's IPv4 addresses, each as a network. */
-export async function ownAddresses(): Promise<readonly string[]> {
-  return (await listAddresses()).flatMap(({ address }) => (familyOf(address) === "IPv4" ? `${ipOf(address)}/32` : []));
+/** This host's addresses, without prefix lengths. `family` absent: of both families. */
+export async function ownAddresses(family?: IpFamily): Promise<readonly string[]> {
+  const all = (await listAddresses()).map(({ address }) => ipOf(address));
+  return family === undefined ? all : all.filter((address) => familyOf(address) === family);
 }
 
 /** The networks that are not those of clients: private ones, the mesh's range, and those of routes. O(values). */
@@ -66,9 +75,16 @@ export function notClients({ values, settings }: PublishDeps): readonly string[]
   return [...notPublic, settings().range, ...routes.filter((network) => !isDefault(network))].map(formatCidr);
 }
 
-/** The entry with a host's own address on a network. */
+/**
+ * The entry with a host's own address on a network. All hosts must choose the same one, although they list the entries in different orders.
+ * A gateway's address comes last, because it appears with the host's first container of CNI or podman.
+ */
 export function hostEntryIn(directory: DirectoryView, host: PeerKey, network: number) {
-  return directory.of(host).find((one) => one.kind === "host" && one.network === network && one.addresses.length > 0);
+  const rankOf = ({ isGateway, addresses }: DirectoryEntry) => `${isGateway ? 1 : 0} ${addresses[0]}`;
+  return directory
+    .of(host)
+    .filter((one) => one.kind === "host" && one.network === network && one.addresses.length > 0)
+    .toSorted((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1))[0];
 }
 
 export class Publisher {
@@ -77,6 +93,8 @@ export class Publisher {
   readonly #deps: PublishDeps;
   /** As the kernel has them. At first it is a copy, so that the first `reconcile` does all. */
   #applied: readonly Publication[];
+  /** As `ipv6ObstacleOfHost` returned it in the last `reconcile` with a publication. */
+  #ipv6Obstacle: string | undefined = "this host has not checked its IPv6 settings yet";
 
   constructor(deps: PublishDeps) {
     this.#deps = deps;
@@ -91,6 +109,7 @@ export class Publisher {
   replace(wanted: readonly Publication[]): boolean {
     const all = wanted
       .map((one) => ({ ...one, target: this.#choose(one) }))
+      .map((one) => ({ ...one, targetIpv6: this.whyIpv4Only(one) ? undefined : this.#ipv6Of(one.target) }))
       .toSorted((a, b) => orderOf(a) - orderOf(b));
     if (JSON.stringify(all) === JSON.stringify(this.all)) return false;
     this.#deps.store.write([{ key: storeKey, value: utf8Encode(JSON.stringify(all)) }]);
@@ -100,20 +119,24 @@ export class Publisher {
 
   /** @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED */
   async reconcile(): Promise<void> {
-    const { ingress, kernel, directory } = this.#deps;
+    const { ingress, kernel, directory, networks, mtu } = this.#deps;
+    if (this.all.length > 0) this.#ipv6Obstacle = await ipv6ObstacleOfHost(mtu);
     this.replace(this.all);
     const [all, before] = [this.all, this.#applied];
     this.#deps.check(all.flatMap(({ target = "" }) => directory.at(target)?.host ?? []));
-    const excluded = all.length > 0 ? notClients(this.#deps) : [];
-    await kernel.set("published ports", { tables: [forwardingTable(all, excluded)] });
+    const clients = all.length > 0 ? this.#clients() : { excluded: [], ofGateway: [] };
+    await kernel.set("published ports", { tables: [forwardingTable(all, clients)] });
+    await networks.allowBetween(publishedConnections(all, clients));
     if (all === before || all.length + before.length === 0) return;
     ingress.published = bridgesOf(all);
     await ingress.apply();
+    await kernel.set("next hops of published ports", this.#nextHops(all));
     await this.#deps.assureForwarding();
     // A TCP connection may finish on a replica that is no longer chosen.
     const mayStay = (old: Publication, now: Publication) =>
-      isDeepStrictEqual({ ...old, target: "" }, { ...now, target: "" }) &&
-      (old.target === now.target || (old.ports.protocol === "tcp" && now.target !== undefined && this.#mayGet(old)));
+      isDeepStrictEqual(forwardingOf(old), forwardingOf(now)) &&
+      ((old.target === now.target && [undefined, now.targetIpv6].includes(old.targetIpv6)) ||
+        (old.ports.protocol === "tcp" && now.target !== undefined && this.#mayGet({ ...now, target: old.target })));
     await this.forgetFlows(before.filter((old) => !all.some((now) => mayStay(old, now))));
     this.#applied = all;
   }
@@ -126,8 +149,11 @@ export class Publisher {
     const isFor = ({ hostPorts: ports }: Publication, { protocol, port = 0 }: Destination) =>
       protocol === protocolNumbers[ports.protocol] && ports.first <= port && port <= ports.last;
     await forgetByDestination((flow) => {
-      const meant = flow.server === flow.address ? udp : ended.filter(({ target }) => target === flow.server);
-      return own.includes(`${flow.address}/32`) && meant.some((one) => isFor(one, flow));
+      const meant =
+        flow.server === flow.address
+          ? udp
+          : ended.filter((one) => [one.target, one.targetIpv6].includes(flow.server ?? ""));
+      return own.includes(flow.address ?? "") && meant.some((one) => isFor(one, flow));
     });
   }
 
@@ -136,6 +162,18 @@ export class Publisher {
     if (this.all.length === 0) return new Map();
     const listening = listeningPorts();
     return new Map(this.all.map((one) => [one, this.#problemOf(one, listening)]));
+  }
+
+  /** Why the port refuses IPv6 clients. Undefined: it serves them, or it has no target. */
+  whyIpv4Only(publication: Publication): string | undefined {
+    const { name, target } = publication;
+    const entry = this.#deps.directory.at(target ?? "");
+    if (entry === undefined) return undefined;
+    if (!entry.addresses.includes(this.#ipv6Of(target) ?? ""))
+      return `${name} has no IPv6 address. Give its network IPv6 (docs/guides/networks.md#ipv6), and restart it`;
+    if (this.#ipv6Obstacle !== undefined || publication.masquerade) return this.#ipv6Obstacle;
+    if (this.#hasReturnRoute(publication, entry, this.#ipv6Of(this.#ownAddressFor(publication)))) return undefined;
+    return `${name} cannot answer IPv6 through this host. If this stays, run weave status on ${entry.hostName}`;
   }
 
   /** The return routes that this host's containers get. It needs no approval for its own: it is their root anyway. */
@@ -150,9 +188,9 @@ export class Publisher {
   }
 
   /** Whether any host lists a container with the name. O(directory). */
-  knows({ name, network }: Service): boolean {
+  knows(service: Service): boolean {
     const { directory, domain } = this.#deps;
-    return directory.all().some((one) => one.network === numberOf(network) && isNamed(one, nameFor(name, domain)));
+    return directory.all().some((one) => hasName(one, service, domain));
   }
 
   /** A container has the name, but its host has not reported the return route yet. */
@@ -162,8 +200,7 @@ export class Publisher {
 
   #problemOf(publication: Publication, listening: ListeningPorts): string | undefined {
     const { self, directory, table, present } = this.#deps;
-    const { name, network, ports, hostPorts, target = "" } = publication;
-    const option = network === defaultNetworkName ? "" : ` --network ${network}`;
+    const { name, network, ports, hostPorts, boundTo, target = "" } = publication;
     const [own, entry] = [hostEntryIn(directory, self, numberOf(network)), directory.at(target)];
     const waitsFor = (command: string) => `waits for an approval. Run this on an admin: ${command}`;
     // First, because the rules take the port also while it has no container.
@@ -174,12 +211,16 @@ export class Publisher {
     if (!own && network === defaultNetworkName)
       return "waits until this host has its address on the mesh. If this stays, run weave status";
     if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
-    if (!this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
-      return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${option}`);
+    if (boundTo !== self && !this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
+      return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${networkOption(publication)}`);
     if (this.awaitsReturnRoute(publication)) {
       const host = directory.at(this.#replicasOf(publication)[0] ?? "")?.hostName;
       return `waits until ${name} can answer through this host. If this stays, run weave status on ${host}`;
     }
+    if (!entry && boundTo !== null && !this.#deps.mayUseNetwork(boundTo, numberOf(network)))
+      return `stays with a host that is no longer on the network ${network}. Run ${addCommand(publication)} --host HOST`;
+    if (!entry && boundTo !== null)
+      return `waits for a container with the name ${name} on ${hostNameOf(this.#deps, boundTo)}`;
     if (!entry && this.knows(publication))
       return `waits for a container: those called ${name} are stopped, or the name is taken. See weave dns ls`;
     if (!entry) return `waits for a container with the name ${name} on the network ${network}`;
@@ -219,32 +260,75 @@ export class Publisher {
 
   /** A replica without its return route would answer from the address of its own host. The present target stays while it can. */
   #choose(publication: Publication): string | undefined {
-    const { directory, self } = this.#deps;
-    const gateway = hostEntryIn(directory, self, numberOf(publication.network))?.addresses[0] ?? "";
-    const returnRoutes = [publication, ...this.approvalsOf(self, publication)].map(({ ports }) =>
-      returnRouteId(gateway, ports),
-    );
+    const gateway = this.#ownAddressFor(publication);
     const ready = this.#replicasOf(publication).filter(
       (address) =>
-        publication.masquerade || directory.at(address)?.returnRoutes?.some((one) => returnRoutes.includes(one)),
+        publication.masquerade || this.#hasReturnRoute(publication, this.#deps.directory.at(address), gateway),
     );
     return ready.find((one) => one === publication.target) ?? ready[0];
   }
 
-  /** The sorted IPv4 addresses of the containers that DNS would answer with, and to which this host may forward. */
+  /** `gateway`: this host's address, in the family that is asked for. */
+  #hasReturnRoute(publication: Publication, entry: DirectoryEntry | undefined, gateway = ""): boolean {
+    const services = [publication, ...this.approvalsOf(this.#deps.self, publication)];
+    return services.some(({ ports }) => entry?.returnRoutes?.includes(returnRouteId(gateway, ports)));
+  }
+
+  /** This host's IPv4 address on the service's network. */
+  #ownAddressFor({ network }: Service): string | undefined {
+    return hostEntryIn(this.#deps.directory, this.#deps.self, numberOf(network))?.addresses[0];
+  }
+
+  #ipv6Of(ipv4: string | undefined): string | undefined {
+    return ipv6Beside(this.#deps.ipam().ipv6Prefix, ipv4);
+  }
+
+  #nextHops(all: readonly Publication[]): KernelState {
+    const { ipv6Prefix, allocations } = this.#deps.ipam();
+    const held = allocations.flatMap(({ addresses }) => addresses);
+    const targets = all.flatMap((one) => {
+      const own = one.targetIpv6 && held.find(({ address }) => formatIpv4(address) === this.#ownAddressFor(one));
+      return own && one.target ? { bridge: bridgeFor(one), own, target: one.target } : [];
+    });
+    return ipv6Prefix && targets.length > 0 ? ipv6NextHops(ipv6Prefix, this.#deps.mac, targets) : {};
+  }
+
+  /** An exit gateway serves the whole default network. Any other gateway serves only this host's own containers. */
+  #clients(): Clients {
+    const { ingress, table, settings } = this.#deps;
+    const { isExit, bridges } = ingress.gatewayFor;
+    const own = table.all().flatMap(({ network, addresses }) => {
+      const isServed = bridges.includes(bridgeOf(network)) && !(isExit && network === defaultNetwork);
+      return isServed ? addresses.map(({ address }) => [bridgeOf(network), formatIpv4(address)] as const) : [];
+    });
+    const all = isExit ? [[bridgeOf(defaultNetwork), formatCidr(settings().range)] as const] : [];
+    return { excluded: notClients(this.#deps), ofGateway: [...all, ...own] };
+  }
+
+  /** The sorted IPv4 addresses of the best containers to which this host may forward. */
   #replicasOf(publication: Publication): readonly string[] {
     const { names, domain, directory, self } = this.#deps;
     const [network, name] = [numberOf(publication.network), nameFor(publication.name, domain)];
     if (!hostEntryIn(directory, self, network)) return [];
-    const records = names.seenFrom([network]).named(name) ?? [];
-    const addresses = records.flatMap((one) => one.addresses.find(isIpv4) ?? []);
+    // Another host can win the name in DNS, for example while the container is unhealthy. That must not stop a bound port.
+    const replicas =
+      publication.boundTo === null
+        ? (names.seenFrom([network]).named(name) ?? [])
+        : healthiest(directory.of(publication.boundTo).filter((entry) => hasName(entry, publication, domain)));
+    const addresses = replicas.flatMap((one) => one.addresses.find(isIpv4) ?? []);
     return addresses.filter((target) => this.#mayGet({ ...publication, target })).toSorted();
   }
 
-  /** Whether the target is a container with the name, and not a host or a named address. Another host's needs the approval. */
+  /** Whether the target is a container with the name on a permitted host. Another host's container needs the approval. */
   #mayGet(one: Publication): boolean {
     const { directory, domain, self } = this.#deps;
     const entry = directory.at(one.target ?? "");
-    return isNamed(entry, nameFor(one.name, domain)) && (entry?.host === self || this.#isApproved(one));
+    if (!hasName(entry, one, domain) || (one.boundTo !== null && entry?.host !== one.boundTo)) return false;
+    return entry?.host === self || this.#isApproved(one);
   }
+}
+
+function healthiest(replicas: readonly DirectoryEntry[]): readonly DirectoryEntry[] {
+  const healthy = replicas.filter(({ isUnhealthy }) => !isUnhealthy);
+  return healthy.length > 0 ? healthy : replicas;
 }

@@ -4,20 +4,25 @@
  * A routing rule gives packets from a published port the container's address and MTU on the mesh. Connection tracking then decides:
  * an answer goes to the host from which its connection came, and all other packets take the container's own routes.
  */
-import { formatIpv4 } from "../../base/address.ts";
+import { familyOf, publicIpv6 } from "../../base/ip.ts";
 import { chainsFrom, type KernelState, routingNumbers } from "../../host/kernel/state.ts";
-import { addToMark, assign, drop, masquerade, match } from "../../host/nftables/rules.ts";
-import { hasPorts } from "./forwarding-rules.ts";
-import { type Ports, protocolNumbers } from "./ports.ts";
+import { addToMark, assign, drop, masquerade, match, type Rule } from "../../host/nftables/rules.ts";
+import { hasPorts, headerOf } from "./forwarding-rules.ts";
+import { ipv6Metric } from "./ipv6.ts";
+import { overlap, type Ports, protocolNumbers } from "./ports.ts";
 
 /** Ports at one address of a container, and a host that may publish them. */
 export interface ReturnRoute {
   readonly address: string;
   readonly ports: Ports;
-  /** The publishing host's address as a number, which also marks its connections. */
+  /** The publishing host's IPv4 address as a number, which marks its connections in both families. */
   readonly gateway: number;
+  /** The publishing host's address in the family of `address`. */
+  readonly nextHop: string;
   readonly gatewayMac: string;
-  /** Networks that never take this route. */
+  /** Other publishing hosts may take over this host's UDP flows (gateway-health.ts). */
+  readonly hasFailed: boolean;
+  /** Networks that never take this route, in the family of `address`. */
   readonly excluded: readonly string[];
 }
 
@@ -32,42 +37,74 @@ const hooks = {
   sent: { type: "route", hook: "output", priority: -140 },
   leaving: { type: "nat", hook: "postrouting", priority: 100 },
 } as const;
-const isUnclaimed = [match("ct direction", "==", "original"), match("ct mark", "==", 0)];
 const isOpening = [match("tcp flags", "==", "syn"), match("tcp flags", "!=", "ack")];
+/** Every IPv6 path carries packets of this size (RFC 8200, 5). */
+const ipv6MtuMin = 1_280;
 
-function partsOf(route: ReturnRouteInside, index: number) {
+/**
+ * Matches the connections that the route's host may claim. A UDP client keeps its port when it changes to another publishing host, so the
+ * container sees the same flow. That flow stays with its host until the host fails or loses its approval, or others could steal it by forgery.
+ */
+function isUnclaimed({ ports }: ReturnRoute, all: readonly ReturnRoute[]): Rule {
+  const holders = all.flatMap((other) => (overlap(other.ports, ports) && !other.hasFailed ? other.gateway : []));
+  const marks =
+    ports.protocol === "tcp"
+      ? [match("ct mark", "==", 0)]
+      : Array.from(new Set(holders), (gateway) => match("ct mark", "!=", gateway));
+  return [match("ct direction", "==", "original"), ...marks];
+}
+
+function rulesOf(route: ReturnRouteInside, markBits: number, all: readonly ReturnRoute[]) {
   const { address, ports, name: device, gateway } = route;
-  const [table, markBits] = [tables[index], trackedMark << (index + 1)];
-  if (table === undefined) throw new Error(`more than ${tables.length} hosts may publish them. Withdraw an approval`);
-  const toPorts = [match("ip daddr", "==", address), ...hasPorts("th dport", ports)];
-  const fromPorts = [match("ip saddr", "==", address), ...hasPorts("th sport", ports)];
+  const header = headerOf[familyOf(address)];
+  const toPorts = [match(`${header} daddr`, "==", address), ...hasPorts("th dport", ports)];
+  const fromPorts = [match(`${header} saddr`, "==", address), ...hasPorts("th sport", ports)];
   const isClaimed = match("ct mark", "==", gateway);
-  const sourcePorts = [protocolNumbers[ports.protocol], ports.first, ports.last] as const;
-  const byPort = { priority: 6792, table, sourcePorts, withoutMarkBits: trackedMark };
-  const nextHop = { device, gateway: formatIpv4(gateway), isOnLink: true };
+  // These packets took the routing rule for their port, which for UDP in IPv6 names no address.
+  const isRoutedByPort =
+    header === "ip6" ? [match("meta nfproto", "==", "ipv6"), ...hasPorts("th sport", ports)] : fromPorts;
   return {
     arriving: [
-      [...toPorts, ...isUnclaimed, match("ether saddr", "==", route.gatewayMac), assign("ct mark", gateway)],
+      [
+        ...toPorts,
+        ...isUnclaimed(route, all),
+        match("ether saddr", "==", route.gatewayMac),
+        assign("ct mark", gateway),
+      ],
       // For the reverse-path filter.
       [...toPorts, addToMark(trackedMark), isClaimed, addToMark(markBits)],
     ],
     sent: [
       // The kernel would take the container's own connection for the answer to a forged one (RFC 9293, 3.5).
       [isClaimed, ...isOpening, drop("forged_source")],
-      [...fromPorts, addToMark(trackedMark)],
+      [...isRoutedByPort, addToMark(trackedMark)],
       [isClaimed, addToMark(markBits)],
     ],
     leaving: [[...fromPorts, match("oifname", "!=", [device, "lo"]), masquerade()]],
+  };
+}
+
+function routingOf(route: ReturnRouteInside, table: number, markBits: number) {
+  const { address, ports, name: device, nextHop } = route;
+  const family = familyOf(address);
+  const isIpv4 = family === "IPv4";
+  const common = { table, metric: isIpv4 ? undefined : ipv6Metric };
+  // Linux would store a path's smaller MTU at another route. With the lock, IPv4 routers may fragment. IPv6 routers never do.
+  const clients = isIpv4
+    ? { destination: "0.0.0.0/0", lockedMtu: route.mtu }
+    : { destination: publicIpv6, lockedMtu: ipv6MtuMin };
+  const sourcePorts = [protocolNumbers[ports.protocol], ports.first, ports.last] as const;
+  const byPort = { family, priority: 6792, table, sourcePorts, withoutMarkBits: trackedMark };
+  return {
     routes: [
-      ...route.excluded.map((destination) => ({ table, destination, type: "throw" }) as const),
-      // Linux would store a path's smaller MTU at another route. With the lock, routers may fragment.
-      { ...nextHop, table, destination: "0.0.0.0/0", source: address, lockedMtu: route.mtu },
+      ...route.excluded.map((destination) => ({ ...common, destination, type: "throw" }) as const),
+      { ...common, ...clients, device, gateway: nextHop, isOnLink: true, source: address },
     ],
     routingRules: [
-      { priority: table, table, markBits },
-      { ...byPort, from: `${address}/32` },
-      // Most UDP servers leave the choice of their address to the route.
-      ...(ports.protocol === "udp" ? [{ ...byPort, from: "0.0.0.0/32" }] : []),
+      { family, priority: table, table, markBits },
+      { ...byPort, from: `${address}/${isIpv4 ? 32 : 128}` },
+      // Most UDP servers leave the choice of their address to the route. An IPv6 rule with any source does not match their packets.
+      ...(ports.protocol === "udp" ? [{ ...byPort, from: isIpv4 ? "0.0.0.0/32" : undefined }] : []),
     ],
   };
 }
@@ -75,12 +112,17 @@ function partsOf(route: ReturnRouteInside, index: number) {
 /** @throws if the routes have too many gateways */
 export function returnRoutesState(routes: readonly ReturnRouteInside[]): KernelState {
   const gateways = [...new Set(routes.map(({ gateway }) => gateway))];
-  const parts = routes.map((route) => partsOf(route, gateways.indexOf(route.gateway)));
+  const parts = routes.map((route) => {
+    const index = gateways.indexOf(route.gateway);
+    const [table, markBits] = [tables[index], trackedMark << (index + 1)];
+    if (table === undefined) throw new Error(`more than ${tables.length} hosts may publish them. Withdraw an approval`);
+    return { ...rulesOf(route, markBits, routes), ...routingOf(route, table, markBits) };
+  });
   const rules = Object.keys(hooks).map((name) => [name, parts.flatMap((one) => one[name as keyof typeof hooks])]);
   const chains = routes.length > 0 ? chainsFrom(Object.fromEntries(rules), hooks) : [];
   return {
-    claims: { routingNumbers: tables },
-    tables: [{ family: "ip", name: "weave_return_route", chains }],
+    claims: { routingNumbers: tables, includesIpv6: true },
+    tables: [{ family: "inet", name: "weave_return_route", chains }],
     sysctls: { "net/ipv4/conf/all/src_valid_mark": "1" },
     routes: parts.flatMap(({ routes }) => routes),
     routingRules: parts.flatMap(({ routingRules }) => routingRules),

@@ -1,12 +1,16 @@
 /** Keeps the return routes (return-route-rules.ts) in this host's containers. They follow from approvals, so a publishing host cannot add one. */
 import { formatCidr, formatIpv4, parseIpv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { familyOf, type IpFamily } from "../../base/ip.ts";
 import { interfacesIn, visitNamespaces } from "../../host/attached-interface.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { Reconciler } from "../../host/kernel/reconciler.ts";
-import { ownNetworks } from "../../host/route.ts";
+import { outsideAddresses, ownNetworks } from "../../host/route.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { numberOf } from "../networks/network.ts";
+import type { GatewayHealth } from "./gateway-health.ts";
+import { ipv6Beside } from "./ipv6.ts";
 import { type Approval, returnRouteId, type Service } from "./ports.ts";
 import { hostEntryIn, notClients, ownAddresses, type PublishDeps } from "./publisher.ts";
 import { type ReturnRoute, returnRoutesState } from "./return-route-rules.ts";
@@ -16,29 +20,54 @@ export function serves({ network, names }: EndpointRow, service: Service, domain
   return numberOf(service.network) === network && names.some(({ name }) => name === nameFor(service.name, domain));
 }
 
+/** The hosts that may publish UDP ports of one container, if there are several. Only their flows can move. */
+function alternativesAmong(approvals: readonly Approval[]): readonly PeerKey[] {
+  const hosts = new Set(approvals.flatMap(({ host, ports }) => (ports.protocol === "udp" ? host : [])));
+  return hosts.size > 1 ? [...hosts] : [];
+}
+
+/** The networks that return routes leave out. `foreign`: for all publishing hosts. `local`: this host's own, for the other hosts. */
+async function exclusionsOf(deps: PublishDeps): Promise<Record<"foreign" | "local", readonly string[]>> {
+  const ipv4 = [...(await ownAddresses("IPv4")).map((ip) => `${ip}/32`), ...(await ownNetworks()).map(formatCidr)];
+  const { addresses, networks } = await outsideAddresses();
+  const ipv6 = [...addresses, ...networks].filter((network) => familyOf(network) === "IPv6");
+  return { foreign: notClients(deps), local: [...ipv4, ...ipv6] };
+}
+
+function notesOf(routes: readonly ReturnRoute[]): Pick<EndpointRow, "returnRoutes" | "returnRoutesTag"> {
+  if (routes.length === 0) return { returnRoutes: undefined, returnRoutesTag: undefined };
+  const returnRoutes = routes.map(({ nextHop, ports }) => returnRouteId(nextHop, ports));
+  return { returnRoutes, returnRoutesTag: recordTag(JSON.stringify(routes)) };
+}
+
 /** Returns a warning for each container that lacks its rules. */
-export async function keepReturnRoutes(deps: PublishDeps, approvals: readonly Approval[]) {
+export async function keepReturnRoutes(deps: PublishDeps, approvals: readonly Approval[], health: GatewayHealth) {
   const { table, self, directory, domain } = deps;
+  const { ipv6Prefix } = deps.ipam();
   const approvalsOf = (row: EndpointRow) => approvals.filter((one) => serves(row, one, domain));
+  health.watch(table.all().flatMap((row) => alternativesAmong(approvalsOf(row))));
   const isPublished = table.all().some((row) => approvalsOf(row).length > 0);
-  const foreign = isPublished ? notClients(deps) : [];
-  const local = isPublished ? [...(await ownAddresses()), ...(await ownNetworks()).map(formatCidr)] : [];
+  const { foreign, local } = isPublished ? await exclusionsOf(deps) : { foreign: [], local: [] };
   const routesOf = (row: EndpointRow): readonly ReturnRoute[] =>
     approvalsOf(row).flatMap(({ host, ports }) => {
       // The directory has no entry of a host that is confined to other networks.
       const entry = hostEntryIn(directory, host, row.network);
       const [gateway, address] = [parseIpv4(entry?.addresses[0] ?? ""), addressesOn(row)[0]];
+      if (!entry || !gateway || !address) return [];
       const excluded = host === self ? foreign : [...foreign, ...local];
-      return entry && gateway && address ? { address, gateway, gatewayMac: entry.hostId, ports, excluded } : [];
+      const common = { gateway, gatewayMac: entry.hostId, hasFailed: health.hasFailed(host), ports };
+      const routeOf = (own: string, nextHop: string) => ({
+        ...common,
+        address: own,
+        nextHop,
+        excluded: excluded.filter((network) => familyOf(network) === familyOf(own)),
+      });
+      const ipv4 = routeOf(address, formatIpv4(gateway));
+      const [own, nextHop] = [ipv4.address, ipv4.nextHop].map((one) => ipv6Beside(ipv6Prefix, one));
+      return own && nextHop && addressesOn(row).includes(own) ? [ipv4, routeOf(own, nextHop)] : [ipv4];
     });
-  const notesOf = (row: EndpointRow) => {
-    const routes = routesOf(row);
-    if (routes.length === 0) return { returnRoutes: undefined, returnRoutesTag: undefined };
-    const returnRoutes = routes.map(({ gateway, ports }) => returnRouteId(formatIpv4(gateway), ports));
-    return { returnRoutes, returnRoutesTag: recordTag(JSON.stringify(routes)) };
-  };
   const isCurrent = (row: EndpointRow) => {
-    const { returnRoutes, returnRoutesTag } = notesOf(row);
+    const { returnRoutes, returnRoutesTag } = notesOf(routesOf(row));
     return row.returnRoutesTag === returnRoutesTag && row.returnRoutes?.join() === returnRoutes?.join();
   };
   const outdated = () => table.all().filter((row) => !row.waits && !row.isNew && !isCurrent(row));
@@ -47,15 +76,22 @@ export async function keepReturnRoutes(deps: PublishDeps, approvals: readonly Ap
     if (outdated().length === 0 || !(await interfacesIn(netns, outdated())).some(({ isUp }) => isUp)) return;
     // An interface that is down takes no route. Docker moves it into the container before it brings it up.
     const found = (await interfacesIn(netns, table.all())).filter(({ isUp }) => isUp);
-    const routes = found.flatMap(({ attachment, ...link }) =>
-      routesOf(attachment).map((route) => ({ ...route, ...link })),
-    );
-    try {
-      await new Reconciler(netns).set("return routes", returnRoutesState(routes));
-      for (const { attachment: row } of found) table.change(row.hostInterface, notesOf(row));
-    } catch (error) {
-      for (const { attachment: row } of found) failures.set(row.hostInterface, (error as Error).message);
-    }
+    const write = async (families: readonly IpFamily[]) => {
+      const parts = found.map(({ attachment: row, ...link }) => {
+        return { row, link, routes: routesOf(row).filter(({ address }) => families.includes(familyOf(address))) };
+      });
+      const inside = parts.flatMap(({ link, routes }) => routes.map((route) => ({ ...route, ...link })));
+      await new Reconciler(netns).set("return routes", returnRoutesState(inside));
+      for (const { row, routes } of parts) table.change(row.hostInterface, notesOf(routes));
+    };
+    const report = ({ message }: Error) => {
+      for (const { attachment: row } of found) failures.set(row.hostInterface, message);
+    };
+    await write(["IPv4", "IPv6"]).catch(async (error: Error) => {
+      report(error);
+      // A container can switch IPv6 off. That must not cost it its IPv4 clients.
+      await write(["IPv4"]).catch(report);
+    });
   });
   return outdated().map(({ name, hostInterface }) => {
     const reason = failures.get(hostInterface) ?? "its interface is down or missing. Restart the container";

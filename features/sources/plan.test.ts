@@ -139,3 +139,13 @@ test("ports that several hosts publish are joined for each protocol", () => {
     "10.32.0.2 85-85/udp",
   ]);
 });
+
+test("a container's IPv6 address is open only at the ports that have a return route in IPv6", () => {
+  const returnRoutes = ["10.32.255.1 80/tcp", "10.32.255.1 81/udp", "fd00::a20:ff01 80/tcp"];
+  const { published } = planSources({ ...base, ...container({ returnRoutes, ipv6: ["fd00::a20:2/108"] }) });
+  expect(published.map(({ address, ports }) => `${address} ${ports.from}`)).toEqual([
+    "10.32.0.2 80",
+    "10.32.0.2 81",
+    "fd00::a20:2 80",
+  ]);
+});

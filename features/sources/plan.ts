@@ -1,7 +1,17 @@
 /** Derives the address lists by which host/source-rules.ts judges packets from the mesh (decision 0140). Pure. */
 import { type Cidr, cidrSize, formatIpv4, networkOf } from "../../base/address.ts";
 import { derivedMac } from "../../base/derived-mac.ts";
-import { type IpRange, ipFromValue, ipOf, parseIpOrPrefix, rangeOf } from "../../base/ip.ts";
+import {
+  familyOf,
+  type IpFamily,
+  type IpRange,
+  ipFamilies,
+  ipFromValue,
+  ipOf,
+  parseIpOrPrefix,
+  publicIpv6,
+  rangeOf,
+} from "../../base/ip.ts";
 import { differenceOf, unionOf } from "../../base/ip-ranges.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
@@ -33,8 +43,6 @@ const rangesIn = (texts: readonly string[]) => texts.flatMap((text) => parseIpOr
 const contains = (outer: IpRange, inner: IpRange) =>
   outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last;
 
-/** RFC 4291, 2.4. */
-const publicIpv6 = rangesIn(["2000::/3"]);
 /** A program may take such a source for the IPv4 address in it (RFC 4291, 2.5.5.2). */
 const mappedIpv4 = rangesIn(["::ffff:0:0/96"]);
 
@@ -61,7 +69,7 @@ export function planSources(input: SourcesInput): Sources {
   const own = [...differenceOf(unshared, connecting), ...addresses, ...mappedIpv4];
 
   // Routes are for IPv4, but a container that is the exit gateway may forward both families.
-  const internet = approved.some(isDefault) ? [] : [...behind([everywhere]), ...publicIpv6];
+  const internet = approved.some(isDefault) ? [] : [...behind([everywhere]), ...rangesIn([publicIpv6])];
   const unusedNetworks = differenceOf(networks, behind(usedSites.map(({ network }) => network)));
   return {
     mesh: intervalsOf(mesh),
@@ -69,7 +77,7 @@ export function planSources(input: SourcesInput): Sources {
     elsewhere: intervalsOf(differenceOf(own, mesh)),
     internet: intervalsOf(differenceOf(internet, behind(approved))),
     routed: intervalsOf(differenceOf(behindRoutes, unusedNetworks)),
-    published: containers.flatMap(publishedBy),
+    published: containers.flatMap((row) => ipFamilies.flatMap((family) => publishedBy(row, family))),
   };
 }
 
@@ -93,9 +101,10 @@ function usedBy({ addresses, ipv6, allowed = [] }: ContainerRow): readonly IpRan
 }
 
 /** Several hosts may publish overlapping ports, and the kernel refuses intervals that overlap. */
-function publishedBy(row: ContainerRow): readonly PublishedPorts[] {
-  const [address] = addressesOn(row);
-  const all = (row.returnRoutes ?? []).flatMap((id) => portsOfReturnRoute(id) ?? []);
+function publishedBy(row: ContainerRow, family: IpFamily): readonly PublishedPorts[] {
+  const address = addressesOn(row).find((one) => familyOf(one) === family);
+  const returnRoutes = (row.returnRoutes ?? []).filter((id) => familyOf(id) === family);
+  const all = returnRoutes.flatMap((id) => portsOfReturnRoute(id) ?? []);
   if (address === undefined) return [];
   return [...Map.groupBy(all, ({ protocol }) => protocol)].flatMap(([protocol, ranges]) =>
     joined(ranges.map(({ first, last }) => ({ start: first, end: last + 1 }))).map(({ start, end }) => ({

@@ -13,7 +13,7 @@ import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 import { resolvedConf } from "../../host/resolved.ts";
-import { ownNetworks } from "../../host/route.ts";
+import { ownIpv4Addresses, ownNetworks } from "../../host/route.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
@@ -28,7 +28,7 @@ import { destinationText, isDefault, overlap } from "./destinations.ts";
 import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
 import { isAccepted, problemOf } from "./offers.ts";
-import { conflictOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
+import { conflictOf, exitAddressesOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
 import type { RoutedPod } from "./pod-routes.ts";
 import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
 import { hasRouteGuard, removeRouteGuard, routedGuard, setRouteGuard } from "./route-guard.ts";
@@ -40,6 +40,7 @@ export const routesKernel = {
   removeGatewayRoutes,
   setAnonymousClient,
   ownNetworks,
+  ownIpv4Addresses,
   nameServers: (): readonly Ipv4[] =>
     [resolvConf, resolvedConf].flatMap(serversIn).flatMap((server) => parseIpv4(server) ?? []),
   probe: probeByTcp,
@@ -91,6 +92,8 @@ export class MeshRoutes {
   /** This host's address when other programs' firewalls were last opened for routes. */
   #address: Ipv4 | undefined;
   #networks: readonly Cidr[] | undefined;
+  /** They are read together with `#networks`. */
+  #addresses: readonly Ipv4[] = [];
   #peers: readonly Ipv4[] | undefined;
   /** By network, as of the last change of the kernel. */
   #gateways: ReadonlyMap<string, PeerKey> = new Map();
@@ -217,7 +220,8 @@ export class MeshRoutes {
   async destinations(): Promise<Destinations> {
     const routes = this.announcements.ownApproved();
     const { range } = this.#deps.ipam();
-    if (routes.length === 0 || range === undefined) return { announced: [], twoWay: [], sites: [], approved: [] };
+    if (routes.length === 0 || range === undefined)
+      return { announced: [], twoWay: [], sites: [], approved: [], exitAddresses: [] };
     const place = { range, ...(await this.#surroundings()) };
     const twoWay = routes.filter((route) => route.twoWay);
     const approved = routes.filter(({ services }) => !services);
@@ -227,6 +231,7 @@ export class MeshRoutes {
       twoWay: forwardedBy(twoWay, place),
       sites: forwardedBy(sites, place),
       approved: forwardedBy(approved, place),
+      exitAddresses: exitAddressesOf(routes, place),
     };
   }
 
@@ -371,9 +376,10 @@ export class MeshRoutes {
   }
 
   async #surroundings(): Promise<Surroundings> {
+    if (this.#networks === undefined) this.#addresses = await this.#deps.machine.ownIpv4Addresses();
     this.#networks ??= await this.#deps.machine.ownNetworks();
     this.#peers ??= [...new Set(this.#deps.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
-    return { networks: this.#networks, peers: this.#peers };
+    return { networks: this.#networks, addresses: this.#addresses, peers: this.#peers };
   }
 
   #hearsPeers(): boolean {

@@ -12,6 +12,8 @@ import type { GatewayRoutes, NextHop } from "./gateway-routes.ts";
 export interface Surroundings {
   /** The destinations of its own routes, without default routes. */
   readonly networks: readonly Cidr[];
+  /** Its own addresses outside the mesh. */
+  readonly addresses: readonly Ipv4[];
   /** The underlay addresses of other hosts. */
   readonly peers: readonly Ipv4[];
 }
@@ -43,6 +45,9 @@ export function planOf(input: PlanInput): GatewayRoutes {
   const underlay = input.peers.filter((peer) => forHost.some(({ network }) => cidrContains(network, peer)));
   const behind = (routes: readonly AnnouncedRoute[]) => addressesBehind(networksOf(routes), [range]);
   const twoWay = (routes: readonly AnnouncedRoute[]) => routes.filter((route) => route.twoWay);
+  const exitAddresses = exitAddressesOf(own, input);
+  // A port at these addresses leads to a private address, and so does its reply. The guard still drops all other packets for them.
+  const toPrivate = exitAddresses.length > 0 ? "throw" : "unreachable";
   return {
     address: formatIpv4(input.address),
     range: formatCidr(range),
@@ -55,7 +60,8 @@ export function planOf(input: PlanInput): GatewayRoutes {
     pods: input.pods,
     // Without a gateway packets must not leave with the address of this host.
     containerRoutes: routesOf([
-      ...[everywhere, ...notPublic, range].map((network) => [network, "unreachable"] as const),
+      [everywhere, "unreachable"],
+      ...[...notPublic, range].map((network) => [network, toPrivate] as const),
       ...ownWays,
       ...remote.map(via),
     ]),
@@ -63,6 +69,7 @@ export function planOf(input: PlanInput): GatewayRoutes {
       routed: intervalsOf(joined(input.containers.map((start) => ({ start, end: start + 1 })))),
       forwarded: forwardedBy(own, input),
       twoWay: forwardedBy(twoWay(own), input),
+      exitAddresses: exitAddresses.map((address) => ({ from: address, to: address })),
       masqueraded: intervalsOf(difference(behind(remote), behind(twoWay(remote)))),
     },
   };
@@ -74,6 +81,19 @@ export function forwardedBy(
   { range, networks }: Pick<PlanInput, "range" | "networks">,
 ): readonly Interval[] {
   return intervalsOf(difference(addressesBehind(networksOf(routes), networks), [rangeOf(range)]));
+}
+
+/** The host's own public addresses, if `default` is among these routes of its own. */
+export function exitAddressesOf(
+  routes: readonly AnnouncedRoute[],
+  { range, addresses }: Pick<PlanInput, "range" | "addresses">,
+): readonly string[] {
+  if (!networksOf(routes).some(isDefault)) return [];
+  const isPublic = (address: Ipv4) => ![...notPublic, range].some((network) => cidrContains(network, address));
+  return [...new Set(addresses)]
+    .filter(isPublic)
+    .toSorted((a, b) => a - b)
+    .map(formatIpv4);
 }
 
 /** The host's own network that keeps it from using a route. */

@@ -12,6 +12,7 @@ import {
   accept,
   answerWithReset,
   drop,
+  hairpin,
   type Interval,
   masquerade,
   match,
@@ -31,6 +32,8 @@ export interface RouteGuardSets {
   readonly forwarded: readonly Interval[];
   /** The part of `forwarded` that is not masqueraded, and may connect to containers. */
   readonly twoWay: readonly Interval[];
+  /** This host's own public addresses, if it announces `default`. */
+  readonly exitAddresses: readonly Interval[];
   /** Destinations that other hosts announce and masquerade. */
   readonly masqueraded: readonly Interval[];
 }
@@ -59,24 +62,27 @@ export function bridgedGuard(
 ): TableSpec {
   const translate = masquerade({ isRandom: true });
   // A port that Docker publishes at the gateway's own address.
-  const isPublished = [
+  const isPublishedAt = (name: keyof RouteGuardSets) => [
     match("meta nfproto", "==", "ipv4"),
     match("ct status", "==", "dnat"),
-    match("ct original ip daddr", "==", set("forwarded")),
+    match("ct original ip daddr", "==", set(name)),
   ];
   const arriving = [[fromMesh, match("ip daddr", "==", address), match("tcp dport", "==", probePort), answerWithReset]];
   const forwarding = [
     [toMesh, accept],
     [isIn("ip daddr", "forwarded"), accept],
-    [...isPublished, accept],
+    [...isPublishedAt("forwarded"), accept],
+    [...isPublishedAt("exitAddresses"), accept],
     [fromMesh, isIn("ip saddr", "routed"), drop("no_gateway")],
     ...podFallbackRules(pods ?? []),
   ];
   // A container that learned the gateway's address would keep it after a failover.
   const leaving = [[toMesh, match("icmp type", "==", "redirect"), drop("local_only")]];
   const translating = [
+    // The server sees the address with which the client appears on the internet. It may trust that of Docker's bridge.
+    [fromMesh, toOutside, ...isPublishedAt("exitAddresses"), hairpin("IPv4")],
     // The container may be on the mesh too, and would reply there.
-    [fromMesh, toOutside, ...isPublished, translate],
+    [fromMesh, toOutside, ...isPublishedAt("forwarded"), translate],
     [fromMesh, toOutside, isIn("ip daddr", "twoWay"), accept],
     [fromMesh, toOutside, isIn("ip daddr", "forwarded"), translate],
     // Replies then return through this host too. A stateful firewall drops connections of which it sees one direction.

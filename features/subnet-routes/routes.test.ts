@@ -27,7 +27,7 @@ function candidate(host: number, network: string, term = 0): Candidate {
 function plan(all: readonly Candidate[], more: Partial<PlanInput> = {}) {
   const self = keyOf(1);
   const own = all.filter(({ host }) => host === self);
-  const empty = { networks: [], peers: [], containers: [], unaccepted: [] };
+  const empty = { networks: [], addresses: [], peers: [], containers: [], unaccepted: [] };
   return planOf({ self, range, address: range.address + 1, own, elections: elect(all, () => true), ...empty, ...more });
 }
 
@@ -132,4 +132,11 @@ test("the gateway of default forwards to public addresses outside its own networ
   const { forwarded } = plan([candidate(1, "0.0.0.0/0")], surroundings).guard;
   const addresses = ["203.0.113.7", "198.51.100.9", "192.0.2.1", "169.254.169.254", "100.100.100.200", "172.17.0.2"];
   expect(addresses.filter((address) => has(forwarded, address))).toEqual(["203.0.113.7"]);
+});
+
+test("only the gateway of default serves its own public addresses to the mesh", () => {
+  const addresses = ["203.0.113.7", "192.168.5.2", "100.100.1.1", "192.0.2.1"].map((text) => ip(text));
+  const exitsOf = (own: Candidate) => plan([own], { addresses, range: cidr("192.0.2.0/24") }).guard.exitAddresses;
+  expect(exitsOf(candidate(1, "0.0.0.0/0"))).toEqual([{ from: "203.0.113.7", to: "203.0.113.7" }]);
+  expect([exitsOf(candidate(1, office)), exitsOf(candidate(2, "0.0.0.0/0"))]).toEqual([[], []]);
 });

@@ -118,14 +118,16 @@ export class Routing {
   }
 
   /** In a table that other programs use too, only the routes that we added. */
-  async #presentRoutes({ routes = [] }: RoutingState) {
+  async #presentRoutes({ routes = [], claims }: RoutingState) {
     const tables = new Set([...this.#numbers, ...routes.map(({ table }) => table)]);
     const selections = [...tables].map((table) => ({
       table,
       ...(!this.#numbers.has(table) && { protocol: ownProtocol }),
     }));
     const lists = selections.map((one) => listRoutes({ family: "IPv4", ...one }, this.#netns));
-    if (routes.some(({ destination }) => familyOf(destination) === "IPv6"))
+    if (claims?.includesIpv6)
+      lists.push(...selections.map((one) => listRoutes({ family: "IPv6", ...one }, this.#netns)));
+    else if (routes.some(({ destination }) => familyOf(destination) === "IPv6"))
       lists.push(listRoutes({ family: "IPv6", protocol: ownProtocol }, this.#netns));
     return (await Promise.all(lists)).flat();
   }

@@ -42,6 +42,8 @@ export interface RoutingState {
     | {
         /** From `routingNumbers`: the tables with these numbers. */
         readonly routingNumbers?: readonly number[];
+        /** Also the IPv6 tables with these numbers. */
+        readonly includesIpv6?: boolean;
         /** Our rules that lead to these tables. By default `routingNumbers`. */
         readonly ruleTables?: readonly number[];
         /** The label of an IPv4 address is by default the name of its device. */
@@ -54,7 +56,7 @@ export interface RoutingState {
   readonly addresses?: readonly Address[] | undefined;
   /** The MACs of next hops. They are removed only with their device. */
   readonly macEntries?: readonly MacEntry[] | undefined;
-  /** The claimed tables are those of IPv4. Outside them a route is removed only with its device or its source address. */
+  /** Outside the claimed tables a route is removed only with its device or its source address. */
   readonly routes?: readonly Route[] | undefined;
   readonly routingRules?: readonly DeclaredRule[] | undefined;
 }

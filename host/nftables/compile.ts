@@ -2,12 +2,13 @@
  * Compiles rules to the kernel's expressions in the same sequence as nft, so that `nft list` can print them. That
  * includes implicit dependencies: before a header is read, the rule checks that the packet has one.
  */
+import { familyOf } from "../../base/ip.ts";
 import type { Data, Expression } from "./expressions.ts";
 import { verdicts } from "./expressions.ts";
 import type { Element, Operand, Operator, Rule, Selection, SetReference, Source, Statement, Value } from "./rules.ts";
 import { dropCounter } from "./rules.ts";
 import { type Header, headers, metaKeys, type Selected, type Selector, selectors, trackedKeys } from "./selectors.ts";
-import { bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
+import { addressType, bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
 import { boundsOf } from "./values.ts";
 
 export type Family = "inet" | "ip" | "ip6" | "arp" | "bridge" | "netdev";
@@ -40,7 +41,8 @@ const ethernet = 1;
 const portGiven = 2;
 const fullyRandom = 16;
 const [sourceNat, destinationNat] = [0, 1];
-const ipv4 = 2;
+/** NFPROTO_* */
+const natFamilyOf = (addressType: TypeName) => (addressType === "ipv6_addr" ? 10 : 2);
 /** NFT_SOCKET_CGROUPV2 */
 const socketCgroup = 3;
 const registerBytes = 16;
@@ -142,14 +144,15 @@ class RuleCompiler {
         ...(port === undefined ? {} : { protoMin: first }),
       });
     } else if ("translateTo" in statement) {
-      this.#load("ipv4_addr", statement.translateTo);
+      const type = addressType[familyOf(statement.translateTo)];
+      this.#load(type, statement.translateTo);
       const { port } = statement;
       if (port !== undefined) this.#put({ name: "immediate", dreg: first + 1, data: bytesOf("inet_service", port) });
       const ports = port === undefined ? {} : { protoMin: first + 1 };
-      this.#put({ name: "nat", type: destinationNat, family: ipv4, addrMin: first, ...ports });
+      this.#put({ name: "nat", type: destinationNat, family: natFamilyOf(type), addrMin: first, ...ports });
     } else if ("takeSource" in statement) {
-      this.#select(statement.takeSource);
-      this.#put({ name: "nat", type: sourceNat, family: ipv4, addrMin: first });
+      const type = this.#select(statement.takeSource);
+      this.#put({ name: "nat", type: sourceNat, family: natFamilyOf(type), addrMin: first });
     } else if ("forwardTo" in statement) {
       this.#load("integer", statement.forwardTo);
       this.#put({ name: "fwd", sregDev: first });
@@ -158,8 +161,8 @@ class RuleCompiler {
         this.#put(plain({ counter: dropCounter(statement.reason) }, this.#context.dropCounterName));
       if (statement.refuse === "drop")
         this.#put({ name: "immediate", dreg: verdictRegister, data: { code: verdicts.drop } });
-      // NFT_REJECT_ICMP_UNREACH, ICMP_PORT_UNREACH
-      else if (statement.refuse === "port unreachable") this.#put({ name: "reject", type: 0, code: 3 });
+      // NFT_REJECT_ICMPX_UNREACH, NFT_REJECT_ICMPX_PORT_UNREACH
+      else if (statement.refuse === "port unreachable") this.#put({ name: "reject", type: 2, code: 1 });
       // NFT_REJECT_TCP_RST
       else this.#put({ name: "reject", type: 1, code: 0 });
     } else this.#put(plain(statement, fullName));

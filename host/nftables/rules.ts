@@ -4,6 +4,7 @@
  *     [match("iifname", "==", "eth0"), match(["iifname", "ether saddr"], "!=", set("macs")), drop("spoofed")]
  */
 import type { DropReason } from "../../base/drop-reasons.ts";
+import type { IpFamily } from "../../base/ip.ts";
 import type { verdicts } from "./expressions.ts";
 import type { Selector } from "./selectors.ts";
 import type { Scalar, TypeName } from "./types.ts";
@@ -91,7 +92,7 @@ export type Statement =
     }
   | { readonly masquerade: { readonly isRandom?: boolean; readonly port?: Source } }
   | { readonly translateTo: string; readonly port?: number | undefined }
-  | { readonly takeSource: "ip saddr" | "ct original ip daddr" }
+  | { readonly takeSource: "ip saddr" | "ct original ip daddr" | "ip6 saddr" | "ct original ip6 daddr" }
   | { readonly forwardTo: number }
   | { readonly notrack: true }
   | { readonly refuse: "drop" | "tcp reset" | "port unreachable"; readonly reason?: DropReason };
@@ -129,7 +130,7 @@ export const dropCounter = (reason: DropReason): string => `dropped_${reason}`;
 export const notrack: Statement = { notrack: true };
 /** As `drop`, for a TCP segment, which it answers with a reset. */
 export const resetTcp = (reason: DropReason): Statement => ({ refuse: "tcp reset", reason });
-/** As `drop`, and answers with ICMP. Family `ip` only. */
+/** As `drop`, and answers with ICMP or ICMPv6. Family `inet` only. */
 export const refusePort = (reason: DropReason): Statement => ({ refuse: "port unreachable", reason });
 /** These two count nothing. They end weave's own messages to rules; test/drops.test.ts lists the files that may use them. */
 export const discard: Statement = { refuse: "drop" };
@@ -197,11 +198,15 @@ export const remove = (name: string, key: Selection): Statement => ({ change: "d
 export const masquerade = (how: { readonly isRandom?: boolean; readonly port?: Source } = {}): Statement => ({
   masquerade: how,
 });
-/** Destination NAT to an IPv4 address. Without `port` the port stays. */
+/** Destination NAT to an address of either family. Without `port` the port stays. */
 export const translateTo = (address: string, port?: number): Statement => ({ translateTo: address, port });
-/** Source NAT to the same IPv4 address, so that no later chain masquerades the connection. */
-export const keepSource: Statement = { takeSource: "ip saddr" };
-/** Source NAT to the IPv4 address that the client connected to (hairpinning, RFC 4787, 6). */
-export const hairpin: Statement = { takeSource: "ct original ip daddr" };
+/** Source NAT to the same address, so that no later chain masquerades the connection. */
+export const keepSource = (family: IpFamily): Statement => ({
+  takeSource: family === "IPv4" ? "ip saddr" : "ip6 saddr",
+});
+/** Source NAT to the address that the client connected to (hairpinning, RFC 4787, 6). */
+export const hairpin = (family: IpFamily): Statement => ({
+  takeSource: family === "IPv4" ? "ct original ip daddr" : "ct original ip6 daddr",
+});
 /** Sends it out of the interface with this index. Family `netdev` only. */
 export const forwardTo = (interfaceIndex: number): Statement => ({ forwardTo: interfaceIndex });

@@ -144,6 +144,8 @@ def describe(place, data, packet):
         return "refused"
     if protocol == PROTOCOLS["icmp"] and payload[:2] == b"\x03\x03":
         return "refused"
+    if protocol == PROTOCOLS["icmpv6"] and payload[:2] == b"\x01\x04":
+        return "refused"
     if protocol != protocol_of(packet) or not payload.endswith(TEXT) or len(payload) != len(transport_of(packet)):
         return None
     source, target = socket.inet_ntop(family, source), socket.inet_ntop(family, target)

@@ -63,7 +63,7 @@ const sources: Sources = {
   ],
   internet: [between("203.0.113.0", "203.0.113.255"), between("2001:db8::", "2001:db8::ffff")],
   routed: [between("203.0.113.0", "203.0.113.127")],
-  published: [{ address: "10.32.0.2", protocol: "udp", ports: { from: 80, to: 81 } }],
+  published: ["10.32.0.2", "fd00::2"].map((address) => ({ address, protocol: "udp", ports: { from: 80, to: 81 } })),
 };
 
 async function benchWith(rpFilter: number, filtersBridges: boolean) {
@@ -77,7 +77,7 @@ async function benchWith(rpFilter: number, filtersBridges: boolean) {
       allowed: [],
     });
     const ofWeb = ["10.32.0.2/16", "10.32.0.3/16", "192.168.7.9/24"];
-    await allowPort(web, identity(web, ofWeb, ["fd00::2", "fd07::9"]), path);
+    await allowPort(web, identity(web, ofWeb, ["fd00::2", "fd00::3", "fd07::9"]), path);
     await allowPort(worker, identity(worker, ["10.39.0.2/24"], []), path);
     await guardSources(sources, path);
     await kernelOf(path).gate.open();
@@ -179,6 +179,7 @@ function trialsAcrossBridge(filtersBridges: boolean) {
   const toWeb: Packet = { from: tap, nextHop: web, source: "10.32.0.9", target: "10.32.0.2" };
   const toWeb6: Packet = { ...toWeb, source: "fd00::9", target: "fd00::2" };
   const visit: Packet = { ...toWeb, source: "203.0.113.9", port: 80 };
+  const visit6: Packet = { ...toWeb6, source: "2001:db8::9", port: 80 };
   const toDevice: Packet = { from: tap, nextHop: lan, source: "192.168.7.1", target: "192.168.7.2" };
   const toDevice6: Packet = { ...toDevice, source: "fd07::1", target: "fd07::2" };
   const toWorker: Packet = { from: tap7, nextHop: worker, source: "10.39.0.9", target: "10.39.0.2" };
@@ -246,6 +247,36 @@ function trialsAcrossBridge(filtersBridges: boolean) {
       [{ type: 11 }, web],
       [{ type: 5 }, "dropped"],
       [{ target: "10.32.0.3" }, "dropped"],
+    ),
+    ...trials(
+      "an IPv6 client of a published port",
+      visit6,
+      tracked(web),
+      [{ port: 81 }, tracked(web)],
+      [{ port: 79 }, "dropped"],
+      [{ port: 82 }, "dropped"],
+      [{ protocol: "tcp" }, "dropped"],
+      [{ target: "fd00::3" }, "dropped"],
+      dropped("fd17::2"),
+    ),
+    // With br_netfilter the kernel joins the fragments, and the bench does not recognize the new ones.
+    ...(filtersBridges
+      ? []
+      : trials(
+          "an IPv6 client's fragments",
+          { ...visit6, isFragmented: true },
+          web,
+          [{ target: "fd00::3" }, "dropped"],
+          [{ port: 82 }, `last fragment at ${web}`],
+        )),
+    ...trials(
+      "an error on the way to an IPv6 client",
+      { ...visit6, protocol: "icmp", type: 2, quotes: replyTo(visit6, web) },
+      web,
+      [{ type: 1 }, web],
+      [{ type: 3 }, web],
+      [{ type: 137 }, "dropped"],
+      [{ target: "fd00::3" }, "dropped"],
     ),
     ...trials(
       "a container with an address of a LAN",

@@ -79,7 +79,7 @@ test("a TCP and a UDP server behind a NAT log the client's address, also if the 
   await soon(() => outside(`dig +short +time=1 -b ${client} @${server} game.test`)).toContain("192.0.2.1");
   expect(await says(home, "docker logs web")).toContain(client);
   expect(await says(home, "docker logs dns")).toContain(`query[A] game.test from ${client}`);
-  expect(await listed()).toMatch(/^8080\/tcp +web:80\/tcp +h2 +active$/m);
+  expect(await listed()).toMatch(/^8080\/tcp +web:80\/tcp +h2 +active, IPv4 only$/m);
 });
 
 test("a port that the host uses is refused, also at the end of a range", async () => {
@@ -98,7 +98,7 @@ test("a confined host waits for an admin's approval, and a running flow of large
   await soon(() => lab.known(vps, "game")).not.toBe("");
   const running = flow(7002, 4_000);
   const approval =
-    /weave publish approve .*/.exec(await sh(vps, "weave publish add game 7000-7002/udp"))?.[0] ?? "false";
+    /weave publish approve .*/.exec(await sh(vps, "weave publish add game 7000-7002/udp --may-move"))?.[0] ?? "false";
   expect(await says(office, approval)).toContain("not an admin");
   expect(await sh(vps, "weave status")).toContain(approval);
   expect(running.stdout()).toBe("");
@@ -112,7 +112,7 @@ test("a confined host waits for an admin's approval, and a running flow of large
 test("an approved range covers its parts, and no other port or protocol", async () => {
   await sh(
     vps,
-    "for ports in 7096:7002 7097:6999/udp 7098:7003/udp 7099:7002/udp; do weave publish add game $ports; done",
+    "for ports in 7096:7002 7097:6999/udp 7098:7003/udp 7099:7002/udp; do weave publish add game $ports --may-move; done",
   );
   await flow(7099, 10).printed(`office ${client}`);
   expect((await listed()).match(/^\d+(?=.*waits for an approval)/gm)?.toSorted()).toEqual(["7096", "7097", "7098"]);
@@ -120,7 +120,7 @@ test("an approved range covers its parts, and no other port or protocol", async 
 
 test("a host needs no approval for its own container, but for a replica elsewhere", async () => {
   const pod = await attach(vps, "--name=own");
-  await add("own 85:80");
+  await add("own 85:80 --may-move");
   await soon(() => get(85)).toBe(client);
   await attach(office, "--name=own");
   await sh(vps, `weave detach ${pod.path}`);
@@ -150,6 +150,7 @@ test("a policy sees the client's address, and only the flag admits private clien
 });
 
 test("an approved name keeps a member's container of the same name from the port", async () => {
+  await add("web 8080:80 --may-move");
   await attach(office, "--name=web");
   await sh(home, `weave dns approve web ${home}; docker stop -t 0 web`);
   await soon(listed).toMatch(/8080.*waits for a container.*the name is taken/);
@@ -201,7 +202,7 @@ test("the publishing host gets answers only for public addresses, and only of ap
   for (const name of ["lobby2", "lobby"]) await soon(() => sh(home, `docker logs ${name}`)).toContain("listening");
   await sh(home, `weave publish approve ${vps} lobby 7002-7003/udp`);
   await add("lobby 7101:7002/udp");
-  await soon(listed).toMatch(/^7101.*active$/m);
+  await soon(listed).toMatch(/^7101.*active/m);
   expect(await answeredSources("lobby", ["192.168.1.50", "172.30.0.1", ofHome, "198.18.0.1"])).toEqual(["198.18.0.1"]);
   expect(await answeredSources("lobby2", ["198.18.0.1"])).toEqual([]);
   await sh(home, `weave publish approve --undo ${vps} lobby 7002-7003/udp`);
@@ -328,10 +329,9 @@ describe("with the other features", () => {
 
     // Each of these would need an address that the server may trust. 7: refused.
     expect(await sh(vps, `${curl("127.0.0.1")}; ${curl("192.168.5.1")}`)).toBe("7\n7");
-    expect([await sh(pod, curl(server)), await outside(curl(`--interface ${machine} ${server}`))]).toEqual([
-      "7",
-      "7\n",
-    ]);
+    expect(await outside(curl(`--interface ${machine} ${server}`))).toBe("7\n");
+    // The host has the route `default`, so containers may leave through it.
+    expect([await sh(pod, curl(server)), await sh(pod, curl("192.168.5.1"))]).toEqual([server, "7"]);
     expect(await outside(`dig +tries=1 +time=1 -b ${machine} @${server} game.test`)).toContain("refused");
     await apply(networkPolicy("default/shut", { ...selecting("shut"), policyTypes: ["Egress"] }));
     await soon(() => sh(vps, "weave policy ls")).toContain("shut");

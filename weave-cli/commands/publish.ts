@@ -15,13 +15,15 @@ export function addCommands(program: Command): void {
     usage: "add <container> <port>",
     summary: "Publish a container's TCP or UDP port, or a range",
     details:
-      "The ports follow the container's name. The container sees the IPv4 addresses of clients on the internet; other clients need --masquerade. If this host is not an admin, an admin must approve the ports of other hosts' containers.",
+      "The ports lead to the container with this name on the host that has it now. To move them, repeat the command with --host. The container sees the addresses of clients on the internet; other clients need --masquerade. IPv6 clients need a container with IPv6. If this host is not an admin, an admin must approve the ports of other hosts' containers.",
     examples: [
       ["publish add git 2222:22", "this host's port 2222 leads to port 22"],
       ["publish add game 27015-27020/udp", ""],
     ],
   })
     .option(...network)
+    .option("--host <host>", "keep the ports with the container on this host (default: the host that has it now)")
+    .option("--may-move", "follow the container's name to any host. Every member can then take the ports")
     .option("--masquerade", "hide clients behind this host's address. This can make a mail server an open relay")
     .action(lazily(async () => (await import("../publish.ts")).add));
 

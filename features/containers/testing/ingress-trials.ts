@@ -135,7 +135,9 @@ const closed: IngressGuard = {
   gateways: [],
   origins: {},
   dnsAddresses: [],
-  opened: [],
+  opened: { IPv4: [], IPv6: [] },
+  published: { IPv4: [], IPv6: [] },
+  exitAddresses: [],
   openedBridges: [],
   delegated: [],
   announced: [],
@@ -805,6 +807,66 @@ function uTurnTrials(own: Addresses): readonly Trial[] {
 
 const node = [v4, v6].flatMap((own) => [...gatewayTrials(own, true), ...delegatedTrials(own), ...uTurnTrials(own)]);
 
+/** The host's address in the LAN stands for its public one. */
+const toExit: Packet = { from: tap, source: v4.remote, target: v4.hostInLan, port: ports.toDatabase };
+const toPublished: Packet = { ...toExit, source: v4.remote7, port: ports.toRemoteMasqueraded };
+const exitGateway: readonly Trial[] = [
+  ...trials(
+    "a container calls a port at the exit gateway's public address",
+    toExit,
+    `docker0 to ${v4.database}`,
+    ...dropped("from", tap7),
+    ...dropped("source", beyond),
+    ...dropped("target", "192.168.6.1", v4.host),
+    ...dropped("port", 22, ports.toHost),
+  ),
+  ...trials(
+    "that port leads back into the mesh",
+    toPublished,
+    `${tap} from ${v4.host} to ${v4.remote}`,
+    [{ sourcePort: sourcePorts.needsSleeve }, `${tap} from ${v4.host} to ${v4.remote}`],
+    ...dropped("port", ports.toRemote),
+    ...dropped("target", "192.168.6.1"),
+  ),
+  ...trials(
+    "that port leads to a container of the host, which must see the host's MAC",
+    { ...toExit, port: ports.toPod, sourcePort: sourcePorts.needsHostMac },
+    `${pod} to ${v4.pod}`,
+    [{ sourcePort: sourcePorts.needsSleeve }, `${pod} to ${v4.pod}`],
+  ),
+  // The bench drops packets from these ports unless they have the host's MAC or the mark for the sleeve.
+  ...trials(
+    "a frame between two containers keeps its MAC and its path",
+    { from: tap, nextHop: pod, source: v4.remote, target: v4.pod },
+    pod,
+    ...dropped("sourcePort", sourcePorts.needsHostMac, sourcePorts.needsSleeve),
+  ),
+  ...trials("other translated packets keep their path", { ...toExit, sourcePort: sourcePorts.needsSleeve }, "dropped"),
+];
+
+const toPublisher: Packet = { ...solicitation, target: v6.host };
+const publisherOfIpv6: readonly Trial[] = [
+  ...trials(
+    "a published container looks for its next hop",
+    toPublisher,
+    "host",
+    [{ type: 136 }, "host"],
+    [{ type: 130 }, "host"],
+    ...dropped("type", 128),
+    ...dropped("protocol", "udp"),
+    ...dropped("from", tap7),
+  ),
+  ...trials(
+    "an interface that forwards IPv6 only for the mesh",
+    { from: "eth0", source: v6.stranger, target: v6.laptop },
+    "dropped",
+    [{ from: "docker0" }, "wg0"],
+    [{ port: ports.toPod }, `${pod} to ${v6.pod}`],
+    ...dropped("target", v6.pod),
+  ),
+  ...trials("its IPv4 is the owner's matter", { from: "eth0", source: v4.stranger, target: v4.laptop }, "wg0"),
+];
+
 const separate = on("weavenet0007", addresses.host7);
 const guards: Readonly<Record<string, readonly [Partial<IngressGuard>, readonly Trial[], script?: string]>> = {
   "a host that is not exposed": [{ hidden: [v4.host, "10.1.0.1"] }, hiddenHost],
@@ -822,13 +884,21 @@ const guards: Readonly<Record<string, readonly [Partial<IngressGuard>, readonly 
     {
       hidden: [v4.host, "10.1.0.1"],
       exposed: separate,
-      opened: ["eth0", "br0"],
+      opened: { IPv4: ["eth0", "br0"], IPv6: [] },
       openedBridges: ["br0"],
       announced: [only(v4.origin), { from: printer, to: peer }],
       twoWay: [only(peer)],
       sites: [{ from: v4.hostInLan, to: "192.168.5.2" }],
     },
     routeGateway,
+  ],
+  "an exit gateway that publishes ports": [
+    { hidden: [v4.host], exitAddresses: [v4.hostInLan], published: { IPv4: ["weave"], IPv6: [] } },
+    exitGateway,
+  ],
+  "a host that publishes ports in IPv6": [
+    { hidden: [v4.host], published: { IPv4: ["weave"], IPv6: ["weave"] }, opened: { IPv4: [], IPv6: ["eth0"] } },
+    publisherOfIpv6,
   ],
   "a gateway of containers": [{ gateways: on("weave", addresses.gateway), exposed: separate }, privateGateway],
   "a gateway without br_netfilter": [

@@ -31,7 +31,7 @@ const layout: Layout = {
   addresses: {
     weave: [`${address}/16`],
     lan: ["192.168.1.1/24", "192.168.2.1/24"],
-    eth0: ["192.168.5.2/24"],
+    eth0: ["192.168.5.2/24", "198.51.100.1/32"],
     docker0: ["172.17.0.1/16"],
   },
   script: `ip route add default via 192.168.5.254; ip route add 192.168.3.0/24 via 10.32.0.9
@@ -48,6 +48,7 @@ const sets = {
   routed: [{ from: "10.32.0.2", to: "10.32.0.2" }],
   forwarded: [{ from: "192.168.1.0", to: "192.168.2.255" }],
   twoWay: [network("192.168.2")],
+  exitAddresses: [{ from: "198.51.100.1", to: "198.51.100.1" }],
   masqueraded: [{ from: "192.168.2.128", to: "192.168.3.255" }],
 };
 const call: Packet = { from: "weave", source: "10.32.0.2", target: "192.168.1.9" };
@@ -107,6 +108,14 @@ function gatewayTrials() {
       "a container calls a port that Docker publishes on the gateway",
       published,
       "docker0 from 172.17.0.1 to 172.17.0.2",
+      ...droppedWith({ target: "192.168.5.2" }),
+      [{ port: 8081 }, "weave to 10.32.0.3"],
+      [fromOutside, "docker0 to 172.17.0.2"],
+    ),
+    ...trials(
+      "a container calls a port that Docker publishes at the exit gateway's public address",
+      { ...published, target: "198.51.100.1" },
+      "docker0 from 198.51.100.1 to 172.17.0.2",
       ...droppedWith({ target: "192.168.5.2" }),
       [{ port: 8081 }, "weave to 10.32.0.3"],
       [fromOutside, "docker0 to 172.17.0.2"],

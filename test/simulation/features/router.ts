@@ -247,6 +247,7 @@ export class FeatureRouter {
       setGatewayRoutes: (_kernel, routes) => set(routes),
       removeGatewayRoutes: () => set(undefined),
       ownNetworks: async () => [],
+      ownIpv4Addresses: async () => [],
       nameServers: () => [],
       probe: (address, answered) => {
         if (this.#answers(address)) this.context.clock.after(kernelMs, answered);

@@ -1,0 +1,78 @@
+/**
+ * Binds a published port to the host of its container (decision 0162). Any member can give a container any name, so a port that followed
+ * the name alone would go to another member while its container restarts.
+ */
+import { apiError } from "../../api/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
+import { nameFor } from "../containers/dns-name.ts";
+import type { NameIndex } from "../dns/name-index.ts";
+import type { FeatureContext } from "../feature.ts";
+import { numberOf } from "../networks/network.ts";
+import { addCommand, type Publication, type Service } from "./ports.ts";
+
+interface BindingDeps extends Pick<FeatureContext, "host"> {
+  readonly directory: DirectoryView;
+  readonly names: NameIndex;
+  readonly domain: string;
+}
+
+/** A warning names at most this many other hosts. */
+const namedHostsMax = 3;
+
+/** Whether the entry is a running container with the service's name, on the service's network. */
+export function hasName(entry: DirectoryEntry | undefined, service: Service, domain: string): boolean {
+  if (entry?.kind !== "container" || entry.network !== numberOf(service.network)) return false;
+  const wanted = nameFor(service.name, domain);
+  return entry.names.some(({ name }) => name === wanted);
+}
+
+/** The hosts for which an admin approved the name, or else all hosts that run a container with it. O(directory). */
+export function claimantsOf({ directory, names, domain }: BindingDeps, service: Service): readonly PeerKey[] {
+  const name = nameFor(service.name, domain);
+  const records = names.seenFrom([numberOf(service.network)]).named(name) ?? [];
+  const approved = records.filter((record) => record.level === "approved" && record.name === name);
+  const holders = approved.length > 0 ? approved : directory.all().filter((entry) => hasName(entry, service, domain));
+  return [...new Set(holders.map(({ host }) => host))];
+}
+
+/**
+ * The host to which `weave publish add` binds a port if the user names none. `old`: the publication that it replaces.
+ * @throws PUBLISH_REFUSED unless exactly one host is possible
+ */
+export function firstHostOf(deps: BindingDeps, service: Service, old: Publication | undefined): PeerKey {
+  const present = old?.boundTo ?? deps.directory.at(old?.target ?? "")?.host;
+  if (present !== undefined) return present;
+  const [first, ...others] = claimantsOf(deps, service);
+  if (first !== undefined && others.length === 0) return first;
+  const reason =
+    first === undefined
+      ? `no host runs a container called ${service.name}`
+      : `${hostNames(deps, [first, ...others]).join(", ")} each have a container called ${service.name}`;
+  throw apiError("PUBLISH_REFUSED", `${reason}. Choose its host with --host, or allow every host with --may-move`);
+}
+
+/** Completes the sentence "the port ...". Undefined: no other host claims the name of a bound port. O(directory). */
+export function rivalsWarning(deps: BindingDeps, publication: Publication): string | undefined {
+  const { boundTo, name } = publication;
+  if (boundTo === null) return undefined;
+  const rivals = claimantsOf(deps, publication).filter((host) => host !== boundTo);
+  if (rivals.length === 0) return undefined;
+  const [own, others] = [hostNameOf(deps, boundTo), hostNames(deps, rivals)];
+  return [
+    `stays with ${own}, but the name ${name} is claimed by ${others.join(", ")}.`,
+    `To move the port, run ${addCommand(publication)} --host ${others[0]}.`,
+    `To reserve the name, run this on an admin: weave dns approve ${name} ${own}`,
+  ].join(" ");
+}
+
+/** The key stands in for the name of a host that has left the mesh. */
+export function hostNameOf({ host }: Pick<BindingDeps, "host">, key: PeerKey): string {
+  return host(key)?.name || key;
+}
+
+function hostNames(deps: BindingDeps, hosts: readonly PeerKey[]): readonly string[] {
+  const names = hosts.map((host) => hostNameOf(deps, host)).toSorted();
+  const rest = names.length - namedHostsMax;
+  return rest > 0 ? [...names.slice(0, namedHostsMax), `${rest} more hosts`] : names;
+}
