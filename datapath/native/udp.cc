@@ -60,8 +60,7 @@ void readDestination(cmsghdr *header, LocalIp &local) {
 
 }  // namespace
 
-Udp::Udp(Counters &counters, TcpFallback &tcpFallback)
-    : counters_(counters), tcpFallback_(tcpFallback), inbox_(new uint8_t[batch * receiveBytes]) {}
+Udp::Udp(Counters &counters, TcpFallback &tcpFallback) : counters_(counters), tcpFallback_(tcpFallback), inbox_(new Inbox) {}
 
 std::string Udp::open(uint16_t port) {
   const int on = 1, off = 0;
@@ -149,7 +148,7 @@ bool Udp::read() {
   sockaddr_in6 names[batch];
   alignas(cmsghdr) char controls[batch][controlBytes];
   for (unsigned i = 0; i < wanted_; i++) {
-    parts[i] = {inbox_.get() + i * receiveBytes, receiveBytes};
+    parts[i] = {inbox_->buffers[i], receiveBytes};
     msghdr &message = messages[i].msg_hdr;
     message.msg_name = &names[i];
     message.msg_namelen = sizeof names[i];

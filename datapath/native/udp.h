@@ -44,7 +44,7 @@ class Udp {
   void forEachDatagram(Each each) {
     for (unsigned i = 0; i < received_; i++) {
       const Arrival &arrival = arrivals_[i];
-      uint8_t *bytes = inbox_.get() + i * receiveBytes;
+      uint8_t *bytes = inbox_->buffers[i];
       size_t at = 0;
       do {
         each(bytes + at, std::min(arrival.length - at, arrival.segment), arrival.from);
@@ -59,6 +59,12 @@ class Udp {
   static constexpr unsigned batchOfLong = 4;
   static constexpr size_t longBytes = 16384;
   static constexpr size_t receiveBytes = 65536;
+
+  // The kernel copies with `rep movsb`, mostly from the start of a page. On AMD's Zen 3 that instruction is more than ten times
+  // slower if the destination is 1 to 31 bytes further into its page than the source. A large block from malloc begins at byte 16.
+  struct alignas(4096) Inbox {
+    uint8_t buffers[batch][receiveBytes];
+  };
 
   // Several datagrams that the kernel joined.
   struct Arrival {
@@ -76,7 +82,7 @@ class Udp {
   bool dualStack_ = true;
   LocalIp lostSources_[2] = {};  // IPv4, IPv6
 
-  std::unique_ptr<uint8_t[]> inbox_;
+  std::unique_ptr<Inbox> inbox_;
   Arrival arrivals_[batch] = {};
   unsigned received_ = 0;
   unsigned wanted_ = batch;
