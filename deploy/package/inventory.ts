@@ -63,6 +63,12 @@ export function pageParts(): readonly Part[] {
   return names.map((name) => npmPart(name, join(root, "router/map/page/node_modules"), locked));
 }
 
+/** The LGPL requires a copy of its text. Debian's copyright files only refer to these, which other distributions lack. */
+const commonLicenses: Readonly<Record<string, readonly string[]>> = {
+  glibc: ["LGPL-2.1"],
+  libelf: ["LGPL-3", "GPL-3"],
+};
+
 /** Debian's libraries whose code the linker puts into our native parts, by the packages that have it. */
 export function linkedParts(): readonly Part[] {
   const compiler = execFileSync("g++", ["-dumpversion"], { encoding: "utf8" }).trim().split(".")[0];
@@ -78,7 +84,11 @@ export function linkedParts(): readonly Part[] {
   return linked.map(([debian, name, license]) => {
     const shown = execFileSync("dpkg-query", ["--show", debian], { encoding: "utf8" });
     const [, version = ""] = shown.trim().split("\t");
-    const licenseText = readFileSync(`/usr/share/doc/${debian}/copyright`, "utf8");
+    const files = [
+      `/usr/share/doc/${debian}/copyright`,
+      ...(commonLicenses[name] ?? []).map((text) => `/usr/share/common-licenses/${text}`),
+    ];
+    const licenseText = files.map((file) => readFileSync(file, "utf8")).join("\n");
     return { name, version, purl: `pkg:deb/debian/${debian}@${version}`, license, licenseText };
   });
 }
