@@ -13,7 +13,10 @@ const glibcOf = (...paths: string[]) => run("sh", [inClone("deploy/package/glibc
 const buildsReleases = (await run("getconf", ["GNU_LIBC_VERSION"])).stdout === "glibc 2.36\n";
 
 test.runIf(buildsReleases)("the native parts and Node need no more than RHEL 9 has", async () => {
-  const { stdout } = await glibcOf(...globSync(inClone("build/{datapath.node,host.node,weave-line}")), process.execPath);
+  const { stdout } = await glibcOf(
+    ...globSync(inClone("build/{datapath.node,host.node,weave-line}")),
+    process.execPath,
+  );
   expect(stdout).toBe("2.34\n");
 });
 

@@ -54,7 +54,7 @@ export function ipv6Headers(
   },
 ): string {
   const { protocol, extensions = [], extensionBytes = 8, source = "::", target = "::" } = fields;
-  const [first = protocol, ...later] = [...extensions, protocol];
+  const [first, ...later] = [...extensions, protocol];
   const chain = later.map((next) => hex(next, 1) + hex(extensionBytes / 8 - 1, 1) + zeros(extensionBytes - 2));
   return `60${zeros(5)}${hex(first, 1)}40${addressHex(source)}${addressHex(target)}${chain.join("")}`;
 }
