@@ -29,12 +29,17 @@ interface FramePart extends Part {
 }
 
 const nothing: FramePart = { sets: [], chains: [], arriving: [], between: [], unaddressed: [] };
-const ports: NamedSet = { name: "egress_ports", key: "ifname" };
+/**
+ * Other traffic of the host is looked up in these sets, and the kernel uses a faster hash table for a set that has a size. A bridge
+ * has at most 1,023 ports.
+ */
+const size = 4_096;
+const ports: NamedSet = { name: "egress_ports", key: "ifname", size };
 const foreignPorts: NamedSet = { name: "foreign", key: "ifname" };
 const macs: NamedSet = { name: "egress_macs", key: "ether_addr" };
 const addresses = {
-  IPv4: { name: "egress_addresses4", key: "ipv4_addr" },
-  IPv6: { name: "egress_addresses6", key: "ipv6_addr" },
+  IPv4: { name: "egress_addresses4", key: "ipv4_addr", size },
+  IPv6: { name: "egress_addresses6", key: "ipv6_addr", size },
 } as const satisfies Record<IpFamily, NamedSet>;
 const [ours4, ours6] = [set(addresses.IPv4.name), set(addresses.IPv6.name)];
 
@@ -65,10 +70,12 @@ export function egressFrames({ ours, foreign }: EgressPorts, checked: string): F
     // A VLAN tag would hide the addresses.
     match("ether type", "!=", ["ip", "ip6", "arp"]),
   ];
+  const isNotForHost = match("meta pkttype", "!=", "host");
   const toForeign = match("oifname", "==", set(foreignPorts.name));
   // The host may have learned a forged MAC while there were no rules.
   const misled = [match("ip daddr", "==", ours4), match("ip6 daddr", "==", ours6)];
   const chains: readonly ChainSpec[] = [
+    { name: "egress", rules: [[match("meta pkttype", "==", "other"), drop("isolated")], [goto(checked)]] },
     {
       name: "foreign",
       rules: [
@@ -86,15 +93,15 @@ export function egressFrames({ ours, foreign }: EgressPorts, checked: string): F
     sets: [...commonSets(ours), setOf(foreignPorts, foreign), setOf(macs, macsOfOurs)],
     chains,
     arriving: [
-      [match("iifname", "==", set(ports.name)), goto(checked)],
+      [match("iifname", "==", set(ports.name)), goto("egress")],
       ...(foreign.length === 0 ? [] : [[match("iifname", "==", set(foreignPorts.name)), goto("foreign")]]),
     ],
     // A frame that was for the host is on its way to a published port: br_netfilter bridges it after the translation.
-    between: (["iifname", "oifname"] as const).map((port) => [
-      match(port, "==", set(ports.name)),
-      match("meta pkttype", "!=", "host"),
-      drop("isolated"),
-    ]),
+    between: [
+      // The chain `egress` has dropped unicast. So the unicast of other bridges needs no look-up here.
+      [match("meta pkttype", "!=", "other"), match("iifname", "==", set(ports.name)), isNotForHost, drop("isolated")],
+      [match("oifname", "==", set(ports.name)), isNotForHost, drop("isolated")],
+    ],
     unaddressed: [[match("iifname", "==", set(ports.name)), drop("local_only")]],
   };
 }

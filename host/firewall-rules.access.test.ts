@@ -7,6 +7,7 @@ const hairpin = "-i docker_gwbridge -o docker_gwbridge -m conntrack --ctstate DN
 const own = ["-o docker0 -j RETURN", "-o docker_gwbridge -j RETURN", "-o br-+ -j RETURN", "-j ACCEPT"];
 const dns = ["udp", "tcp"].map((name) => `-d 169.254.67.83/32 -p ${name} -m ${name} --dport 293:294 -j ACCEPT`);
 const [user, docker, ufw] = ["-j DOCKER-USER", "-j DOCKER-FORWARD", "-j ufw-after-forward"];
+const [ofBridge, shortcut] = ["-o docker0 -j DOCKER", "-i weave -o weave -j ACCEPT"];
 const ban = "-s 203.0.113.7/32 -j DROP";
 
 const listing = (chains: Record<string, readonly string[]>) =>
@@ -36,7 +37,20 @@ test.each<[string[], string[]]>([
   [[user, docker, "-j REJECT --reject-with icmp-host-prohibited", ufw], insertedAt(3)],
   [[user, docker, ufw, "-j ufw-after-logging-forward"], insertedAt(4)],
   [["-j DROP", user, docker], appended],
-  [[user, "-j DROP", "-o docker0 -j DOCKER"], appended],
+  [
+    [user, "-j DROP", ofBridge],
+    [`-I FORWARD 3 ${shortcut}`, ...appended],
+  ],
+  [
+    [user, "-j DOCKER-ISOLATION-STAGE-1", ofBridge],
+    [`-I FORWARD 2 ${shortcut}`, ...appended],
+  ],
+  [[user, ofBridge, ban], appended],
+  [[user, ofBridge, "-o lan0 -j DOCKER"], appended],
+  [
+    [user, shortcut, ofBridge, entering, leaving, ban],
+    [`-D FORWARD ${shortcut}`, ...deleted, ...appended],
+  ],
   [[], [`-A FORWARD ${user}`, ...appended]],
   [[ban], [`-I FORWARD 1 ${user}`, ...appended]],
   [[docker], appended],

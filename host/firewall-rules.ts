@@ -26,9 +26,14 @@ const dnsRules = ["udp", "tcp"].map(
  * connections to their published ports. So this rule stands where Docker accepts published ports: directly after DOCKER-USER.
  */
 const hairpinRule = `-i ${egressBridge} -o ${egressBridge} -m conntrack --ctstate DNAT -j ACCEPT`;
+/** Spares the packets between weave's containers those rules of Docker that cannot match them. It never stands before another program's rule. */
+const shortcut = `-i ${overlayBridge} -o ${overlayBridge} -j ACCEPT`;
 const toDockerUser = `-j ${dockerUser}`;
 
 const leadsToDocker = (rule: string) => /(^| )-j DOCKER(-\S+)?$/.test(rule);
+/** Before release 28, Docker puts four rules for each of its bridges into FORWARD itself. */
+const isForDockersBridge = (rule: string) =>
+  /^-[io] (docker0|docker_gwbridge|br-[0-9a-f]{12}) /.test(rule) || rule === "-j DOCKER-ISOLATION-STAGE-1";
 const leadsToUfwsLastRules = (rule: string) => /^-j ufw6?-after-forward$/.test(rule);
 /** A rule for all remaining packets. ufw logs them as blocked before it drops them. */
 const isDefaultVerdict = (rule: string) =>
@@ -59,7 +64,7 @@ export function changesToWithdraw(found: Chains): readonly string[] {
 }
 
 function isOurs(rule: string): boolean {
-  return rule === hairpinRule || exceptions.includes(rule) || dnsRules.includes(rule);
+  return rule === hairpinRule || rule === shortcut || exceptions.includes(rule) || dnsRules.includes(rule);
 }
 
 function othersIn(rules: readonly string[]): readonly string[] {
@@ -73,7 +78,10 @@ function forwardRules(found: Chains, needsHairpin: boolean): readonly string[] {
   // A rule that drops everything ahead of Docker's or ufw's rules is a ban. Behind them it is the chain's default.
   const neighbour = rules.findLastIndex(rules.some(leadsToDocker) ? leadsToDocker : leadsToUfwsLastRules);
   const end = rules.findIndex((rule, index) => index > neighbour && isDefaultVerdict(rule));
-  rules.splice(end === -1 ? rules.length : end, 0, ...exceptions);
+  const place = end === -1 ? rules.length : end;
+  const earliest = rules.slice(0, place).findLastIndex((rule) => !isForDockersBridge(rule)) + 1;
+  rules.splice(place, 0, ...exceptions);
+  if (earliest < place) rules.splice(earliest, 0, shortcut);
   if (needsHairpin && rules.includes(toDockerUser)) rules.splice(rules.indexOf(toDockerUser) + 1, 0, hairpinRule);
   return rules;
 }

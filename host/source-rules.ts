@@ -7,10 +7,11 @@
  */
 import { familyOf, type IpFamily, ipFamilies, linkLocalIpv6 } from "../base/ip.ts";
 import { namePrefix } from "./attachment.ts";
-import { acceptedMark, misaddressedPriority, priorityFor, sleeveMark } from "./bridge.ts";
+import { acceptedMark, misaddressedPriority, overlayBridge, priorityFor, sleeveMark } from "./bridge.ts";
 import { type ChainSpec, chainsFrom, type SetSpec, setOf } from "./kernel/state.ts";
 import { anyBridge } from "./network-devices.ts";
 import {
+  accept,
   addToMark,
   assign,
   drop,
@@ -195,6 +196,18 @@ const packetChains: Readonly<Record<string, readonly Rule[]>> = {
     [assign("meta priority", misaddressedPriority)],
   ],
 };
+
+/**
+ * Ends the source check for unicast that br_netfilter only shows to the hooks of IP. The bridge's rules have checked it, and the later rules
+ * concern only packets for the host.
+ */
+export const switchedPacketShortcut: Rule = [
+  match("iifname", "==", overlayBridge),
+  isForHost,
+  match("meta mark &", "!=", forHostMark),
+  match("fib daddr type", "!=", "local"),
+  accept,
+];
 
 /** For the family `inet`. `sources` undefined: as they are. */
 export function sourcePackets(sources: Sources | undefined): Part {

@@ -27,7 +27,6 @@ import {
   drop,
   type Element,
   goto,
-  jump,
   limitPerSecond,
   match,
   type NamedSet,
@@ -37,7 +36,7 @@ import {
   update,
 } from "./nftables/rules.ts";
 import type { Selector } from "./nftables/selectors.ts";
-import { type Sources, sourceFrames, sourcePackets } from "./source-rules.ts";
+import { type Sources, sourceFrames, sourcePackets, switchedPacketShortcut } from "./source-rules.ts";
 
 export const spoofTable = sectionOf("bridge", "spoofing");
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
@@ -48,6 +47,8 @@ export const identitySets = {
   macs: { name: "macs", key: ["ifname", "ether_addr"] },
   addresses4: { name: "addresses4", key: ["ifname", "ipv4_addr"] },
   addresses6: { name: "addresses6", key: ["ifname", "ipv6_addr"] },
+  /** The port's own MAC with each of its `addresses4`. One look-up here replaces two for the most common frames. */
+  senders4: { name: "senders4", key: ["ifname", "ether_addr", "ipv4_addr"] },
   networks4: { name: "networks4", key: ["ifname", "ipv4_addr"], flags: ["interval"] },
   networks6: { name: "networks6", key: ["ifname", "ipv6_addr"], flags: ["interval"] },
   /** The broadcast addresses of the port's subnets. */
@@ -78,7 +79,7 @@ export const refusedMaps = {
   },
 } as const satisfies Record<string, NamedSet>;
 
-const { macs, addresses4, addresses6, networks4, networks6, broadcasts4, floating4, routers6 } = identitySets;
+const { macs, senders4, addresses4, addresses6, networks4, networks6, broadcasts4, floating4, routers6 } = identitySets;
 /** Matches if the set has this field's value for the frame's port. */
 const mayUse = (field: Selector, { name }: NamedSet): Statement => match(["iifname", field], "==", set(name));
 /** The same for the port by which the frame leaves. */
@@ -107,19 +108,21 @@ const dhcpv6Client = 546;
 const errors4 = ["destination-unreachable", "source-quench", "redirect", "time-exceeded", "parameter-problem"] as const;
 const errors6 = ["destination-unreachable", "packet-too-big", "time-exceeded", "parameter-problem"] as const;
 
+/** A shortcut for IPv4 unicast with the port's own addresses. The chain `checked` would accept the same frames. */
+const acceptOrdinary = (receiver: "host" | "other"): Rule => [
+  match("meta pkttype", "==", receiver),
+  // The match of an IPv4 field alone would also pass a frame with a VLAN tag.
+  isIpv4,
+  match(["iifname", "ether saddr", "ip saddr"], "==", set(senders4.name)),
+  match("th dport", "!=", dhcpClient),
+  match("meta l4proto", ">", "igmp"),
+  accept,
+];
+
 const chains = {
   arriving: [
     [fromOverlay, goto("remote")],
-    [
-      match("meta pkttype", "!=", "broadcast"),
-      match("meta pkttype", "!=", "multicast"),
-      isIpv4,
-      fromOwnMac,
-      mayUse("ip saddr", addresses4),
-      match("th dport", "!=", dhcpClient),
-      match("meta l4proto", ">", "igmp"),
-      accept,
-    ],
+    acceptOrdinary("host"),
     [fromPort, ...claimsLinkLocal],
     [fromPort, goto("checked")],
     [fromLan, ...claimsLinkLocal],
@@ -212,8 +215,8 @@ const chains = {
   ],
   /** From port to port. */
   returning: [
-    [match("oifname", "==", overlayPorts), match("iifname", "!=", overlayPorts), accept],
     [match("oifname", "==", `${namePrefix}*`), goto("received")],
+    [match("oifname", "==", overlayPorts), match("iifname", "!=", overlayPorts), accept],
     // On a node the bridge itself would send the mesh's frames back into it, and broadcasts would circle.
     [
       fromOverlay,
@@ -265,24 +268,21 @@ const chains = {
   unaddressed4: [fromPort, fromOverlay, fromLan].map((isOurPort) => [isOurPort, drop("local_only")]),
 } satisfies Record<string, readonly Rule[]>;
 
-const loopback = "127.0.0.0/8";
-const isNotToLocal = [loopback, linkLocalAddress].map((local) => match("ip daddr", "!=", local));
 const portRules: readonly Rule[] = [
-  // No later rule concerns these packets (decision 0136).
-  [match("meta pkttype", "==", "host"), match("iifname", "!=", `${namePrefix}*`), ...isNotToLocal, accept],
-  [match("meta pkttype", "!=", "host"), jump("flooded")],
+  // A packet for one receiver in a frame for all.
+  ...[anyBridge, egressBridge].map((bridge) => [
+    match("iifname", "==", bridge),
+    match("meta pkttype", "!=", "host"),
+    match("fib daddr type", "!=", ["broadcast", "multicast"]),
+    assign("meta priority", misaddressedPriority),
+  ]),
   [fromPort, drop("misaddressed")],
   [fromOverlay, match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop("local_only")],
   // The kernel takes them where `route_localnet` is set, as kube-proxy does (CVE-2020-8558).
-  [match("ip daddr", "==", loopback), match("iifname", "==", anyBridge), drop("local_only")],
+  [match("iifname", "==", anyBridge), match("ip daddr", "==", "127.0.0.0/8"), drop("local_only")],
   // Before address translation, which would lead to the ports that Docker publishes on all addresses of the host.
   [toLinkLocal, goto("dns")],
 ];
-const floodedRules: readonly Rule[] = [anyBridge, egressBridge].map((bridge) => [
-  match("iifname", "==", bridge),
-  match("fib daddr type", "!=", ["broadcast", "multicast"]),
-  assign("meta priority", misaddressedPriority),
-]);
 const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", dnsPort)];
 const dnsClients: NamedSet = { name: "dns_clients", key: "ipv4_addr", timeoutMs: 10_000, ...filledByPackets };
 /** Bounds the processor time that one container costs the server. */
@@ -326,12 +326,14 @@ export function spoofTables(
   const { arriving, returning, delivered, ...others } = chains;
   const frameRules = { ...others, unaddressed4: [...others.unaddressed4, ...frames.unaddressed] };
   const frameStages = stageChains({
-    frame_source: [...frameSources.arriving, ...arriving, ...frames.arriving],
+    frame_source: [[fromPort, ...acceptOrdinary("other")], ...frameSources.arriving, ...arriving, ...frames.arriving],
     switch_destination: [...returning, ...frames.between],
     frame_to_host: delivered,
   });
-  const packetRules = { dns: [...(countsDnsShares ? dnsShareRules : []), ...dnsRules], flooded: floodedRules };
-  const packetStages = stageChains({ source_check: [...packets.arriving, ...packetSources.arriving, ...portRules] });
+  const packetRules = { dns: [...(countsDnsShares ? dnsShareRules : []), ...dnsRules] };
+  const packetStages = stageChains({
+    source_check: [...packets.arriving, switchedPacketShortcut, ...packetSources.arriving, ...portRules],
+  });
   return [
     {
       ...portTable,

@@ -146,6 +146,7 @@ function elementsOf(port: string, { mac, addresses, ipv6, allowed }: PortIdentit
   const ofPort = (values: readonly Value[]) => values.map((value) => ({ key: [port, value] }));
   return {
     macs: ofPort(macs),
+    senders4: macs.includes(mac) ? addresses.map(({ address }) => ({ key: [port, mac, formatIpv4(address)] })) : [],
     addresses4: ofPort(addresses.map(({ address }) => formatIpv4(address))),
     broadcasts4: ofPort(addresses.map((one) => formatIpv4(networkOf(one) + cidrSize(one.prefixLength) - 1))),
     floating4: networks("IPv4").length > 0 ? [{ key: port }] : [],

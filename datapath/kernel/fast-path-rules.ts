@@ -105,23 +105,25 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
   const bridges = [overlayBridge, `${separateBridgePrefix}*`];
   const rules = {
     input_access: bridges.map((name) => [match("iifname", "==", name), ...toHosts]),
-    forward_isolation: bridges.flatMap((name) =>
-      [
-        [match("oifname", "==", name), accept],
-        toHosts,
-        [isTcpOrUdp, toOtherHost("ip"), drop("loop")],
-        [isTcpOrUdp, toOtherHost("ip6"), drop("loop")],
-      ].map((rest) => [match("iifname", "==", name), ...rest]),
-    ),
+    forward_isolation: bridges.map((name) => [
+      match("iifname", "==", name),
+      match("oifname", "!=", name),
+      goto("leaving"),
+    ]),
     after_snat: [[...isUdpTo(vxlanPort), ...isMasqueraded, drop("loop")]],
   };
+  const leaving = [
+    toHosts,
+    [isTcpOrUdp, toOtherHost("ip"), drop("loop")],
+    [isTcpOrUdp, toOtherHost("ip6"), drop("loop")],
+  ];
   const elementsOf = (family: IpFamily) =>
     others?.filter(({ host }) => familyOf(host) === family).map(({ host, port }) => ({ key: [host, port] }));
   const sets = [
     { ...otherControlPorts.ip, elements: elementsOf("IPv4") },
     { ...otherControlPorts.ip6, elements: elementsOf("IPv6") },
   ];
-  return { ...hostPortsTable, sets, chains: stageChains(rules) };
+  return { ...hostPortsTable, sets, chains: [{ name: "leaving", rules: leaving }, ...stageChains(rules)] };
 }
 
 /**

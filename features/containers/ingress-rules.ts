@@ -153,7 +153,6 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
   const toLocal = match("fib daddr type", "==", "local");
   return [
     [fromMesh, accept],
-    ...guard.ranges.map((range) => [isNot("saddr", range), isNot("daddr", range), accept]),
     ...guard.ranges.flatMap((range) =>
       guard.delegated.length === 0
         ? [[isFrom(range), hasNoReturnRoute, forged]]
@@ -166,7 +165,7 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
     ...guard.ranges.flatMap((range) =>
       named
         .filter((network) => protocolOf(network) === protocolOf(range))
-        .map((network) => [isFrom(network), isTo(range), hasNoReturnRoute, forged]),
+        .map((network) => [isTo(range), isFrom(network), hasNoReturnRoute, forged]),
     ),
   ];
 }

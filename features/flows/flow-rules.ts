@@ -9,7 +9,7 @@
  * Where many packets pass, the chains are taken out of their stages for most of the time (decision 0023).
  */
 import { namePrefix } from "../../host/attachment.ts";
-import { acceptedMark, priorityFor, sleeveMark } from "../../host/bridge.ts";
+import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
 import { type ChainSpec, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { anyBridge, egressBridge } from "../../host/network-devices.ts";
 import {
@@ -41,6 +41,25 @@ export type Version = (typeof versions)[number];
 const kinds = ["opening", "sent", "returned", "portless", "answered"] as const;
 export type Kind = (typeof kinds)[number];
 
+/** How connection tracking tells the kind of a packet with ports. */
+const trackedKinds = [
+  ["returned", [match("ct direction", "==", "reply")]],
+  ["sent", [match("ct state", "==", "established"), match("ct direction", "==", "original")]],
+  ["opening", [match("ct state", "==", ["new", "related"]), match("ct direction", "==", "original")]],
+] as const;
+
+function keysOf(version: Version): Readonly<Record<Kind, readonly Selector[]>> {
+  const ip = version === 4 ? "ip" : "ip6";
+  const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
+  return {
+    opening: [source, destination, "meta l4proto", "th dport"],
+    sent: [source, destination, "meta l4proto", "th dport"],
+    returned: [destination, source, "meta l4proto", "th sport"],
+    portless: [source, destination, "meta l4proto"],
+    answered: [destination, source, "meta l4proto"],
+  };
+}
+
 export const flowSets: readonly (NamedSet & { readonly kind: Kind })[] = versions.flatMap((version) =>
   kinds.map((kind) => {
     const address = `ipv${version}_addr` as const;
@@ -70,7 +89,7 @@ export function flowRules(switched: readonly Version[] | undefined): readonly Ta
     const stages = switched === undefined || counted.length === 0 ? [] : isBridge ? frameStages : packetStages;
     const chains = [
       ...versions.flatMap((version) => countingChains(version, !isBridge)),
-      { name: "counted", rules: counted },
+      { name: "counted", rules: [...(isBridge ? [] : trackedShortcuts), ...counted] },
       ...(isBridge ? [] : [ownPacketsChain]),
       ...stages,
     ];
@@ -81,6 +100,17 @@ export function flowRules(switched: readonly Version[] | undefined): readonly Ta
 const isVersion = (version: Version) => match("meta protocol", "==", version === 4 ? "ip" : "ip6");
 const count = goto("counted");
 const isUnicast = match("meta pkttype", "==", "host");
+
+/**
+ * Count tracked TCP, UDP and SCTP of IPv4 in one rule each, because most packets are of this kind. If a set is full, the packet goes
+ * on to the other chains, which count it as missed.
+ */
+const trackedShortcuts: readonly Rule[] = trackedKinds.map(([kind, isOfKind]) => [
+  ...isOfKind,
+  match("meta l4proto", "==", protocolsWithPorts),
+  update(`${kind}4`, keysOf(4)[kind], counter),
+  accept,
+]);
 
 /** The ports of containers, of other hosts, and of LANs. The frames of other bridges are not ours to count. */
 const frameStages = stageChains({
@@ -101,9 +131,13 @@ function onOurBridges(field: "iifname" | "oifname", ...then: Rule): readonly Rul
 const packetStages = stageChains({
   input_accounting: onOurBridges("iifname", count),
   // A flooded frame passes this stage once for each port.
-  forward_accounting: [...onOurBridges("iifname", isUnicast, count), ...onOurBridges("oifname", isUnicast, count)],
+  forward_accounting: [
+    [match("iifname", "==", overlayBridge), isUnicast, count],
+    ...onOurBridges("iifname", isUnicast, count),
+    ...onOurBridges("oifname", isUnicast, count),
+  ],
   // Forwarded packets have an incoming interface, and the gate's rules in the bridge have marked the bridged ones.
-  output_accounting: onOurBridges("oifname", match("meta mark &", "!=", acceptedMark), goto("own")),
+  output_accounting: [[match("meta mark &", "==", acceptedMark), accept], ...onOurBridges("oifname", goto("own"))],
 });
 
 /** The host's own packets are counted after source NAT, so a translated one gets the real ends from connection tracking. */
@@ -123,9 +157,7 @@ const ownPacketsChain: ChainSpec = {
       const hasPorts = match("meta l4proto", "==", protocolsWithPorts);
       const icmpType = version === 4 ? "icmp type" : "icmpv6 type";
       return [
-        countAs("returned", hasPorts, match("ct direction", "==", "reply")),
-        countAs("sent", hasPorts, match("ct state", "==", "established")),
-        countAs("opening", hasPorts, match("ct state", "==", ["new", "related"])),
+        ...trackedKinds.map(([kind, isOfKind]) => countAs(kind, hasPorts, ...isOfKind)),
         countAs("portless", match(icmpType, "==", "echo-request")),
         countAs("answered", match(icmpType, "==", "echo-reply")),
       ];
@@ -138,19 +170,9 @@ const ownPacketsChain: ChainSpec = {
 function countingChains(version: Version, isTracked: boolean): readonly ChainSpec[] {
   const ip = version === 4 ? "ip" : "ip6";
   const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
-  const keys: Readonly<Record<Kind, readonly Selector[]>> = {
-    opening: [source, destination, "meta l4proto", "th dport"],
-    sent: [source, destination, "meta l4proto", "th dport"],
-    returned: [destination, source, "meta l4proto", "th sport"],
-    portless: [source, destination, "meta l4proto"],
-    answered: [destination, source, "meta l4proto"],
-  };
+  const keys = keysOf(version);
   const name = (what: string) => `${what}${version}`;
-  const tracked = [
-    [match("ct direction", "==", "reply"), goto(name("returned"))],
-    [match("ct state", "==", "established"), goto(name("sent"))],
-    [match("ct state", "==", ["new", "related"]), goto(name("opening"))],
-  ];
+  const tracked = trackedKinds.map(([kind, isOfKind]) => [...isOfKind, goto(name(kind))]);
   const ports = [
     ...(isTracked ? tracked : []),
     [match("th sport", "<", clientPorts), match("th dport", ">=", clientPorts), goto(name("returned"))],

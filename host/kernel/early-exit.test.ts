@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { accept, counterNamed, drop, type Match, match, type Rule, type Statement } from "../nftables/rules.ts";
-import { earlyExits } from "./early-exit.ts";
+import { earlyExits, ignores } from "./early-exit.ts";
 
 /** The values of the fields that a packet has. A match of a missing field fails with every operator, as in the kernel. */
 type Packet = Readonly<Record<string, string | number | undefined>>;
@@ -83,6 +83,20 @@ test.each(["inet", "bridge"] as const)(
     expect(skipped).toBeGreaterThan(10_000);
   },
 );
+
+test("a chain that ignores the packets of an interface does nothing for any of them", () => {
+  let ignoring = 0;
+  fc.assert(
+    fc.property(fc.array(rules, { maxLength: 3 }), fc.constantFrom(...values.iifname), (chain, name) => {
+      if (!ignores(chain, [match("iifname", "==", name)])) return true;
+      ignoring += chain.length;
+      const effects = packets.filter(({ iifname }) => iifname === name).flatMap((packet) => effectsOf(chain, packet));
+      return effects.every((effect) => effect === accept);
+    }),
+    { numRuns: 3_000 },
+  );
+  expect(ignoring).toBeGreaterThan(500);
+});
 
 test("a match that begins many rules is tested once, and a prefix stands for the names that it covers", () => {
   const fromMesh = (name: string) => [match("iifname", "==", name), match("th dport", "==", 53), drop("local_only")];

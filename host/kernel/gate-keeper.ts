@@ -39,8 +39,8 @@ export interface GateDeps {
 const protection = "the rules that open its ports";
 /** One of the kernel's 128 labels for connections. Administrators count theirs from 0. */
 const judgedLabel = 103;
-/** Ports whose names we did not choose: LAN ports, and those of our containers on Docker's bridge. */
-const borrowed: NamedSet = { name: "borrowed", key: "ifname" };
+/** Ports whose names we did not choose: LAN ports, and those of our containers on Docker's bridge. A set with a size is faster, and a bridge has at most 1,023 ports. */
+const borrowed: NamedSet = { name: "borrowed", key: "ifname", size: 4_096 };
 
 function gateChain(hook: keyof typeof separateStages.gate, rules: readonly Rule[]): ChainSpec {
   return { name: hook, hook: separateStages.gate[hook], rules };

@@ -14,7 +14,7 @@ import { type ListedChain, listAllCounters, listChains, listSets } from "../nfta
 import { accept, dropCounter, isLoopback, jump, type Rule, type Statement } from "../nftables/rules.ts";
 import { fullNameIn, hooks, splitFullName, type Table, Transaction } from "../nftables/transaction.ts";
 import { oneAtATime } from "../serialize.ts";
-import { earlyExits } from "./early-exit.ts";
+import { earlyExits, ignores } from "./early-exit.ts";
 import { type BaseChain, baseChains, type SharedFamily } from "./stages.ts";
 import { type ChainSpec, sharedTableName, type TableSpec } from "./state.ts";
 import { addTableChanges, type Names, succeeds } from "./table-changes.ts";
@@ -208,16 +208,21 @@ function withSection(entries: Entries, section: TableSpec): Entries {
 }
 
 /** Empty if the base chain is not needed. Within a stage the sections follow the order of their names. */
-function rulesOf({ family, hook, stages, skipsLoopback }: BaseChain, entries: Entries): readonly Rule[] {
+function rulesOf({ family, hook, stages, skipsLoopback, commonCase }: BaseChain, entries: Entries): readonly Rule[] {
   const sorted = [...entries.keys()].toSorted();
   const names = stages.flatMap((stage) => sorted.filter((name) => splitFullName(name).name === stage));
   if (names.length === 0) return [];
-  const rules = names.map((name) => entries.get(name));
-  return [
-    ...(skipsLoopback ? [[isLoopback(hook.hook === "prerouting" ? "meta iif" : "meta oif"), accept]] : []),
-    ...(rules.every((known) => known !== undefined) ? earlyExits(family, rules) : []),
-    ...names.map((name) => [jump(name)]),
-  ];
+  const loopbackExit = skipsLoopback
+    ? [[isLoopback(hook.hook === "prerouting" ? "meta iif" : "meta oif"), accept]]
+    : [];
+  const jumps = names.map((name): Rule => [jump(name)]);
+  const sections = names.map((name) => entries.get(name));
+  if (!sections.every((rules) => rules !== undefined)) return [...loopbackExit, ...jumps];
+  if (commonCase !== undefined) {
+    const needed = sections.findLastIndex((rules) => !ignores(rules, commonCase)) + 1;
+    if (needed < sections.length) jumps.splice(needed, 0, [...commonCase, accept]);
+  }
+  return [...loopbackExit, ...earlyExits(family, sections), ...jumps];
 }
 
 /** `isPresent`: the kernel has the chain, and the transaction has emptied it. */
