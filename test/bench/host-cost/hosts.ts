@@ -20,7 +20,7 @@ import { run } from "../../../host/run.ts";
 import { inviteHosts, tokenFile } from "../../../weave-cli/lab/host-process.ts";
 import { ipBatch } from "../../../weave-cli/lab/ip-batch.ts";
 import { hostNamed, hostsOf, type Lab, readLab, switchNetns } from "../../../weave-cli/lab/state.ts";
-import { switchBridge, underlayInterface, unfilterBridges } from "../../../weave-cli/lab/underlay.ts";
+import { switchBridge, underlayInterface } from "../../../weave-cli/lab/underlay.ts";
 import { makeContainer } from "../../../weave-cli/lab/virtual-host.ts";
 import { type DockerRelease, dockerClient, endContainers, startDocker } from "../../lab/docker-host.ts";
 import { type MeshLab, meshLab, until } from "../../lab/mesh-lab.ts";
@@ -169,8 +169,6 @@ export class Hosts implements AsyncDisposable {
     say(`starting Docker ${release} on ${name}`);
     const host = await this.#host(name);
     await startDocker(this.#lab, name, this.#folder, { release });
-    // `startDocker` switches br_netfilter on, as Docker 20.10 does. Docker 28 leaves it off.
-    if (release === 28) await unfilterBridges(host.netns);
     this.#image ??= makeBusyboxImage(this.#folder);
     await this.#image;
     await this.#docker(name, "load", "--quiet", `--input=${this.#folder}/busybox.tar`);
