@@ -1,6 +1,6 @@
 /**
  * The code that decides access, and its nearest tests. Put the fastest test file first: a mutant's run ends at its first failure.
- * A test must pass when it runs twice, and must call the code in its own body and process.
+ * A test must pass when it runs twice, and must call the code in its own body.
  */
 import type { Functions } from "./mutants.ts";
 
@@ -8,6 +8,8 @@ interface Area {
   /** By file. The mutants of a C++ header take effect only in the listed `.cc` files, so some of those have an empty list. */
   readonly code: Readonly<Record<string, Functions>>;
   readonly tests: readonly string[];
+  /** The tests run the code in programs that they start. */
+  readonly runsInChild?: true;
 }
 
 const all = { except: [] };
@@ -234,6 +236,11 @@ export const areas: Readonly<Record<string, Area>> = {
     },
     tests: ["host/allowed-address.test.ts", "test/gate.access.test.ts"],
   },
+  "gate-order": {
+    code: { "host/kernel/gate-keeper.ts": { steps: ["#attempt", "#forgetGap", "update", "writeUnlessChanged"] } },
+    tests: ["host/kernel/gate-keeper.access.test.ts"],
+    runsInChild: true,
+  },
   sources: {
     code: { "features/sources/plan.ts": all },
     tests: ["features/sources/plan.test.ts"],
@@ -292,6 +299,7 @@ export const areas: Readonly<Record<string, Area>> = {
       "datapath/native/receiving.access.test.ts",
       "datapath/native/sending.access.test.ts",
     ],
+    runsInChild: true,
   },
   "controller-lease": {
     code: { "kube/controller/lease.ts": all },
@@ -310,6 +318,13 @@ export const areas: Readonly<Record<string, Area>> = {
       "mesh/tls-guard/guarded-stream.ts": ["passAll", "#readable", "#readFiltered"],
     },
     tests: ["mesh/tls-guard/guarded-stream.access.test.ts"],
+  },
+  "tls-calls": {
+    code: {
+      "mesh/tls.ts": ["connect", "accept", "takeSecret", "channelOf"],
+      "mesh/tls-guard/handshake-queue.ts": ["add", "#schedule", "#takeOldest"],
+    },
+    tests: ["mesh/tls-guard/handshake-queue.test.ts", "mesh/tls-guard/guard.test.ts", "mesh/tcp.test.ts"],
   },
   "tls-guard": {
     code: {

@@ -1,6 +1,6 @@
-/** Builds the thread bench (datapath/testing/thread-bench.ts) once with all C++ mutants, and switches between them (decision 0165). */
+/** Builds the thread bench (datapath/testing/thread-bench.ts) once with all C++ mutants (decision 0165). */
 import { execFileSync } from "node:child_process";
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, rmSync, writeFileSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { isCpp } from "./cpp-sites.ts";
 
@@ -18,31 +18,4 @@ export function buildMutatedCpp(sources: ReadonlyMap<string, string>): void {
   const includes = rewritten.filter(([name]) => name.endsWith(".cc")).map(([name]) => `#include "native/${name}"\n`);
   writeFileSync(`${folder}/mutated.cc`, includes.join(""));
   execFileSync("make", ["-s", "mutated"], { stdio: ["ignore", "ignore", "inherit"] });
-}
-
-/** The runner's end of switches.h. Tests that start the thread bench from now on get the mutated one. */
-export class CppSwitches {
-  readonly #file = `${folder}/switches`;
-  readonly #count: number;
-
-  constructor(count: number) {
-    this.#count = count;
-    writeFileSync(this.#file, "");
-    this.reset(undefined);
-    process.env["WEAVE_MUTANT_SWITCHES"] = this.#file;
-    process.env["WEAVE_THREAD_BENCH"] = `${folder}/thread-bench`;
-  }
-
-  /** Switches one mutant on, or none, and forgets which ones were reached. */
-  reset(active: number | undefined): void {
-    const bytes = Buffer.alloc(4 + this.#count);
-    bytes.writeInt32LE(active ?? -1);
-    // Without truncation, because a running program has mapped the file.
-    writeFileSync(this.#file, bytes, { flag: "r+" });
-  }
-
-  /** The mutants that would have changed a value since `reset`. */
-  reached(): readonly number[] {
-    return [...readFileSync(this.#file).subarray(4)].flatMap((isReached, mutant) => (isReached ? mutant : []));
-  }
 }

@@ -144,7 +144,32 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
   "features/subnet-routes/announcements.ts": {
     "candidates: address !== undefined -> true": "An undefined address is formatted as 0.0.0.0, which no host owns.",
   },
+  "mesh/tls.ts": {
+    "connect: isSecured -> false": message,
+    'connect: !code.startsWith("ERR_SSL_") -> false': message,
+    "connect: code === wrongProofError -> true": message,
+    'accept: verdict === "right" -> true':
+      "OpenSSL gets the stream only in the branch for a right proof. Without it no code reads the bytes.",
+    "accept: hasProof -> true": message,
+    "accept: !hasProof -> false":
+      "OpenSSL gets the stream only in the branch for a right proof. Without it no code reads the bytes.",
+    'channelOf: key?.asymmetricKeyType !== "ed25519" -> false':
+      "The record filter has refused every other certificate.",
+    "channelOf: secured.isSessionReused() -> false": "No session can be resumed, which mesh/tcp.test.ts checks.",
+  },
+  "mesh/tls-guard/handshake-queue.ts": {
+    "#schedule: this.#waiting.size > 0 -> true": shortcut,
+    "#takeOldest: oldest -> true": shortcut,
+  },
   "host/kernel/gate-keeper.ts": {
+    "#attempt: !(await writeUnlessChanged(table, watch)) -> false":
+      "Nothing was written, so the gate stays shut. This only decides who tries again.",
+    "writeUnlessChanged: (await generation()) === seen -> true":
+      "Nothing was written, so the gate stays shut. This only decides who tries again.",
+    "writeUnlessChanged: (await generation()) === seen -> false":
+      "Nothing was written, so the gate stays shut. This only decides who tries again.",
+    "writeUnlessChanged: await check(changes) -> dropped":
+      "Not harmless, but no test can stop another program's transaction halfway (decision 0151).",
     "#marking: !port.startsWith(namePrefix) -> true": "The rules mark these ports by their names anyway.",
     '#marking: !port.startsWith("weave-") -> true': "The rules mark these ports by their names anyway.",
   },

@@ -6,7 +6,8 @@
  * - one operand of `&&` or `||` is dropped;
  * - one part of a key is dropped: of a template without prose, or of a list that is joined or turned into JSON;
  * - one `match` of an nftables rule is dropped;
- * - a call of a function whose name begins with `assert` is dropped.
+ * - a call of a function whose name begins with `assert` is dropped;
+ * - in a function that is listed under `steps`, a statement that awaits a call is dropped.
  *
  * C++ has only the first two kinds (cpp-sites.ts).
  */
@@ -28,7 +29,10 @@ export interface Switches {
 }
 
 /** The names of functions and methods. With `except`, all but these. Functions inside a function belong to it. */
-export type Functions = readonly string[] | { readonly except: readonly string[] };
+export type Functions =
+  | readonly string[]
+  | { readonly except: readonly string[] }
+  | { readonly steps: readonly string[] };
 
 /** A node of an ESTree syntax tree. Only the fields that this file reads. */
 interface Node {
@@ -63,10 +67,12 @@ export function instrument(file: string, source: string, functions: Functions, m
   const all = isCpp(file)
     ? cppSitesIn(source)
     : sitesIn(parseAst(source, { lang: "ts" }, file) as unknown as Node, source, []);
-  const names = "except" in functions ? functions.except : functions;
+  const names = "except" in functions ? functions.except : "steps" in functions ? functions.steps : functions;
   const missing = names.filter((name) => !all.some(({ owner }) => owner === name));
   if (missing.length > 0) throw new Error(`${file} has no function ${missing.join(", ")} with a mutant`);
-  const sites = all.filter(({ owner }) => names.includes(owner) !== "except" in functions);
+  const sites = all.filter(
+    ({ owner, kind }) => names.includes(owner) !== "except" in functions && (kind !== "step" || "steps" in functions),
+  );
 
   const repeats = new Map<string, number>();
   const add = ({ node, owner, changes }: Site, change: Change) => {
@@ -117,6 +123,8 @@ function siteAt(node: Node, ancestors: readonly Node[]): Pick<Site, "kind" | "ch
   }
   if (parent.type === "ExpressionStatement" && calledName(node).startsWith("assert"))
     return { kind: "statement", changes: ["dropped"] };
+  if (parent.type === "ExpressionStatement" && node.type === "AwaitExpression")
+    return { kind: "step", changes: ["dropped"] };
 
   const isChain = ({ type, operator }: Node) => type === "LogicalExpression" && operator !== "??";
   const neutralIn = ({ operator }: Node): Change => (operator === "&&" ? "true" : "false");

@@ -3,21 +3,20 @@
  * value in it. It then repeats the test with each of those that no test has killed yet. All of this happens in one warm process.
  */
 import { writeFileSync } from "node:fs";
-import { registerHooks } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { type RunnerTestCase, type RunnerTestSuite, TestRunner } from "vitest";
-import { CppSwitches } from "./cpp-build.ts";
-import { isCpp } from "./cpp-sites.ts";
-import type { Switches } from "./mutants.ts";
+import { areas } from "./areas.ts";
+import { loadMutated } from "./load-mutated.ts";
 import { instrumented, type Order, type Outcome } from "./order.ts";
+import { SharedSwitches } from "./shared-switches.ts";
 
 const order = JSON.parse(process.env["WEAVE_MUTATION"] ?? "") as Order;
 const { mutants, sources } = instrumented(order.area);
 const outcome: Outcome = { reached: [], killed: [], timedOut: [], unrepeatable: [], cpuMs: {} };
 const alive = new Set([...mutants.keys()].filter((index) => !order.skipped.includes(index)));
 
-const cppSwitches = mutants.some(({ file }) => isCpp(file)) ? new CppSwitches(mutants.length) : undefined;
+const sharedSwitches = areas[order.area]?.runsInChild ? new SharedSwitches(mutants.length, sources) : undefined;
 
 /** The mutant that is switched on. */
 let active: number | undefined;
@@ -33,17 +32,7 @@ function isOn(mutant: number): boolean {
   return mutant === active;
 }
 
-const switches: Switches = {
-  condition: (alwaysTrue, alwaysFalse, value) => (isOn(value ? alwaysFalse : alwaysTrue) ? !value : value),
-  isDropped: isOn,
-};
-Object.assign(globalThis, { $switches: switches });
-registerHooks({
-  load: (url, context, nextLoad) => {
-    const loaded = nextLoad(url, context);
-    return sources.has(url) ? { ...loaded, source: sources.get(url) } : loaded;
-  },
-});
+loadMutated(sources, isOn);
 
 // biome-ignore lint/style/noDefaultExport: vitest loads a runner by its default export
 export default class MutatingRunner extends TestRunner {
@@ -53,9 +42,9 @@ export default class MutatingRunner extends TestRunner {
     const [startedAt, cpuBefore] = [performance.now(), process.cpuUsage()];
     reached.clear();
     steps = 0;
-    cppSwitches?.reset(undefined);
+    sharedSwitches?.reset(undefined);
     await TestRunner.getTestFn(test)();
-    for (const mutant of cppSwitches?.reached() ?? []) reached.add(mutant);
+    for (const mutant of sharedSwitches?.reached() ?? []) reached.add(mutant);
     const limits = { ms: 10_000 + 10 * (performance.now() - startedAt), steps: 100_000 + 20 * steps };
     const candidates = [...alive.intersection(reached)];
     outcome.reached.push(...candidates);
@@ -101,7 +90,7 @@ async function repeat(
 
   const ended = new AbortController();
   [active, steps, stepsMax] = [mutant, 0, limits.steps];
-  cppSwitches?.reset(mutant);
+  sharedSwitches?.reset(mutant);
   try {
     const run = async () => TestRunner.getTestFn(test)();
     return await Promise.race([run().then(() => "passed" as const), sleep(limits.ms, "timed out" as const, ended)]);

@@ -7,6 +7,6 @@ export interface Site {
   readonly node: { readonly start: number; readonly end: number };
   /** The name of the outermost function around it. */
   readonly owner: string;
-  readonly kind: "condition" | "text" | "item" | "statement";
+  readonly kind: "condition" | "text" | "item" | "statement" | "step";
   readonly changes: readonly Change[];
 }

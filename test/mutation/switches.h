@@ -1,4 +1,4 @@
-// The switches of C++ mutants. They are in a file that the runner (cpp-build.ts) and every process of the mutated program share.
+// The switches of C++ mutants. They are in a file that the runner (shared-switches.ts) and every process of the mutated program share.
 #pragma once
 #include <fcntl.h>
 #include <sys/mman.h>
