@@ -88,7 +88,7 @@ const dnsResponseOfUser: Rule = [
   drop("forged_source"),
 ];
 
-function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[]): TableSpec {
+export function portGuardRules({ port, tlsPort }: Config, servers: readonly Endpoint[]): TableSpec {
   // Not a connection that a user opens, which may get any free port.
   const accepts = (at: number) => [
     match("th sport", "==", at),

@@ -10,10 +10,11 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../../host/addon.ts";
 import { dnsPort } from "../../host/dns-ports.ts";
+import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
 import { commitBy, openOwner } from "../../host/nftables/kernel.ts";
-import { assign, discard, drop, match, type NamedSet, set, update } from "../../host/nftables/rules.ts";
+import { assign, discard, drop, match, type NamedSet, type Rule, set, update } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { datagramSocketOn } from "./datagram-socket.ts";
 import type { HeldSockets } from "./held-sockets.ts";
@@ -141,26 +142,40 @@ function open(netns: string, isStream: boolean, address: string, peer = ""): num
   throw new Error(`cannot bind ${address} in ${netns}: ${describeErrno(-descriptor).text}`);
 }
 
-function diversion(ports: Readonly<Record<"udp" | "tcp", number>>): Transaction {
-  const transaction = new Transaction({ family: "ip", name: tableName });
+type Ports = Readonly<Record<"udp" | "tcp", number>>;
+
+function diversion(ports: Ports): Transaction {
+  const table = diversionRules(ports);
+  const transaction = new Transaction(table);
   transaction.addTable(true);
   transaction.addSet(alive);
   // A heartbeat cannot be sent before the loopback interface is up.
   transaction.addElements(alive, [{ key: dockersResolver }]);
-  // Before Docker's NAT, and after it.
-  transaction.addChain("queries", { type: "filter", hook: "output", priority: -300 });
-  transaction.addChain("responses", { type: "filter", hook: "postrouting", priority: 300 });
-  for (const chain of ["queries", "responses"]) transaction.flushChain(chain);
+  for (const { name, hook, rules } of table.chains) {
+    transaction.addChain(name, hook);
+    transaction.replaceRules(name, rules);
+  }
+  return transaction;
+}
+
+/** `ports`: of our sockets. */
+export function diversionRules(ports: Ports): TableSpec {
+  const [queries, responses]: [Rule[], Rule[]] = [[], []];
   for (const [protocol, port] of Object.entries(ports)) {
     const isIn = match("meta l4proto", "==", protocol);
     const isFromServer = [isIn, match("ip saddr", "==", dockersResolver), match("th sport", "==", port)];
     const isHeartbeat = [...isFromServer, match("ip daddr", "==", dockersResolver), match("th dport", "==", dnsPort)];
     const isForServer = [isIn, match("ip saddr", "!=", forwarder), match("ip daddr", "==", set(alive.name))];
     // Here, because the container's own rules may change the mark later.
-    transaction.addRule("queries", [...isFromServer, match("meta mark", "!=", ownMark), drop("forged_source")]);
-    if (protocol === "udp") transaction.addRule("queries", [...isHeartbeat, update(alive.name, "ip daddr"), discard]);
-    transaction.addRule("queries", [...isForServer, match("th dport", "==", dnsPort), assign("th dport", port)]);
-    transaction.addRule("responses", [...isFromServer, assign("th sport", dnsPort)]);
+    queries.push([...isFromServer, match("meta mark", "!=", ownMark), drop("forged_source")]);
+    if (protocol === "udp") queries.push([...isHeartbeat, update(alive.name, "ip daddr"), discard]);
+    queries.push([...isForServer, match("th dport", "==", dnsPort), assign("th dport", port)]);
+    responses.push([...isFromServer, assign("th sport", dnsPort)]);
   }
-  return transaction;
+  // Before Docker's NAT, and after it.
+  const hooks = {
+    queries: { type: "filter", hook: "output", priority: -300 },
+    responses: { type: "filter", hook: "postrouting", priority: 300 },
+  } as const;
+  return { family: "ip", name: tableName, sets: [alive], chains: chainsFrom({ queries, responses }, hooks) };
 }

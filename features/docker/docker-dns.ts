@@ -12,7 +12,7 @@ import { parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { excessPort } from "../../host/dns-ports.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
-import { chainsFrom, sectionOf, stageChains } from "../../host/kernel/state.ts";
+import { chainsFrom, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
 import {
   assign,
@@ -70,7 +70,11 @@ function ownCgroupOf(pid: number): number | undefined {
 }
 
 /** `hasZones`: false for a kernel without CONFIG_NF_CONNTRACK_ZONES. @throws HOST_NFTABLES_REFUSED */
-export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDns, hasZones = true): Promise<void> {
+export function redirectDockerDns(dns: DockerDns, hasZones = true): Promise<void> {
+  return kernelOf().set("Docker's DNS", { tables: [dockerDnsRules(dns, hasZones)] });
+}
+
+export function dockerDnsRules({ domain, bridges, servers, cgroup }: DockerDns, hasZones: boolean): TableSpec {
   const isDns = [match("th dport", "==", 53), match("meta l4proto", "==", "udp"), match("meta nfproto", "==", "ipv4")];
   // A container with `--dns` keeps its server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
@@ -91,7 +95,7 @@ export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDn
     ...chainsFrom({ redirected: nameRules(domain, translateTo(linkLocalAddress, excessPort)) }),
     ...stageChains({ dnat_dns: ofContainers("redirected"), output_dnat_dns: ofDockerd("redirected") }),
   ];
-  return kernelOf().set("Docker's DNS", { tables: [{ ...table, chains }] });
+  return { ...table, chains };
 }
 
 /** nftables reads bytes at fixed offsets only, so there are rules for each length of the first label. */

@@ -36,7 +36,7 @@ export function reversePathFeature(context: FeatureContext, networks: Networks):
     if (mode !== "bridged" || ipv6Prefix === undefined) return;
     const all = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
     const prefixes = new Map(all.map(({ number, subnet }) => [number, ipv6Of(ipv6Prefix, subnet)]));
-    await context.kernel.set(name, stateOf(prefixes, await addressedBridges()));
+    await context.kernel.set(name, reversePathState(prefixes, await addressedBridges()));
   });
 
   return {
@@ -60,7 +60,7 @@ async function addressedBridges(): Promise<readonly string[]> {
 }
 
 /** `prefixes`: by the number of a network. */
-function stateOf(prefixes: ReadonlyMap<number, string>, addressed: readonly string[]): KernelState {
+export function reversePathState(prefixes: ReadonlyMap<number, string>, addressed: readonly string[]): KernelState {
   const isClosed = (side: "iifname" | "oifname") => [
     match(side, "==", anyBridge),
     match("meta nfproto", "==", "ipv6"),

@@ -43,7 +43,7 @@ export async function setAnonymousClient(deps: ClientDeps, services: readonly Ci
 
 async function removeClient(deps: ClientDeps): Promise<void> {
   if (clientAddress(deps) === undefined) return;
-  await deps.kernel.set(name, { claims, tables: tablesOf("", []).map((one) => ({ ...one, chains: [] })) });
+  await deps.kernel.set(name, { claims, tables: clientTables("", []).map((one) => ({ ...one, chains: [] })) });
   await deleteLink(clientDevice);
   await deps.request({ kind: "release", owner, address: undefined });
 }
@@ -64,7 +64,7 @@ function stateOf(address: string, range: string, services: readonly Cidr[]): Ker
   const settings = `net/ipv4/conf/${clientDevice}`;
   return {
     claims,
-    tables: tablesOf(address, services.map(formatCidr)),
+    tables: clientTables(address, services.map(formatCidr)),
     // The device answers ARP only for its own address. The routes back to pods lead through the bridge.
     sysctls: { [`${settings}/arp_ignore`]: "1", [`${settings}/rp_filter`]: "2", [`${settings}/forwarding`]: "1" },
     addresses: [{ device: clientDevice, address: `${address}/32` }],
@@ -78,7 +78,7 @@ function stateOf(address: string, range: string, services: readonly Cidr[]): Ker
 }
 
 /** route-guard.ts masquerades, before kube-proxy could. */
-function tablesOf(address: string, services: readonly string[]): readonly TableSpec[] {
+export function clientTables(address: string, services: readonly string[]): readonly TableSpec[] {
   const visitor = priorityFor(visitorMark);
   const fromClient = match("iifname", "==", clientDevice);
   const frames = {

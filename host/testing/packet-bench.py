@@ -6,6 +6,7 @@ Each line of the input is a list of trials. A trial is a list of packets, with t
 line with the fates. With `stopsEarly` it ends at the first one that differs.
 """
 import ctypes
+import errno
 import itertools
 import json
 import os
@@ -16,12 +17,13 @@ import sys
 
 TEXT = b"<probe!>"
 HOST_MAC = "02:00:00:00:00:01"
-PROTOCOLS = {"icmp": 1, "igmp": 2, "tcp": 6, "udp": 17, "icmpv6": 58}
+PROTOCOLS = {"icmp": 1, "igmp": 2, "ipip": 4, "tcp": 6, "udp": 17, "icmpv6": 58, "udplite": 136}
 HOP_BY_HOP, FRAGMENT, AUTHENTICATION = 0, 44, 51
 NEXT_HOPS = {"host": HOST_MAC, "all": "ff:ff:ff:ff:ff:ff", "group": "01:00:5e:00:00:01"}
 CLONE_NEWNET, NETLINK_NETFILTER, CONNTRACK_DELETE, ALL_ETHER_TYPES = 0x40000000, 12, 0x102, 3
 # More than the veth pairs that a packet and its answer cross.
 HOPS = 4
+USER = 1000
 identifications = itertools.cycle(range(1, 65536))
 new_macs = (f"02:00:01:{number.to_bytes(3, 'big').hex(':')}" for number in itertools.count())
 
@@ -51,10 +53,11 @@ def protocol_of(packet):
 def transport_of(packet):
     protocol, ports = protocol_of(packet), (packet.get("sourcePort", 999), packet.get("port", 9))
     quoted = ip_packets(packet["quotes"])[0][: -len(TEXT)] if "quotes" in packet else b""
-    if protocol == PROTOCOLS["udp"]:
-        data, checksum_at = struct.pack("!4H", *ports, 8 + len(quoted + TEXT), 0) + quoted + TEXT, 6
+    payload = bytes.fromhex(packet.get("payload", ""))
+    if protocol in (PROTOCOLS["udp"], PROTOCOLS["udplite"], PROTOCOLS["ipip"]):
+        data, checksum_at = struct.pack("!4H", *ports, 8 + len(quoted + payload + TEXT), 0) + quoted + payload + TEXT, 6
     elif protocol == PROTOCOLS["tcp"]:
-        data, checksum_at = struct.pack("!HHIIBBHI", *ports, 1, 0, 0x50, packet.get("tcpFlags", 0x02), 999, 0) + TEXT, 16
+        data, checksum_at = struct.pack("!HHIIBBHI", *ports, 1, 0, 0x50, packet.get("tcpFlags", 0x02), 999, 0) + payload[12:] + TEXT, 16
     else:
         body = quoted or packed(packet.get("subject", "::"))
         # With a port, the checksum field has that value, and the next field makes it right.
@@ -106,22 +109,34 @@ def is_opaque(packet):
     return packet.get("protocol") == "arp" or "etherType" in packet or (":" in packet["source"] and has_extension)
 
 
+def send_from_host(packet, family, data, address):
+    sender = senders[family, packet.get("isOfUser", False)]
+    sender.setsockopt(socket.SOL_SOCKET, socket.SO_MARK, packet.get("mark", 0))
+    sender.setsockopt(socket.SOL_SOCKET, socket.SO_PRIORITY, packet.get("priority", 0))
+    try:
+        sender.sendto(data, address)
+    except OSError as error:
+        # These mean that a rule or a route dropped it.
+        if error.errno not in (errno.EPERM, errno.EACCES, errno.ENOBUFS):
+            raise
+
+
 def send(packet):
     """Returns the payloads of the frames."""
     link, family, is_arp = packet["from"], family_of(packet["source"]), packet.get("protocol") == "arp"
     payloads = [arp_request(packet)] if is_arp else ip_packets(packet)
     for data in payloads:
-        if link == "host":
-            senders[family].setsockopt(socket.SOL_SOCKET, socket.SO_MARK, packet.get("mark", 0))
-            try:
-                senders[family].sendto(data, (packet["target"], 0))
-            except PermissionError:
-                pass  # A rule dropped it.
+        if link == "host" and "device" not in packet:
+            send_from_host(packet, family, data, (packet["target"], 0))
             continue
         addresses = packed_mac(packet.get("nextHop", "host")) + packed_mac(packet.get("mac", link))
         tag = b"\x81\x00\x00\x00" if packet.get("hasVlanTag") else b""
         ether_type = packet.get("etherType", 0x0806 if is_arp else 0x86DD if family == socket.AF_INET6 else 0x0800)
-        wires[link].send(addresses + tag + struct.pack("!H", ether_type) + data)
+        frame = addresses + tag + struct.pack("!H", ether_type) + data
+        if link == "host":
+            send_from_host(packet, socket.AF_PACKET, frame, (packet["device"], ether_type))
+        else:
+            wires[link].send(frame)
     # The kernel queues frames for each processor in order, and this process stays on one. So each round trip waits for one more hop.
     for _ in range(HOPS):
         barrier.send(b".")
@@ -149,7 +164,7 @@ def describe(place, data, packet):
     if protocol != protocol_of(packet) or not payload.endswith(TEXT) or len(payload) != len(transport_of(packet)):
         return None
     source, target = socket.inet_ntop(family, source), socket.inet_ntop(family, target)
-    port = struct.unpack("!H", payload[2:4])[0] if protocol in (PROTOCOLS["tcp"], PROTOCOLS["udp"]) else packet.get("port", 9)
+    port = struct.unpack("!H", payload[2:4])[0] if protocol in (PROTOCOLS["tcp"], PROTOCOLS["udp"], PROTOCOLS["udplite"]) else packet.get("port", 9)
     changes = [("from", source, packet["source"]), ("to", target, packet["target"]), ("port", port, packet.get("port", 9))]
     return " ".join([place, *(f"{word} {now}" for word, now, before in changes if now != before)])
 
@@ -212,7 +227,12 @@ barrier.connect(barrier.getsockname())
 if ctypes.CDLL(None).setns(os.open(sys.argv[1], os.O_RDONLY), CLONE_NEWNET) != 0:
     sys.exit(f"cannot enter {sys.argv[1]}")
 families = (socket.AF_INET, socket.AF_INET6)
-senders = {family: socket.socket(family, socket.SOCK_RAW, socket.IPPROTO_RAW) for family in families}
+senders = {}
+# A socket belongs to the user for file access that opened it. That user keeps the capabilities for networks.
+for user in (USER, 0):
+    ctypes.CDLL(None).setfsuid(user)
+    for family in (*families, socket.AF_PACKET):
+        senders[family, user == USER] = socket.socket(family, socket.SOCK_RAW, 0 if family == socket.AF_PACKET else socket.IPPROTO_RAW)
 # A raw socket gets each packet that has passed the hook `input`.
 receivers = [socket.socket(family, socket.SOCK_RAW, protocol) for family in families for protocol in PROTOCOLS.values()]
 places = {**{wire: name for name, wire in wires.items()}, **{receiver: "host" for receiver in receivers}}

@@ -6,9 +6,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import type { TableSpec } from "../kernel/state.ts";
+import { setOf, type TableSpec } from "../kernel/state.ts";
 import { writeTable } from "../kernel/tables.ts";
-import type { Rule } from "../nftables/rules.ts";
+import type { Element, Rule } from "../nftables/rules.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 
 export interface Packet {
@@ -24,8 +24,10 @@ export interface Packet {
   readonly etherType?: number;
   readonly source: string;
   readonly target: string;
-  /** By default `udp`. `tcp` is a SYN, and `icmp` is of the source's family. `arp` is a request. */
-  readonly protocol?: "udp" | "tcp" | "icmp" | "igmp" | "arp";
+  /** By default `udp`. `tcp` is a SYN, and `icmp` is of the source's family. `arp` is a request. `ipip` has the bytes of UDP. */
+  readonly protocol?: "udp" | "tcp" | "icmp" | "igmp" | "arp" | "udplite" | "ipip";
+  /** In hex, after UDP's header. In TCP the bytes after the first 12 stand at the same place. */
+  readonly payload?: string;
   /** By default 999 and 9. In ICMP, `port` stands where UDP has it. */
   readonly sourcePort?: number;
   readonly port?: number;
@@ -46,6 +48,12 @@ export interface Packet {
   readonly hasVlanTag?: boolean;
   /** The firewall mark of a packet that the host itself sends. */
   readonly mark?: number;
+  /** The priority of such a packet. */
+  readonly priority?: number;
+  /** The socket of such a packet belongs to another user than root. */
+  readonly isOfUser?: boolean;
+  /** The host sends it as a frame on this link, which no hook of IP sees. `mac` is then required. */
+  readonly device?: string;
 }
 
 /**
@@ -96,6 +104,8 @@ export interface Link {
   readonly bridge?: string;
   /** The addresses of the machines behind it. */
   readonly machines?: readonly string[];
+  /** The interface's index on the host, for rules that name it. Above 100. */
+  readonly index?: number;
 }
 
 export interface Layout {
@@ -129,6 +139,19 @@ export interface SetUp {
   readonly trials: readonly Trial[];
   /** Returns a bench on which the tables are in force. */
   readonly open: () => Promise<PacketBench>;
+}
+
+/** A set-up whose bench has only these tables. */
+export function setUpOf(name: string, layout: Layout, tables: readonly TableSpec[], all: readonly Trial[]): SetUp {
+  return { name, tables, trials: all, open: () => packetBench(layout, tables) };
+}
+
+/** The table with these keys in the sets that the router or packets fill, by the sets' names. */
+export function withElements(table: TableSpec, keys: Readonly<Record<string, readonly Element["key"][]>>): TableSpec {
+  return {
+    ...table,
+    sets: (table.sets ?? []).map((set) => (set.name in keys ? setOf(set, keys[set.name] ?? []) : set)),
+  };
 }
 
 /** Of the host's bridges, and of its links that are not ports. */
@@ -189,9 +212,9 @@ function setUpScript({ links, addresses, script }: Layout, world: string, macOf:
   const batch = (command: string, lines: readonly string[]) => `${command} -batch - <<END\n${lines.join("\n")}\nEND`;
   const ofHost = [
     ...Array.from(bridges, (name) => `link add name ${name} up address ${hostMac} type bridge mcast_snooping 0`),
-    ...all.map(([name, { bridge }]) => {
+    ...all.map(([name, { bridge, index = 0 }]) => {
       const role = bridge === undefined ? `address ${hostMac}` : `master ${bridge}`;
-      return `link add name ${name} up ${role} type veth peer name ${name} netns ${world}`;
+      return `link add name ${name} ${index > 0 ? `index ${index}` : ""} up ${role} type veth peer name ${name} netns ${world}`;
     }),
     ...Object.entries(addresses).flatMap(([device, own]) => own.map((text) => `address add ${text} dev ${device}`)),
   ];

@@ -3,18 +3,29 @@
  * its module's folder `testing`, or an entry here that says why no packet can tell the difference.
  */
 import { describe, expect, test } from "vitest";
+import { strangerSetUps } from "../../datapath/flood-filter/testing/stranger-trials.ts";
+import { fastPathSetUps } from "../../datapath/kernel/testing/fast-path-trials.ts";
+import { routedSetUps } from "../../datapath/kernel/testing/routed-trials.ts";
+import { gatewaySetUps } from "../../features/containers/testing/gateway-trials.ts";
 import { ingressSetUps } from "../../features/containers/testing/ingress-trials.ts";
+import { dnsPortSetUps } from "../../features/dns/testing/port-trials.ts";
+import { sandboxSetUps } from "../../features/dns/testing/sandbox-trials.ts";
+import { dockerDnsSetUps } from "../../features/docker/testing/dns-trials.ts";
 import { swarmSetUp } from "../../features/docker/testing/swarm-trials.ts";
 import { lanSetUps } from "../../features/lan/testing/port-trials.ts";
+import { reversePathSetUps } from "../../features/networks/testing/reverse-path-trials.ts";
+import { compiledSetUps } from "../../features/policy/testing/compiled-trials.ts";
 import { guardSetUps } from "../../features/policy/testing/guard-trials.ts";
 import { forwardingSetUps } from "../../features/publish/testing/forwarding-trials.ts";
 import { returnSetUps } from "../../features/publish/testing/return-trials.ts";
+import { clientSetUps } from "../../features/subnet-routes/testing/client-trials.ts";
 import { routeSetUps } from "../../features/subnet-routes/testing/route-trials.ts";
 import { egressSetUps } from "../../host/testing/egress-trials.ts";
 import type { SetUp } from "../../host/testing/packet-bench.ts";
 import { RuleMutants } from "../../host/testing/rule-mutants.ts";
 import { sourceSetUp } from "../../host/testing/source-trials.ts";
 import { spoofSetUps } from "../../host/testing/spoof-trials.ts";
+import { ownPortSetUps } from "../../router/testing/own-port-trials.ts";
 
 interface Subject {
   readonly name: string;
@@ -24,6 +35,7 @@ interface Subject {
 }
 
 const needsFlood = "only a flood reaches this limit, and the bench sends single packets (decision 0151)";
+const acceptsOthers = "the rule then accepts only packets that no later rule drops";
 
 const subjects: readonly Subject[] = [
   {
@@ -154,6 +166,84 @@ const subjects: readonly Subject[] = [
       ],
     },
   },
+  {
+    name: "policies",
+    setUps: compiledSetUps,
+    harmless: {
+      "the rule only counts": [/^rule_\w+: \[ct state new/],
+      "the host's packets for groups, and its neighbour discovery, have no subject as their server": [
+        /^from_host: \[(icmpv6 type|meta l4proto igmp)/,
+      ],
+      "the match only saves time: the host is open to a pod without a Deny rule": [
+        /^to_host: \[ct original ip6? saddr to_host[46]\] /,
+      ],
+      "only SCTP to port 53 of the pod's own resolver differs, and not every kernel tracks its ports (decision 0151)": [
+        /^egress: \[meta l4proto tcp,udp\] ct original proto-dst 53 /,
+      ],
+    },
+  },
+  {
+    name: "the fast path",
+    setUps: fastPathSetUps,
+    harmless: {
+      [acceptsOthers]: [
+        /^(input|output)_tunnels: .*\[(th dport 6784|meta l4proto udp)\] .* accept$/,
+        /^forward_isolation: \[iifname weavenet\*\] oifname weavenet\* accept$/,
+      ],
+      "the gate drops the frame, which lacks its mark": [/^flips: \[drop local_only\]$/],
+    },
+  },
+  {
+    name: "routed mode",
+    setUps: routedSetUps,
+    harmless: {
+      "the rule only counts": [/ counter sent\]?$/],
+      [acceptsOthers]: [/^output_tunnels: .*\[(meta nfproto|meta l4proto|th dport) \w+\] .*tunnel_peers accept$/],
+    },
+  },
+  {
+    name: "the flood filter",
+    setUps: strangerSetUps,
+    harmless: {
+      [acceptsOthers]: [/^(input_limit|sort): \[th dport 6783\] .* accept$/],
+      "both chains test the port": [
+        /^sort: \[th dport 6783\] meta l4proto udp goto budget$/,
+        /^flood_limit: \[th dport \d+\] /,
+      ],
+      "packets on loopback skip this stage": [/^sort: \[th dport 6783 iifname lo accept\]$/],
+    },
+  },
+  { name: "the router's ports", setUps: ownPortSetUps, harmless: {} },
+  { name: "a gateway", setUps: gatewaySetUps, harmless: {} },
+  {
+    name: "the reverse path of IPv6",
+    setUps: reversePathSetUps,
+    harmless: {
+      "the kernel resets only TCP, and drops the rest as the next rule does": [/\[meta l4proto tcp\] tcp reset /],
+    },
+  },
+  { name: "the anonymous client", setUps: clientSetUps, harmless: {} },
+  {
+    name: "Docker's DNS",
+    setUps: dockerDnsSetUps,
+    harmless: {
+      "another part of the rules is only for IPv4": [
+        /\[meta nfproto ipv4\] iifname \S+ ip daddr /,
+        /^dnat_dns: .*\[meta nfproto ipv4\] /,
+      ],
+      "only dockerd's own queries reach these rules, and the bench has no control group (decision 0151)": [
+        /^output_(zone|dnat_dns): [^[]*\[(th|meta) .* cgroup /,
+      ],
+    },
+  },
+  {
+    name: "the DNS server's ports",
+    setUps: dnsPortSetUps,
+    harmless: {
+      "the match only keeps other protocols from a port that no socket of theirs has": [/\[meta l4proto tcp,udp\] /],
+    },
+  },
+  { name: "DNS in a container", setUps: sandboxSetUps, harmless: {} },
 ];
 
 describe.each(subjects)("$name", ({ setUps, harmless }) => {

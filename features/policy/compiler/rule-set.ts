@@ -100,7 +100,7 @@ function areSame(before: Chain | undefined, after: Chain): boolean {
 
 type Entry = readonly [key: string, chain: string];
 
-function elementOf({ key, flags }: Table): (entry: Entry) => Element {
+export function elementOf({ key, flags }: Table): (entry: Entry) => Element {
   return ([text, chain]) => {
     const data = chain === "" ? {} : { data: goto(chain) };
     if (typeof key === "string" && flags === undefined) return { key: text, ...data };
