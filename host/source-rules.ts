@@ -7,7 +7,7 @@
  */
 import { familyOf, type IpFamily, ipFamilies, linkLocalIpv6 } from "../base/ip.ts";
 import { namePrefix } from "./attachment.ts";
-import { acceptedMark, misaddressedPriority, overlayBridge, priorityFor, sleeveMark } from "./bridge.ts";
+import { misaddressedPriority, overlayBridge, priorityFor, sleeveMark } from "./bridge.ts";
 import { type ChainSpec, chainsFrom, type SetSpec, setOf } from "./kernel/state.ts";
 import { anyBridge } from "./network-devices.ts";
 import {
@@ -191,8 +191,7 @@ const packetChains: Readonly<Record<string, readonly Rule[]>> = {
     // The querier's IGMP, and IPv6's duplicate address detection.
     [match("ip saddr", "==", "0.0.0.0"), leave],
     [match("ip6 saddr", "==", "::"), match("meta l4proto", "==", "icmpv6"), leave],
-    // Without br_netfilter this hook comes after the bridge, which has set the mark, and sees only the host's copy.
-    [match("meta mark &", "==", acceptedMark), drop("not_exposed")],
+    // With br_netfilter this hook comes before the bridge, which then drops the copy (spoof-rules.ts). Otherwise `hostCopyRule` does.
     [assign("meta priority", misaddressedPriority)],
   ],
 };
@@ -207,6 +206,13 @@ export const switchedPacketShortcut: Rule = [
   match("meta mark &", "!=", forHostMark),
   match("fib daddr type", "!=", "local"),
   accept,
+];
+
+/** For the stage `input_access`. Connection tracking keeps no entry for a packet that is dropped there. */
+export const hostCopyRule: Rule = [
+  match("iifname", "==", anyBridge),
+  match("meta priority", "==", misaddressedPriority),
+  drop("not_exposed"),
 ];
 
 /** For the family `inet`. `sources` undefined: as they are. */

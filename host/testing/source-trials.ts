@@ -4,7 +4,7 @@ import { parseAddressWithPrefix } from "../../base/address.ts";
 import { priorityFor, sleeveMark } from "../bridge.ts";
 import { kernelOf } from "../kernel/reconciler.ts";
 import type { Rule } from "../nftables/rules.ts";
-import { type Sources, sourceFrames, sourcePackets } from "../source-rules.ts";
+import { hostCopyRule, type Sources, sourceFrames, sourcePackets } from "../source-rules.ts";
 import { allowPort, guardSources } from "../spoof.ts";
 import { spoofTables } from "../spoof-rules.ts";
 import { type Layout, type Packet, packetBench, replyTo, type SetUp, trials } from "./packet-bench.ts";
@@ -378,7 +378,10 @@ const allTrials = (filtersBridges: boolean) => [
 ];
 
 const parts = [sourceFrames(undefined), sourcePackets(undefined)];
-const ownRules = parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]);
+const ownRules = [
+  hostCopyRule,
+  ...parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]),
+];
 export const isSourceRule = (rule: Rule): boolean => ownRules.some((own) => isDeepStrictEqual(own, rule));
 
 export function sourceSetUp(rpFilter: number, filtersBridges: boolean): SetUp {
