@@ -83,6 +83,8 @@ containernetworking-plugins /usr/lib/cni/bridge
 busybox-static /bin/busybox
 chromium chromium
 python3 python3
+python3-dbus /usr/lib/python3/dist-packages/dbus
+python3-gi /usr/lib/python3/dist-packages/gi
 python3-pip pip3'
 
 install_debian() {
@@ -104,7 +106,7 @@ install_debian() {
 }
 
 # An installation would start and enable the daemons of these packages.
-unpacked_packages='avahi-daemon avahi-utils bird2 miniupnpd-nftables libnginx-mod-stream prometheus redis-server redis-tools squid ufw'
+unpacked_packages='avahi-daemon avahi-utils bird2 firewalld miniupnpd-nftables libnginx-mod-stream prometheus python3-firewall python3-nftables redis-server redis-tools squid ufw'
 
 # Unpacks them into build/debian, and installs only their libraries.
 unpack_debian() {

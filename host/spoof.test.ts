@@ -221,7 +221,7 @@ test("a host takes packets from containers only where it has an address among th
   };
   expect(await arrived()).toEqual([0, 0, 0]);
   const own = ["10.32.0.9/12", "fd00:77::a20:9/96"].map((address) => ({ device: overlayBridge, address }));
-  await kernelOf(host.path).set("gateway", gatewayState(own, true));
+  await kernelOf(host.path).set("gateway", gatewayState(own, ["weave"]));
   expect(await arrived()).toEqual([1, 1, 0]);
   await kernelOf(host.path).set("gateway", {});
   await closeWithoutAddress(overlayBridge, host.path);

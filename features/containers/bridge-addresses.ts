@@ -103,7 +103,8 @@ export class BridgeAddresses {
     for (const [network, held] of Map.groupBy(here, (one) => one.network))
       next.set(bridgeOf(network), await this.#addressesOf(network, held));
     const addresses = [...next].flatMap(([device, all]) => all.map((address) => ({ device, address })));
-    await kernel.set("gateway", gatewayState(addresses, here.some(isGateway)));
+    const gateways = here.filter(isGateway).map(({ network }) => bridgeOf(network));
+    await kernel.set("gateway", gatewayState(addresses, gateways, this.#deps.ingress.isNode));
     for (const [bridge, all] of next) {
       if (all.every((address) => this.#declared.get(bridge)?.includes(address))) continue;
       await announceAddresses(bridge);

@@ -1,5 +1,5 @@
 /**
- * The gateway of a route or of `weave expose --from` must forward packets that arrive on its other interfaces. `net.ipv4.ip_forward=1` would make it a
+ * The gateway of containers, of a route or of `weave expose --from` must forward packets that arrive on its other interfaces. `net.ipv4.ip_forward=1` would make it a
  * router between all its networks, also after `weave reset`. So where that setting is 0, a gateway turns on forwarding
  * for single interfaces, and ingress-rules.ts lets them forward only to the mesh. The guard also records them.
  * A host that publishes ports does the same for IPv6, which has such a setting since Linux 6.17.

@@ -42,11 +42,17 @@ export interface Translation {
 const table = sectionOf("inet", "gateway");
 
 /**
- * Gives bridges these addresses besides those that they have, and lets a gateway of containers forward IPv4. IPv6 forwarding is
+ * Gives bridges these addresses besides those that they have. The bridges in `gateways` forward IPv4, and ingress.ts lets the host's other
+ * interfaces forward the replies. Only a Kubernetes node forwards between all its interfaces, because kube-proxy needs that. IPv6 forwarding is
  * the host's owner's: switched on, it makes the host ignore the routers of its own network (accept_ra).
  */
-export function gatewayState(addresses: readonly Address[], isGateway: boolean): KernelState {
-  const sysctls: Record<string, string> = isGateway ? { "net/ipv4/ip_forward": "1" } : {};
+export function gatewayState(
+  addresses: readonly Address[],
+  gateways: readonly string[] = [],
+  isNode = false,
+): KernelState {
+  const sysctls: Record<string, string> = {};
+  for (const bridge of gateways) sysctls[isNode ? "net/ipv4/ip_forward" : `net/ipv4/conf/${bridge}/forwarding`] = "1";
   for (const { device, address } of addresses) {
     sysctls[`net/ipv4/conf/${device}/arp_notify`] = "1";
     // Hosts that have IPv6 switched off for new interfaces refuse addresses otherwise.

@@ -122,7 +122,9 @@ const isToOrigin = (origin: string) => (isNetwork(origin) ? isTo(origin) : match
 const bridgesOf = (addresses: readonly BridgeAddress[]) => [...new Set(addresses.map(({ bridge }) => bridge))];
 const isNotOn = (addresses: readonly BridgeAddress[]) =>
   bridgesOf(addresses).map((bridge) => match("iifname", "!=", bridge));
-const hasPrivateGateway = ({ gateways, isNode }: IngressGuard) => gateways.length > 0 && !isNode;
+/** The host is a gateway only for its own containers. */
+export const hasPrivateGateway = ({ gateways, isNode }: Pick<IngressGuard, "gateways" | "isNode">): boolean =>
+  gateways.length > 0 && !isNode;
 
 /** The host translates connections from the mesh to its published ports, and sends them back into the mesh. */
 const hasHairpins = ({ published, exitAddresses, gateways }: IngressGuard) =>

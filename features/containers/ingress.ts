@@ -24,7 +24,15 @@ import {
   noInterfaces,
   outsideInterfaces,
 } from "./forwarding-interfaces.ts";
-import { type IngressGuard, ingressRules, ingressTable, isNetwork, isOrigin, markingTable } from "./ingress-rules.ts";
+import {
+  hasPrivateGateway,
+  type IngressGuard,
+  ingressRules,
+  ingressTable,
+  isNetwork,
+  isOrigin,
+  markingTable,
+} from "./ingress-rules.ts";
 import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
 import { allowUTurns } from "./u-turn-port.ts";
 
@@ -133,8 +141,9 @@ export class Ingress {
 
   async #declare(guard: Omit<IngressGuard, "opened" | "openedBridges">): Promise<void> {
     const origins = Object.values(guard.origins).flat();
-    // A network or a client may be behind any interface.
-    const needsAll = guard.announced.length + guard.published.IPv4.length > 0 || origins.some(isNetwork);
+    // A network, a client, or a server that a gateway's containers call may be behind any interface.
+    const needsAll =
+      hasPrivateGateway(guard) || guard.announced.length + guard.published.IPv4.length > 0 || origins.some(isNetwork);
     this.#isForwarding = needsAll || origins.length > 0;
     const wanted = {
       IPv4: needsAll ? [...origins, ...(await outsideInterfaces("IPv4"))] : origins,

@@ -48,5 +48,5 @@ export function ipv6NextHops(meshPrefix: Uint8Array, mac: string, targets: reado
       device: bridge,
       metric: ipv6Metric,
     }));
-  return { ...gatewayState(addresses, false), routes };
+  return { ...gatewayState(addresses), routes };
 }

@@ -36,9 +36,8 @@ async function programsOf(release: DockerRelease): Promise<string> {
 
 const cgroupRoot = existsSync("/sys/fs/cgroup/unified") ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup";
 
-const script = `set -e
-own=$1 group=$2 programs=$3
-shift 3
+const ownRunScript = `set -e
+own=$1
 mkdir -p "$own/etc" "$own/data"
 if [ ! -e /run/own ]; then
   for name in weave weave-lab netns; do
@@ -49,7 +48,16 @@ if [ ! -e /run/own ]; then
   mount --rbind "$own/run" /run
   mkdir -p /etc/docker
   mount --bind "$own/etc" /etc/docker
-fi
+fi`;
+
+/** Gives the host a /run of its own. `startDocker` does that too. */
+export async function giveOwnRun(lab: MeshLab, host: string, folder: string): Promise<void> {
+  await lab.ok(host, "sh", "-c", ownRunScript, "sh", join(folder, host));
+}
+
+const script = `${ownRunScript}
+group=$2 programs=$3
+shift 3
 if [ -n "$programs" ]; then
   PATH=$programs:$PATH
   mkdir -p /usr/libexec/docker/cli-plugins "$own/plugins"

@@ -10,8 +10,8 @@ import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { filterBridges } from "./bridged-filtering.ts";
 import { cure, expectHealth, problemCodesAt, problemsAt, runRemedy } from "./doctor-ground.ts";
+import { placeUfw } from "./firewall-hosts.ts";
 import { meshLab, until } from "./mesh-lab.ts";
-import { placeUfw } from "./ufw-host.ts";
 
 const lab = meshLab({
   hosts: 4,
@@ -29,10 +29,11 @@ test("a mesh is healthy, NATs or not", async () => {
 test("each thing that is in a router's way is found, and gone when it is mended", async () => {
   const shell = (script: string) => lab.ok("h4", "sh", "-ec", script);
   await lab.client("h4").call("POST /v1/gateway");
-  await shell("sysctl -w net.ipv4.ip_forward=0");
-  const isRestored = async () => (await lab.ok("h4", "weave", "logs")).includes("setting=net.ipv4.ip_forward found=0");
+  await shell("sysctl -w net.ipv4.conf.weave.forwarding=0");
+  const isRestored = async () =>
+    (await lab.ok("h4", "weave", "logs")).includes("setting=net.ipv4.conf.weave.forwarding found=0");
   await until(isRestored, { what: "the router to set it again and log that", everyMs: 300 });
-  expect((await shell("sysctl -n net.ipv4.ip_forward")).trim()).toBe("1");
+  expect((await shell("sysctl -n net.ipv4.conf.weave.forwarding")).trim()).toBe("1");
   await lab.lab("kill", "h4");
   expect(await problemCodesAt(lab, "h4")).toEqual(["fail router"]);
   await shell("weave stop; echo peers = 10.99.0.3 > /etc/weave/weave.conf");

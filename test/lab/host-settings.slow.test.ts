@@ -51,7 +51,7 @@ beforeAll(async () => {
   }
 });
 
-test("without Docker, only a gateway of containers and a route change settings, and only the documented ones", async () => {
+test("without Docker, only a gateway of containers, a route and a Kubernetes node change settings, and only the documented ones", async () => {
   // A new namespace inherits it from the machine.
   await sh("sysctl -w net.ipv4.ip_forward=0");
   const before = await settings();
@@ -65,9 +65,14 @@ test("without Docker, only a gateway of containers and a route change settings, 
   expect(await changesSince(before)).toEqual([]);
 
   await lab.addPod("h1", "web", "00000000-0000-4000-8000-000000000001");
+  expect(await changesSince(before)).toEqual(await documented("a route", ["eth0"]));
+
+  await sh("weave stop; weave launch --expect-policy");
   const devices = ["all", "default", "lo", "eth0", "vmbr0", "vm1", "vm2"];
-  expect((await changesSince(before)).toSorted()).toEqual(await documented("a container of CNI", devices));
-  await sh("weave reset --force; sysctl -w net.ipv4.ip_forward=0");
+  await soon(async () => (await changesSince(before)).toSorted()).toEqual(
+    await documented("a Kubernetes node", devices),
+  );
+  await sh("weave reset --force; rm -f /etc/weave/weave.conf; sysctl -w net.ipv4.ip_forward=0");
 });
 
 test("beside Docker, containers and a policy change no setting, and bridged virtual machines keep their traffic", async () => {

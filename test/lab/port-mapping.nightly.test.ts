@@ -1,7 +1,7 @@
 /** Two homes without a public host, with real miniupnpd. The second home has a symmetric NAT, so only the mapping gives a path. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { placeUfw } from "./firewall-hosts.ts";
 import { type TwoHomes, twoHomes } from "./two-homes.ts";
-import { placeUfw } from "./ufw-host.ts";
 
 const name = `t${process.pid}-homes`;
 let homes: TwoHomes;

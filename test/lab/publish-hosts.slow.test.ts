@@ -8,9 +8,9 @@ import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { anyStatus, run } from "../../host/run.ts";
 import { filterBridges } from "./bridged-filtering.ts";
 import { containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
+import { placeUfw } from "./firewall-hosts.ts";
 import { programOf } from "./mesh-lab.ts";
 import { machine, siteAddressOf, siteOf } from "./site.ts";
-import { placeUfw } from "./ufw-host.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0, ipv6: true, words: ["--nat=h2=port-restricted"] });
 const { sh, says, folder } = lab;

@@ -9,10 +9,10 @@ import { netnsOfName } from "../../host/netns.ts";
 import { anyStatus, run } from "../../host/run.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
+import { placeUfw } from "./firewall-hosts.ts";
 import { programOf } from "./mesh-lab.ts";
 import { podman5Configure, podmanClear } from "./podman-host.ts";
 import { addressServer, machine, siteOf } from "./site.ts";
-import { placeUfw } from "./ufw-host.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0, words: ["--nat=h2=port-restricted,h3=symmetric"] });
 const { sh, says, folder } = lab;

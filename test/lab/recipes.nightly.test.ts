@@ -7,8 +7,8 @@ import { entryInto } from "../../weave-cli/lab/exec.ts";
 import { blocksOf } from "../markdown.ts";
 import { stepsOf } from "../package/first-day/reader.ts";
 import { containerLab } from "./container-lab.ts";
+import { placeUfw } from "./firewall-hosts.ts";
 import { until } from "./mesh-lab.ts";
-import { placeUfw } from "./ufw-host.ts";
 
 describe("Ansible", () => {
   const lab = containerLab({ hosts: 3, bare: { nats: { h2: "port-restricted", h3: "port-restricted" } } });

@@ -11,6 +11,7 @@ import { dirname } from "node:path";
 import { defaultCniFolders, tunnelBytes } from "../../api/defaults.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
+import { bridgeOf } from "../../host/network-devices.ts";
 import { checkRequirements } from "../../host/preflight.ts";
 import { isProgram } from "../../host/program.ts";
 import { routesOverlapping } from "../../host/route.ts";
@@ -89,8 +90,9 @@ async function kernelFacts(): Promise<KernelFacts> {
 
 /** Undefined: no container leaves the mesh by this host. */
 async function forwardsForContainers(): Promise<boolean | undefined> {
-  if (!attachedHere().some(({ masquerade }) => masquerade)) return undefined;
-  return (await readSysctl("net/ipv4/ip_forward")) === "1";
+  const leaving = attachedHere().find(({ masquerade }) => masquerade);
+  if (leaving === undefined) return undefined;
+  return (await readSysctl(`net/ipv4/conf/${bridgeOf(leaving.network)}/forwarding`)) === "1";
 }
 
 async function readListeners(): Promise<readonly Listener[]> {

@@ -8,7 +8,7 @@ export interface KernelFacts {
   readonly requirements: readonly Requirement[];
   /** Undefined: only root can ask the kernel. */
   readonly missingOptions: readonly KernelOption[] | undefined;
-  /** `net.ipv4.ip_forward`; undefined: no container needs it. */
+  /** Whether the bridge forwards IPv4; undefined: no container needs it. */
   readonly forwards: boolean | undefined;
 }
 
@@ -35,9 +35,9 @@ function forwarding({ forwards }: KernelFacts): readonly Finding[] {
   return [
     fail(
       "ip-forward",
-      "this host is a gateway of containers, and net.ipv4.ip_forward is 0",
+      "this host is a gateway of containers, and its bridge does not forward IPv4",
       "its containers reach the mesh, and nothing beyond it; Services do not work",
-      "sysctl -w net.ipv4.ip_forward=1, and the same in /etc/sysctl.d; a running router sets it again within seconds",
+      "weave launch; a running router turns forwarding on again within seconds, and weave logs says why if it cannot",
     ),
   ];
 }
