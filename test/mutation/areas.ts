@@ -167,6 +167,7 @@ export const areas: Readonly<Record<string, Area>> = {
       "features/policy/mesh-objects.ts": ["uidOf", "#readUnlabelled", "isContainer", "podOf"],
       "features/policy/other-domains.ts": all,
       "features/policy/member-addresses.ts": ["all"],
+      "features/policy/objects/read-cluster-policy.ts": ["wholeHostsOf"],
     },
     tests: ["features/policy/subjects.access.test.ts", "test/policy/denied-hosts.access.test.ts"],
   },
