@@ -7,8 +7,9 @@ import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../../gossip/signed-record.ts";
 import { MemberRecords } from "./member-records.ts";
+import { NetworkLimit } from "./network-limit.ts";
 import { appointmentOf } from "./statement.ts";
-import { type GrantedNetwork, networksView, type Terms } from "./terms.ts";
+import { type GrantedNetwork, networksView, noTerms, type Terms } from "./terms.ts";
 import { Host, inviteOn, joined, recoveryKey, unixMs } from "./testing/host.ts";
 
 const network = (name: string, number: number, subnet: string) => ({ name, number, subnet: parseCidr(subnet) as Cidr });
@@ -94,6 +95,14 @@ test("the limit concerns only the host itself, and its list stays the same objec
   grant(undefined);
   expect([admin, friend].map(({ members }) => members.termsOf(admin.key).networks)).toEqual([undefined, undefined]);
   expect(friend.members.termsOf(friend.key).networks).toBe(friend.members.termsOf(friend.key).networks);
+});
+
+test("without a limit the terms stay as they are, and an accepted network replaces the one with its name", () => {
+  const limit = new NetworkLimit({ get: () => undefined, keys: () => [] });
+  expect(limit.appliedTo(noTerms)).toBe(noTerms);
+  expect(limit.raisedBy([shared])).toBeUndefined();
+  limit.set([shared, backups]);
+  expect(limit.raisedBy([movedShared])).toEqual([movedShared, backups]);
 });
 
 test("an appointment by the owner of the phrase does not end the limit", () => {

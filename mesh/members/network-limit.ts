@@ -15,7 +15,7 @@ const storeKey = "members/network-limit";
 export class NetworkLimit {
   #networks: Terms["networks"];
   /** By the signed terms. Readers remember their verdicts by the list of networks, so it must stay the same object. */
-  #applied = new Map<Terms, Terms>();
+  #applied = new WeakMap<Terms, Terms>();
 
   constructor(durable: DurableState) {
     const stored = durable.get(storeKey);
@@ -31,7 +31,6 @@ export class NetworkLimit {
   appliedTo(signed: Terms): Terms {
     const limit = this.#networks;
     if (limit === undefined) return signed;
-    if (!this.#applied.has(signed)) this.#applied.clear();
     // The limit comes first, so that a network keeps the number that it had when the host agreed to it.
     return getOrCreate(this.#applied, signed, () => strictestOf([{ ...noTerms, networks: limit }, signed]));
   }
@@ -46,7 +45,7 @@ export class NetworkLimit {
   /** Returns the write that stores the new limit. */
   set(networks: Terms["networks"]): DurableWrite {
     this.#networks = networks;
-    this.#applied = new Map();
+    this.#applied = new WeakMap();
     const terms = termsOut({ ...noTerms, networks });
     return { key: storeKey, value: terms === null ? undefined : encodeAs(wire.Terms, terms) };
   }

@@ -63,7 +63,8 @@ async function guardedDatabase(first: Facts) {
   objects.setPodRanges(["10.32.0.0/12", "fd00::/96"]);
   const { action, podSelector, namespaceSelector } = facts;
   const peers = [{ pods: { podSelector, namespaceSelector } }];
-  const rules = { ingress: [{ action, from: peers }], egress: [{ action, to: peers }] };
+  const to = [...peers, { networks: ["192.0.2.0/24"] }];
+  const rules = { ingress: [{ action, from: peers }], egress: [{ action, to }] };
   const spec = { tier: "Admin", priority: 1, subject: { namespaces: {} }, ...rules };
   const [apiVersion, kind] = ["policy.networking.k8s.io/v1alpha2", "ClusterNetworkPolicy"];
   await reader.apply([{ apiVersion, kind, metadata: { name: "guard" }, spec }]);
@@ -140,4 +141,13 @@ test("the rule follows the ring and the names, and is compiled again only when i
   expect(objects.policies).toBe(policies);
   change({ name: "renamed" });
   expect(open()).toBe(both);
+});
+
+test("without a ring the members have no addresses, and their list stays the same object", () => {
+  const members = new MemberAddresses({
+    addressUsers: () => undefined,
+    members: () => ({ hosts: [{ peer: b, name: "vps", terms: {} }] }) as unknown as MembersStatus,
+  });
+  expect(members.all()).toEqual([{ name: "vps", isNode: false, ranges: [] }]);
+  expect(members.all()).toBe(members.all());
 });

@@ -14,7 +14,7 @@ import { Block, LabelSelector, ObjectName, PortName, PortNumber } from "./fields
 import { contains, linkLocalBlock, readIp } from "./ip.ts";
 import { namesOnlyHosts, type SignedHost, selectsHost } from "./owner-labels.ts";
 import { blockPeerOf, deniedPeerOf, type Peer, type Policy, podPeerOf, protocols, type Rule } from "./policy.ts";
-import { selectorOf, selects } from "./selector.ts";
+import { type Selector, selectorOf, selects } from "./selector.ts";
 
 /** The limit for rules in a direction, and for a rule's peers, networks and protocols. */
 const itemsMax = 25;
@@ -174,8 +174,9 @@ function ruleOf(
  * any of its addresses as something other than a container.
  */
 function wholeHostsOf(peer: Peer, hosts: () => readonly HostAddresses[]): readonly Peer[] {
-  if (peer.kind !== "pods" || typeof peer.namespaces === "string") return [];
-  const selectors = [peer.namespaces, peer.pods];
+  if (peer.kind !== "pods") return [];
+  // Only a NetworkPolicy's peer has a namespace by name.
+  const selectors = [peer.namespaces as Selector, peer.pods];
   if (!namesOnlyHosts(selectors)) return [];
   const named = hosts().filter((host) => selectsHost(selectors, host));
   return unionOf(named.flatMap(({ ranges }) => ranges)).map((range) => blockPeerOf(range));
