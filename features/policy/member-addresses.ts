@@ -21,7 +21,7 @@ export class MemberAddresses {
   all(): readonly HostAddresses[] {
     const users = this.#deps.addressUsers();
     if (this.#known === undefined || this.#known.users !== users) {
-      const ranges = users && rangesByHost(users);
+      const ranges = users === undefined ? undefined : rangesByHost(users);
       const hosts = this.#deps.members().hosts.map(({ peer, name, terms }) => ({
         name,
         isNode: terms.cluster !== undefined,

@@ -10,7 +10,7 @@ import { MemberRecords } from "./member-records.ts";
 import { NetworkLimit } from "./network-limit.ts";
 import { appointmentOf } from "./statement.ts";
 import { type GrantedNetwork, networksView, noTerms, type Terms } from "./terms.ts";
-import { Host, inviteOn, joined, recoveryKey, unixMs } from "./testing/host.ts";
+import { Host, inviteOn, joined, recoveryKey, unixMs, withTwoAdmins } from "./testing/host.ts";
 
 const network = (name: string, number: number, subnet: string) => ({ name, number, subnet: parseCidr(subnet) as Cidr });
 const weave = network("weave", 0, "0.0.0.0/0");
@@ -122,6 +122,22 @@ test.each([
   grant(undefined);
   friend.request(request);
   expect(usedBy(friend)).toEqual(expected);
+});
+
+test("a host that lost its admission with a dismissal keeps its limit when it joins with another token", () => {
+  const [first, second] = withTwoAdmins();
+  const friend = joined(4, inviteOn(first, 1, { networks: [shared] }), first);
+  friend.exchange(first);
+  second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
+  friend.exchange(second);
+  friend.wait();
+  expect(friend.members.isMember(friend.key)).toBe(false);
+  friend.launch({ join: inviteOn(second, 1, { networks: [weave] }, 21) });
+  friend.meet(second);
+  friend.exchange(second);
+  second.request({ kind: "confine", peer: friend.key, name: friend.name, networks: undefined });
+  friend.exchange(second);
+  expect([friend.members.isMember(friend.key), usedBy(friend)]).toEqual([true, ["shared 7"]]);
 });
 
 test("a router that ended between storing its admission and its limit sets the limit at its next start", () => {
