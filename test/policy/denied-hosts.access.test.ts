@@ -78,12 +78,12 @@ async function guardedDatabase(first: Facts) {
   return {
     objects,
     /** The directions in which the peer and the database can connect. */
-    open() {
+    open: () => {
       objects.followHosts();
       const db = facts.peer.includes(":") ? db6 : db4;
       return [passes(facts.peer, db) ? "in" : [], passes(db, facts.peer) ? "out" : []].flat().join();
     },
-    change(changed: Partial<Facts>) {
+    change: (changed: Partial<Facts>) => {
       facts = { ...facts, ...changed };
       if (changed.name === undefined) ring = ringOf(facts);
       else members.membersChanged();
