@@ -41,16 +41,18 @@ const isOpening = [match("tcp flags", "==", "syn"), match("tcp flags", "!=", "ac
 /** Every IPv6 path carries packets of this size (RFC 8200, 5). */
 const ipv6MtuMin = 1_280;
 
+const distinct = <Value>(all: readonly Value[]) => [...new Map(all.map((one) => [JSON.stringify(one), one])).values()];
+
 /**
  * Matches the connections that the route's host may claim. A UDP client keeps its port when it changes to another publishing host, so the
  * container sees the same flow. That flow stays with its host until the host fails or loses its approval, or others could steal it by forgery.
  */
-function isUnclaimed({ ports }: ReturnRoute, all: readonly ReturnRoute[]): Rule {
-  const holders = all.flatMap((other) => (overlap(other.ports, ports) && !other.hasFailed ? other.gateway : []));
+function isUnclaimed({ ports, gateway }: ReturnRoute, all: readonly ReturnRoute[]): Rule {
+  const holders = all.filter((other) => other.gateway !== gateway && overlap(other.ports, ports) && !other.hasFailed);
   const marks =
     ports.protocol === "tcp"
       ? [match("ct mark", "==", 0)]
-      : Array.from(new Set(holders), (gateway) => match("ct mark", "!=", gateway));
+      : distinct(holders.map((holder) => match("ct mark", "!=", holder.gateway)));
   return [match("ct direction", "==", "original"), ...marks];
 }
 
@@ -118,7 +120,11 @@ export function returnRoutesState(routes: readonly ReturnRouteInside[]): KernelS
     if (table === undefined) throw new Error(`more than ${tables.length} hosts may publish them. Withdraw an approval`);
     return { ...rulesOf(route, markBits, routes), ...routingOf(route, table, markBits) };
   });
-  const rules = Object.keys(hooks).map((name) => [name, parts.flatMap((one) => one[name as keyof typeof hooks])]);
+  // The routes of one host share the rules that name neither a port nor an address.
+  const rules = Object.keys(hooks).map((name) => [
+    name,
+    distinct(parts.flatMap((one) => one[name as keyof typeof hooks])),
+  ]);
   const chains = routes.length > 0 ? chainsFrom(Object.fromEntries(rules), hooks) : [];
   return {
     claims: { routingNumbers: tables, includesIpv6: true },

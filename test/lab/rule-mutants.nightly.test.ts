@@ -129,7 +129,12 @@ const subjects: readonly Subject[] = [
     setUps: forwardingSetUps,
     harmless: {
       "a connection to the container that was first for a public address has been translated": [
-        /\[ct status dnat\] .* takeSource ct original ip daddr$/,
+        /\[ct status dnat\] .* takeSource ct original ip6? daddr$/,
+      ],
+      "another match of the rule implies this one": [
+        /^dnat_ports: .* \[ip6 daddr 2000::,fe00::\] .* ip6 daddr 2000::\/3 /,
+        // These addresses include no group, so the host has accepted the packet as its own.
+        /^input_reject: .* ip6 daddr 2000::,fe00:: \[fib daddr type local\] /,
       ],
     },
   },

@@ -17,6 +17,8 @@ const v4 = {
   otherAddress: "10.32.0.3",
   neighbour: "10.32.0.9",
   client: "203.0.113.9",
+  /** A public server, which the container calls without masquerading. */
+  server: "203.0.113.50",
   nextHops: ["10.32.255.1", "10.32.255.2"],
 };
 type Addresses = typeof v4;
@@ -25,6 +27,7 @@ const v6: Addresses = {
   otherAddress: "fd00::3",
   neighbour: "fd00::9",
   client: "2001:db8::9",
+  server: "2001:db8::50",
   // The kernel refuses an IPv6 next hop that another link leads to, so the second is outside the subnet of the first link.
   nextHops: ["fd00::ff01", "fd02::ff02"],
 };
@@ -45,6 +48,8 @@ const layout: Layout = {
   // Without a listener the kernel would reset each connection. And the bench's sequence numbers are constant.
   script: `ip route add default via 172.18.0.1; ip route add default via fd18::1
     nft 'table inet quiet { chain sent { type filter hook output priority -300; tcp flags == rst|ack drop; }; chain tracking { ct state new; }; }'
+    nft 'table inet keeping { chain leaving { type nat hook postrouting priority 50
+      ip daddr ${v4.server} snat ip to ${v4.address}; ip6 daddr ${v6.server} snat ip6 to ${v6.address}; }; }'
     sysctl -qw net.netfilter.nf_conntrack_tcp_be_liberal=1`,
 };
 
@@ -73,7 +78,10 @@ function claimTrials(visit: Packet, own: Addresses): readonly Trial[] {
   };
   const call: Packet = { from: "host", source: own.address, sourcePort: 443, target: own.neighbour, protocol };
   const response: Packet = { ...replyTo(call, from), protocol };
+  const toServer = { ...call, target: own.server };
+  const forged = { ...response, source: own.server };
   return [
+    ...trials(`${from} forges the answer to the container's call`, { ...toServer, after: [toServer, forged] }, "eth0"),
     ...answered({ port: 444 }, from),
     ...[
       { port: 445 },
