@@ -68,13 +68,13 @@ function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGatew
   const fromOutside = [...ofClient, match("iifname", "!=", anyBridge)];
   // The kernel answers the host's own programs, and a server may listen at a loopback address.
   const isLeftOver = [...toPorts, match("ct state", "==", "new"), match("iifname", "!=", "lo")];
-  // Many TCP clients ignore an ICMP error, and try again.
-  const refuse = ports.protocol === "tcp" ? resetTcp : refusePort;
+  // An IPv6 client should try IPv4 at once, but may take ICMP for a passing error. IPv4 keeps ICMP, because with br_netfilter a reset
+  // does not reach this host's containers.
+  const refuse = ports.protocol === "tcp" && family === "IPv6" ? resetTcp : refusePort;
   const refused = [[...isLeftOver, match("ct status", "!=", "dnat"), refuse(target ? "private_client" : "no_gateway")]];
   const untranslated = { arriving: [], sent: [], leaving: [], refused };
   // Without the drop the kernel would track a flow to the host itself, which a later container never gets.
   if (publication.target === undefined) return { ...untranslated, arriving: [[...fromOutside, drop("no_gateway")]] };
-  // The refusal makes a client try IPv4 at once.
   if (target === undefined) return untranslated;
 
   const translate = translateTo(target, ports.last > ports.first ? undefined : ports.first);

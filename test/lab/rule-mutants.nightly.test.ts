@@ -92,6 +92,9 @@ const subjects: readonly Subject[] = [
       "an earlier rule has accepted the packets that were not translated": [
         /^forward_access: meta nfproto ipv4 \[ct status dnat\] /,
       ],
+      "a packet for the host's own address is forwarded only after a translation": [
+        /^snat_routes: .* \[ct status dnat\] ct original ip daddr exitAddresses /,
+      ],
       "the later rules translate only packets from the mesh": [/^snat_routes: \[iifname weave\] .* twoWay accept$/],
     },
   },
@@ -165,7 +168,10 @@ const subjects: readonly Subject[] = [
         /^route_marks: \[iifname (!= )?weave\*\] /,
       ],
       "the next rule drops only packets for the range": [/^output_access: \[ip6 daddr \S+\] ct status dnat accept$/],
-      "all packets that enter the mesh get this mark later": [/^route_marks: iifname != weave\* \[ip6? saddr \S+\] /],
+      "all packets that enter the mesh get this mark later": [
+        /^forward_access: \[iifname weave\*\] oifname weave\* ct status dnat addToMark /,
+        /^route_marks: iifname != weave\* \[ip6? saddr \S+\] /,
+      ],
       "where each gateway's bridge is exposed too, an earlier rule drops the same packets": [
         /^input_access: \[?iifname weave\* \[?meta mark & != 16\]? iifname != weave iifname != weavenet0007 drop not_exposed\]?$/,
       ],

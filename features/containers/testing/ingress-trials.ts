@@ -864,6 +864,12 @@ const publisherOfIpv6: readonly Trial[] = [
     [{ port: ports.toPod }, `${pod} to ${v6.pod}`],
     ...dropped("target", v6.pod),
   ),
+  ...trials(
+    "a neighbour calls the host",
+    { from: "eth0", source: v4.stranger, target: v4.hostInLan },
+    "host",
+    ...dropped("target", v4.host, v4.host7),
+  ),
   ...trials("its IPv4 is the owner's matter", { from: "eth0", source: v4.stranger, target: v4.laptop }, "wg0"),
 ];
 
