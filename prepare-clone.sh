@@ -106,7 +106,7 @@ install_debian() {
 }
 
 # An installation would start and enable the daemons of these packages.
-unpacked_packages='avahi-daemon avahi-utils bird2 firewalld miniupnpd-nftables libnginx-mod-stream prometheus python3-firewall python3-nftables redis-server redis-tools squid ufw'
+unpacked_packages='avahi-daemon avahi-utils bird2 firewalld liblxc-common liblxc1 lxc miniupnpd-nftables libnginx-mod-stream prometheus python3-firewall python3-nftables redis-server redis-tools squid ufw'
 
 # Unpacks them into build/debian, and installs only their libraries.
 unpack_debian() {
@@ -120,7 +120,7 @@ unpack_debian() {
   mkdir build/debian
   download="cd build/debian && apt-get download $unpacked_packages"
   quietly sh -c "($download) || (apt-get update && $download)"
-  libraries=$(for package in build/debian/*.deb; do dpkg-deb -f "$package" Depends; done | tr , '\n' | grep '^ *lib' | grep -v libjs- | paste -sd,)
+  libraries=$(for package in build/debian/*.deb; do dpkg-deb -f "$package" Depends; done | tr , '\n' | grep '^ *lib' | grep -v 'libjs-\|liblxc' | paste -sd,)
   quietly env DEBIAN_FRONTEND=noninteractive apt-get satisfy -y --no-install-recommends -o DPkg::Lock::Timeout=300 "$libraries"
   for package in build/debian/*.deb; do quietly dpkg-deb -x "$package" build/debian; done
   echo "$unpacked_packages" >build/debian/ready

@@ -17,6 +17,7 @@ import { run } from "./run.ts";
 import { oneAtATime } from "./serialize.ts";
 import { readSysctl, releaseSysctls, writeSysctls } from "./sysctl.ts";
 import { readText } from "./text-file.ts";
+import { isInUserNamespace } from "./user-namespace.ts";
 
 const module = "br_netfilter";
 /** Loading the module sets each of these to 1. */
@@ -97,7 +98,8 @@ async function isLoaded(): Promise<boolean> {
 /** @throws HOST_REQUIREMENT_MISSING */
 async function ensureModule(loss: string): Promise<void> {
   if (await isLoaded()) return;
-  if (performance.now() >= nextLoadAt) {
+  // From a container the router could make the kernel load it, but could not set the outer host's sysctls back.
+  if (!isInUserNamespace && performance.now() >= nextLoadAt) {
     nextLoadAt = performance.now() + loadEveryMs;
     const attempts = [
       () => check(physdevRule()),
@@ -110,7 +112,9 @@ async function ensureModule(loss: string): Promise<void> {
       if (await isLoaded()) return undoHostSettings();
     }
   }
-  const remedy = `Run modprobe ${module} on the host, or use a kernel with CONFIG_BRIDGE_NETFILTER`;
+  const remedy = isInUserNamespace
+    ? `Run modprobe ${module} on the machine that runs this container, and add it to /etc/modules there`
+    : `Run modprobe ${module} on the host, or use a kernel with CONFIG_BRIDGE_NETFILTER`;
   const text = `${loss}, because the kernel does not filter bridged frames: cannot load the kernel module ${module}. ${remedy}`;
   throw hostError("HOST_REQUIREMENT_MISSING", text, { missing: module });
 }

@@ -1,14 +1,17 @@
 /**
  * The gate: BPF programs on our bridges and their ports, which drop each frame that the rules have not marked (decision 0117). So if
  * another program deletes the rules, no frame passes. `native/gate.bpf.c` has the programs, and `kernel/gate-keeper.ts` the rules.
+ * Where the kernel refuses those programs, `native/classic_gate.h` stands in for all but `exit`.
  */
 import { carryOutAttach } from "./attach-program.ts";
 
 /** The programs at the ingress and the egress of a device, as `native/attach.cc` names them. */
 const roles = {
   /** For a bridge, the ingress is the way to the host, and the egress is the way from it. */
-  bridge: ["exit", "ingress"],
-  /** A port that leads to other hosts or to a LAN. */
+  bridge: ["ownExit", "ingress"],
+  /** A TAP device, which leads to other hosts. */
+  tap: ["ingress", "ownExit"],
+  /** A port that may also carry frames without the mark, such as the router's hellos on a LAN. */
   port: ["ingress", "exit"],
   /** A VXLAN device. Frames reach it only by the steering, which checks the mark itself. */
   receivingPort: ["ingress", "none"],

@@ -8,6 +8,7 @@ import { missingOptions } from "./kernel/missing-options.ts";
 import { type KernelOption, kernelRemedy, lackText } from "./kernel/options.ts";
 import { installCommand } from "./packages.ts";
 import { isInstalled } from "./run.ts";
+import { isInUserNamespace } from "./user-namespace.ts";
 
 export interface Requirement {
   readonly name: "root" | "/dev/net/tun" | "/proc/sys" | "nsenter";
@@ -18,6 +19,8 @@ export interface Requirement {
 
 const writableSettings =
   "it is read-only: mount -o remount,rw /proc/sys; give a container --privileged, a systemd unit ProtectKernelTunables=no";
+const tunInContainer =
+  'give the container /dev/net/tun: on Proxmox run pct set ID --dev0 /dev/net/tun; for LXC add "lxc.mount.entry = /dev/net/tun dev/net/tun none bind,create=file" to its configuration';
 
 /** Everything that is looked at, met or not. */
 export async function checkRequirements(): Promise<readonly Requirement[]> {
@@ -27,7 +30,7 @@ export async function checkRequirements(): Promise<readonly Requirement[]> {
     {
       name: "/dev/net/tun",
       met: (await accessError("/dev/net/tun", constants.R_OK | constants.W_OK)) === undefined,
-      remedy: "load the module (modprobe tun), or give the container /dev/net/tun",
+      remedy: isInUserNamespace ? tunInContainer : "load the module (modprobe tun), or give the container /dev/net/tun",
     },
     { name: "/proc/sys", met: settingsError?.code !== "EROFS", remedy: writableSettings },
     { name: "nsenter", met: await isInstalled("nsenter"), remedy: installCommand("nsenter") ?? "install nsenter" },

@@ -6,9 +6,16 @@ import { isAllowed } from "../host/allowed-address.ts";
 import type { Attachment } from "../host/attachment.ts";
 import { devicesWithoutChecksumGuard, ungatedDevices } from "../host/gate.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
+import { isInUserNamespace, privilegeRemedy } from "../host/user-namespace.ts";
 import { rangesOf } from "../ipam-crdt/range.ts";
 
 const namesMax = 3;
+
+/** `options`: what the kernel needs for the missing program. */
+function remedy(options: string): string {
+  if (isInUserNamespace) return `An unprivileged container cannot load eBPF programs: ${privilegeRemedy}`;
+  return `Use a kernel with ${options}; with the CNI plugin bandwidth, use Linux 6.6 or later`;
+}
 
 function shown(devices: readonly string[]): string {
   return devices.slice(0, namesMax).join(", ") + (devices.length > namesMax ? " and others" : "");
@@ -35,12 +42,12 @@ export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies
         ...(devices.length === 0
           ? []
           : [
-              `the kernel refuses a BPF program on ${shown(devices)}. So ${flush}, forbidden packets pass there until the router has restored the rules. Use a kernel with CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS; with the CNI plugin bandwidth, use Linux 6.6 or later`,
+              `the kernel refuses a BPF program on ${shown(devices)}. So ${flush}, forbidden packets pass there until the router has restored the rules. ${remedy("CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS")}`,
             ]),
         ...(unchecked.length === 0
           ? []
           : [
-              `the checksum guard cannot run on ${shown(unchecked)}. So these containers send without offload, which is slower, and a container with CAP_NET_ADMIN, or with CAP_NET_RAW on Docker's egress interface, can change a packet after the rules have accepted it. Use a kernel with CONFIG_DEBUG_INFO_BTF; with the CNI plugin bandwidth, use Linux 6.6 or later`,
+              `the checksum guard cannot run on ${shown(unchecked)}. So these containers send without offload, which is slower, and a container with CAP_NET_ADMIN, or with CAP_NET_RAW on Docker's egress interface, can change a packet after the rules have accepted it. ${remedy("CONFIG_DEBUG_INFO_BTF")}`,
             ]),
         ...(kernel.gate.problem === undefined
           ? []

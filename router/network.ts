@@ -100,7 +100,7 @@ export async function bringUpNetwork(
  * of host/spoof-rules.ts keeps them apart instead.
  */
 async function joinBridge(network: number, hasUTurns = false): Promise<void> {
-  await gateDevice(tapOf(network), "port");
+  await gateDevice(tapOf(network), "tap");
   await addBridgePort(bridgeOf(network), tapOf(network), { isolated: !hasUTurns, hairpin: hasUTurns, learning: true });
 }
 

@@ -6,6 +6,7 @@
 import type { Socket as UdpSocket } from "node:dgram";
 import { close } from "node:fs";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { WeaveError } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../../host/addon.ts";
@@ -14,7 +15,17 @@ import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
 import { commitBy, openOwner } from "../../host/nftables/kernel.ts";
-import { assign, discard, drop, match, type NamedSet, type Rule, set, update } from "../../host/nftables/rules.ts";
+import {
+  assign,
+  discard,
+  drop,
+  match,
+  type NamedSet,
+  type Rule,
+  set,
+  translateTo,
+  update,
+} from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { datagramSocketOn } from "./datagram-socket.ts";
 import type { HeldSockets } from "./held-sockets.ts";
@@ -84,7 +95,13 @@ export class Sandbox {
   /** Sends the namespace's queries to our sockets. It replaces the rules of a previous router. @throws HOST_NFTABLES_REFUSED */
   async divert(): Promise<void> {
     const ports = { udp: this.#udp.address().port, tcp: (this.#tcp.address() as AddressInfo).port };
-    await commitBy(this.#descriptors.nftables, diversion(ports));
+    try {
+      await commitBy(this.#descriptors.nftables, diversion(ports, "rewrite"));
+    } catch (error) {
+      // Newer kernels refuse to rewrite a packet's ports in a user namespace.
+      if (!(error instanceof WeaveError && error.facts["errno"] === "EPERM")) throw error;
+      await commitBy(this.#descriptors.nftables, diversion(ports, "nat"));
+    }
     this.beat();
   }
 
@@ -143,9 +160,14 @@ function open(netns: string, isStream: boolean, address: string, peer = ""): num
 }
 
 type Ports = Readonly<Record<"udp" | "tcp", number>>;
+/**
+ * `rewrite` decides for each packet. `nat` decides for each flow, so a client that keeps its source port stays with the server that got its
+ * first query, also when the heartbeats begin or end.
+ */
+type Method = "rewrite" | "nat";
 
-function diversion(ports: Ports): Transaction {
-  const table = diversionRules(ports);
+function diversion(ports: Ports, method: Method): Transaction {
+  const table = diversionRules(ports, method);
   const transaction = new Transaction(table);
   transaction.addTable(true);
   transaction.addSet(alive);
@@ -159,8 +181,8 @@ function diversion(ports: Ports): Transaction {
 }
 
 /** `ports`: of our sockets. */
-export function diversionRules(ports: Ports): TableSpec {
-  const [queries, responses]: [Rule[], Rule[]] = [[], []];
+export function diversionRules(ports: Ports, method: Method = "rewrite"): TableSpec {
+  const [queries, responses, translated]: [Rule[], Rule[], Rule[]] = [[], [], []];
   for (const [protocol, port] of Object.entries(ports)) {
     const isIn = match("meta l4proto", "==", protocol);
     const isFromServer = [isIn, match("ip saddr", "==", dockersResolver), match("th sport", "==", port)];
@@ -169,13 +191,17 @@ export function diversionRules(ports: Ports): TableSpec {
     // Here, because the container's own rules may change the mark later.
     queries.push([...isFromServer, match("meta mark", "!=", ownMark), drop("forged_source")]);
     if (protocol === "udp") queries.push([...isHeartbeat, update(alive.name, "ip daddr"), discard]);
-    queries.push([...isForServer, match("th dport", "==", dnsPort), assign("th dport", port)]);
+    const isQuery = [...isForServer, match("th dport", "==", dnsPort)];
+    if (method === "rewrite") queries.push([...isQuery, assign("th dport", port)]);
+    translated.push([...isQuery, translateTo(dockersResolver, port)]);
     responses.push([...isFromServer, assign("th sport", dnsPort)]);
   }
   // Before Docker's NAT, and after it.
   const hooks = {
     queries: { type: "filter", hook: "output", priority: -300 },
     responses: { type: "filter", hook: "postrouting", priority: 300 },
+    translated: { type: "nat", hook: "output", priority: -101 },
   } as const;
-  return { family: "ip", name: tableName, sets: [alive], chains: chainsFrom({ queries, responses }, hooks) };
+  const chains = chainsFrom(method === "rewrite" ? { queries, responses } : { queries, translated }, hooks);
+  return { family: "ip", name: tableName, sets: [alive], chains };
 }

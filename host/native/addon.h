@@ -1,6 +1,7 @@
 // Shared code of the addon's parts: functions for JavaScript whose arguments and results are mostly integers.
 #pragma once
 #include <node_api.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <cstdint>
@@ -8,6 +9,12 @@
 #include <string>
 
 namespace weave {
+
+// Sets the size of a socket's send or receive buffer. In a user namespace, `wmem_max` and `rmem_max` of the outer host limit it.
+inline void growBuffer(int socket, bool isForSending, int bytes) {
+  if (setsockopt(socket, SOL_SOCKET, isForSending ? SO_SNDBUFFORCE : SO_RCVBUFFORCE, &bytes, sizeof bytes) == 0) return;
+  setsockopt(socket, SOL_SOCKET, isForSending ? SO_SNDBUF : SO_RCVBUF, &bytes, sizeof bytes);
+}
 
 inline void define(napi_env env, napi_value exports, const char *name, napi_callback function) {
   napi_value value = nullptr;

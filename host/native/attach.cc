@@ -50,6 +50,7 @@
 #include <optional>
 
 #include "bpf_object.h"
+#include "classic_gate.h"
 #include "drop_counts.h"
 #include "netlink.h"
 #include "traffic_program.h"
@@ -224,10 +225,12 @@ class Programs {
     return guard_.hasReply;
   }
 
-  TrafficProgram ingress() const { return {"weave_ingress", gate_}; }
+  TrafficProgram ingress() const { return {"weave_ingress", gate_, weave::classic::ingress}; }
   TrafficProgram exit() const { return {"weave_exit", gate_}; }
+  /** For a device that carries only our frames. */
+  TrafficProgram ownExit() const { return {"weave_exit", gate_, weave::classic::strictExit}; }
   TrafficProgram containerIngress() const { return {"weave_checksum", guard_}; }
-  TrafficProgram containerExit() const { return {"weave_strict_exit", gate_}; }
+  TrafficProgram containerExit() const { return {"weave_strict_exit", gate_, weave::classic::strictExit}; }
 
   /** All are zero if the kernel has refused the programs. */
   DropCounts dropCounts() const {
@@ -277,6 +280,7 @@ void gate(const Words &words, const Programs &programs) {
       return hasChecksumGuard || add(programs.ingress());
     }
     if (name == "containerExit") return add(programs.containerExit());
+    if (name == "ownExit") return add(programs.ownExit());
     if (name != "none") return add(name == "exit" ? programs.exit() : programs.ingress());
     TrafficProgram::removeFilter(host, index, direction);
     return true;

@@ -41,7 +41,7 @@ constexpr uint16_t tableName = 1;
 int listenTo(int protocol, std::initializer_list<int> groups) {
   const int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
   if (descriptor < 0) return -1;
-  setsockopt(descriptor, SOL_SOCKET, SO_RCVBUFFORCE, &bufferBytes, sizeof bufferBytes);
+  growBuffer(descriptor, false, bufferBytes);
   sockaddr_nl address = {};
   address.nl_family = AF_NETLINK;
   bool isHeard = bind(descriptor, reinterpret_cast<sockaddr *>(&address), sizeof address) == 0;

@@ -149,8 +149,7 @@ int ask(int descriptor, const std::string &messages, const std::vector<std::stri
   // Discard the rest of an earlier answer: a transaction may get several errors, and a dump may have overflowed.
   while (recv(descriptor, bytes, sizeof bytes, MSG_DONTWAIT) >= 0 || errno == ENOBUFS) continue;
   // The kernel takes a transaction whole.
-  const int room = static_cast<int>(2 * messages.size());
-  setsockopt(descriptor, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room);
+  growBuffer(descriptor, true, static_cast<int>(2 * messages.size()));
   if (send(descriptor, messages.data(), messages.size(), 0) < 0) return errno;
   // The kernel has answered all messages when `send` returns, so nothing is waited for after the first end.
   for (bool hasEnded = false;;) {

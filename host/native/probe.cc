@@ -19,7 +19,7 @@ napi_value openTrace(napi_env env, napi_callback_info) {
   if (descriptor < 0) return integer(env, -errno);
   // Each rule that matches is a message.
   constexpr int bufferBytes = 32 << 20;
-  setsockopt(descriptor, SOL_SOCKET, SO_RCVBUFFORCE, &bufferBytes, sizeof bufferBytes);
+  growBuffer(descriptor, false, bufferBytes);
   const sockaddr_nl address{AF_NETLINK, 0, 0, 1U << (NFNLGRP_NFTRACE - 1)};
   const bool isBound = bind(descriptor, reinterpret_cast<const sockaddr *>(&address), sizeof address) == 0;
   return integer(env, isBound ? descriptor : closeWith(descriptor, errno));

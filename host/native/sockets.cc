@@ -58,7 +58,7 @@ napi_value openSocket(napi_env env, napi_callback_info info) {
   // A container's loopback interface may still be down.
   setOption(descriptor, IPPROTO_IP, IP_FREEBIND, !netns.empty());
   setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, flagArgument<5>(env, info));
-  if (!isStream) setOption(descriptor, SOL_SOCKET, SO_RCVBUFFORCE, queueBytes);
+  if (!isStream) growBuffer(descriptor, false, queueBytes);
   // Accepted connections inherit it. They are reset when the router ends, and only then does glibc repeat its query.
   const linger atOnce = {1, 0};
   if (isStream && peer.any.sa_family == AF_UNSPEC) setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &atOnce, sizeof atOnce);

@@ -2,9 +2,12 @@
 #pragma once
 
 #include <arpa/inet.h>
+#include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>
 #include <linux/pkt_sched.h>
+
+#include <vector>
 
 #include "bpf_object.h"
 #include "netlink.h"
@@ -18,7 +21,9 @@ class TrafficProgram {
  public:
   /** `descriptor` is negative if the kernel has refused the program. Then both ways to attach it fail. */
   TrafficProgram(const char *name, int descriptor) : name_(name), program_(descriptor) {}
-  TrafficProgram(const char *name, const BpfObject &object) : TrafficProgram(name, object.descriptorOf(name)) {}
+  /** `attachByFilter` attaches `classic` if the kernel has refused the object. */
+  TrafficProgram(const char *name, const BpfObject &object, const std::vector<sock_filter> &classic = {})
+      : name_(name), program_(object.descriptorOf(name)), classic_(classic) {}
 
   /** Since Linux 6.6. It leaves the ingress queueing discipline to other programs, but deleting the interface takes longer. */
   bool attachByTcx(unsigned interface, Direction direction) const {
@@ -32,7 +37,7 @@ class TrafficProgram {
 
   /** Replaces our earlier filter at this place, without a moment in which there is none. */
   bool attachByFilter(Netlink &netlink, unsigned interface, Direction direction) const {
-    if (program_ < 0) return false;
+    if (program_ < 0 && classic_.empty()) return false;
     tcmsg body{};
     body.tcm_ifindex = static_cast<int>(interface);
     body.tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0);
@@ -41,7 +46,13 @@ class TrafficProgram {
     if (netlink.send(discipline.add(TCA_KIND, std::string("clsact"))) != 0) return false;
     Message filter(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_REPLACE, filterAt(interface, direction));
     filter.add(TCA_KIND, std::string("bpf")).nest(TCA_OPTIONS, [&](Message &options) {
-      options.add(TCA_BPF_FD, static_cast<uint32_t>(program_)).add(TCA_BPF_NAME, std::string(name_));
+      if (program_ >= 0) {
+        options.add(TCA_BPF_FD, static_cast<uint32_t>(program_)).add(TCA_BPF_NAME, std::string(name_));
+      } else {
+        const uint16_t instructions = classic_.size();
+        options.add(TCA_BPF_OPS_LEN, &instructions, sizeof instructions);
+        options.add(TCA_BPF_OPS, classic_.data(), instructions * sizeof(sock_filter));
+      }
       options.add(TCA_BPF_FLAGS, static_cast<uint32_t>(TCA_BPF_FLAG_ACT_DIRECT));
     });
     return netlink.send(filter) == 0;
@@ -67,6 +78,7 @@ class TrafficProgram {
 
   const char *name_;
   int program_;
+  std::vector<sock_filter> classic_;
 };
 
 }  // namespace weave

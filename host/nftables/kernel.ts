@@ -14,9 +14,12 @@ import {
   NLM_F_DUMP,
   NLM_F_REQUEST,
 } from "../netlink/socket.ts";
+import { isInUserNamespace } from "../user-namespace.ts";
 import { subsystem, type Transaction } from "./transaction.ts";
 
 const notFound = 2;
+/** EMSGSIZE */
+const tooLong = 90;
 /** ENOENT, EOPNOTSUPP and EAFNOSUPPORT: the answers of a kernel that lacks an option. */
 const unsupported = [notFound, 95, 97];
 
@@ -74,6 +77,13 @@ function assertAccepted(transaction: Transaction, { refusals: [first] }: Answer)
   const { errno, sequence } = first;
   const ids = unsupported.includes(errno) ? transaction.optionsOf(sequence) : [];
   const options = ids.map((id) => optionText(kernelOptions[id]));
+  // The outer machine's limit for socket buffers is also the limit for a transaction.
+  if (errno === tooLong && isInUserNamespace)
+    throw refusal(
+      errno,
+      "cannot send a change to nftables",
+      ". Raise the sysctl net.core.wmem_max on the machine that runs this container",
+    );
   const remedy = options.length === 0 ? "" : `. Check that the kernel has ${options.join(" and ")}`;
   throw refusal(
     errno,

@@ -10,6 +10,7 @@ export const diagnoses = {
   tun: "/dev/net/tun is missing, or cannot be opened",
   sysctl: "/proc/sys is read-only",
   kernel: "the kernel lacks an option that weave uses",
+  unprivileged: "this host is an unprivileged container, where some protections are impossible",
   "state-directory": "the state directory cannot be written",
   disk: "the disk of the state directory is full, or nearly",
   identity: "two hosts have the same identity, or the state directory was copied",

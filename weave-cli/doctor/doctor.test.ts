@@ -17,7 +17,7 @@ import { type WayFacts, waysFindings } from "./ways.ts";
 const problems = (findings: readonly Finding[]) =>
   findings.filter(({ level }) => level !== "ok").map(({ code, level }) => `${level} ${code}`);
 
-const kernel: KernelFacts = { requirements: [], missingOptions: [], forwards: true };
+const kernel: KernelFacts = { requirements: [], missingOptions: [], forwards: true, isInUserNamespace: false };
 const underlay: UnderlayFacts = {
   port: 6783,
   listeners: [],

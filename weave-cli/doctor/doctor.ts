@@ -18,6 +18,7 @@ import { WeaveError } from "../../base/error.ts";
 import { routerProgram } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
 import { atMost } from "../../host/serialize.ts";
+import { isInUserNamespace, privilegeRemedy } from "../../host/user-namespace.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
@@ -94,7 +95,9 @@ async function packetFindings({ port, ways, range }: InspectOptions, report?: Re
     if (report.status.ipam.mode === "bridged") findings.push(...(await ingressFindings(range)));
   } catch (error) {
     const what = `the firewall was not checked: ${(error as Error).message}`;
-    const next = "test packets need /dev/net/tun and CONFIG_NET_CLS_BPF. Without them, read the rules yourself";
+    const next = isInUserNamespace
+      ? `test packets need an eBPF program. Read the rules yourself, or ${privilegeRemedy}`
+      : "test packets need /dev/net/tun and CONFIG_NET_CLS_BPF. Without them, read the rules yourself";
     findings.push(warn("firewall", what, "a rule may drop weave's packets", next));
   }
   return findings;

@@ -19,6 +19,7 @@ import { run } from "../../host/run.ts";
 import { readSysctl } from "../../host/sysctl.ts";
 import { readText } from "../../host/text-file.ts";
 import { underlayDevices } from "../../host/underlay-devices.ts";
+import { isInUserNamespace } from "../../host/user-namespace.ts";
 import { attachedHere } from "./attached.ts";
 import { ownClockFinding } from "./clock.ts";
 import { cniFindings } from "./cni.ts";
@@ -84,6 +85,7 @@ async function kernelFacts(): Promise<KernelFacts> {
   return {
     requirements: await checkRequirements(),
     missingOptions: process.geteuid?.() === 0 ? await missingOptions() : undefined,
+    isInUserNamespace,
     forwards: await forwardsForContainers(),
   };
 }

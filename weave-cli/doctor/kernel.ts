@@ -1,6 +1,7 @@
 /** Checks the required kernel features and programs. Pure; the facts are gathered in `inspect.ts`. */
 import { type KernelOption, kernelRemedy, lackText } from "../../host/kernel/options.ts";
 import type { Requirement } from "../../host/preflight.ts";
+import { privilegeRemedy } from "../../host/user-namespace.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
@@ -8,12 +9,13 @@ export interface KernelFacts {
   readonly requirements: readonly Requirement[];
   /** Undefined: only root can ask the kernel. */
   readonly missingOptions: readonly KernelOption[] | undefined;
+  readonly isInUserNamespace: boolean;
   /** Whether the bridge forwards IPv4; undefined: no container needs it. */
   readonly forwards: boolean | undefined;
 }
 
 export function kernelFindings(facts: KernelFacts): readonly Finding[] {
-  return [...facts.requirements.map(requirement), ...options(facts), ...forwarding(facts)];
+  return [...facts.requirements.map(requirement), ...options(facts), ...unprivileged(facts), ...forwarding(facts)];
 }
 
 const needs: Readonly<Record<Requirement["name"], readonly [code: DiagnosisCode, why: string]>> = {
@@ -39,6 +41,20 @@ function forwarding({ forwards }: KernelFacts): readonly Finding[] {
       "its containers reach the mesh, and nothing beyond it; Services do not work",
       "weave launch; a running router turns forwarding on again within seconds, and weave logs says why if it cannot",
     ),
+  ];
+}
+
+/** Only hints: the router warns of each protection that a container lacks. */
+function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
+  if (!isInUserNamespace) return [];
+  const programs =
+    "an unprivileged container cannot load eBPF programs. So there is no checksum guard and no XDP, the gate does not cover docker_gwbridge and LAN ports, and doctor cannot test the firewall";
+  const buffers =
+    "an unprivileged container cannot enlarge socket buffers beyond the outer machine's limits, which may cost speed and refuse large policies";
+  const limits = "sysctl -w net.core.rmem_max=16777216 net.core.wmem_max=16777216";
+  return [
+    { ...ok("unprivileged", programs), next: `if you need these, ${privilegeRemedy}` },
+    { ...ok("unprivileged", buffers), next: `on the machine that runs this container: ${limits}` },
   ];
 }
 
