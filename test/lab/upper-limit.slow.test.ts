@@ -71,9 +71,11 @@ test("the friend's root accepts one more network, and each route needs its agree
   const { stderr } = await tries(admin, "route", "approve", "--use", `${machine}/32`, friend);
   expect(stderr).toContain(`weave route accept ${siteNetwork}`);
   await eventually(() => routeOn(friend, siteNetwork)).toMatchObject({ state: "active", unaccepted: "limit" });
-  expect(await site.seenAs(friend, machine)).toBeUndefined();
   await weave(friend, "route", "accept", siteNetwork);
   await site.becomes(friend, machine, gateway);
+  // The admin's approval is now known to be in force everywhere, so only the missing acceptance can close the route.
+  await weave(friend, "route", "accept", "--undo", siteNetwork);
+  expect(await site.seenAs(friend, machine)).toBeUndefined();
 });
 
 test("a host's own programs keep their way to a public address until its root accepts the route", async () => {
