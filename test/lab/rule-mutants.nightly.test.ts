@@ -197,10 +197,7 @@ const subjects: readonly Subject[] = [
     name: "the fast path",
     setUps: fastPathSetUps,
     harmless: {
-      [acceptsOthers]: [
-        /^(input|output)_tunnels: .*\[(th dport 6784|meta l4proto udp)\] .* accept$/,
-        /^forward_isolation: \[iifname weavenet\*\] oifname weavenet\* accept$/,
-      ],
+      [acceptsOthers]: [/^(input|output)_tunnels: .*\[(th dport 6784|meta l4proto udp)\] .* accept$/],
       "the gate drops the frame, which lacks its mark": [/^flips: \[drop local_only\]$/],
     },
   },

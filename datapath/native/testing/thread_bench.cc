@@ -139,7 +139,7 @@ int main() {
   sockaddr_in6 name = {};
   socklen_t length = toSocketAddress(parseAddress("127.0.0.1", 0), &name);
   auto *address = reinterpret_cast<sockaddr *>(&name);
-  if (bind(peersSocket, address, length) < 0 || getsockname(peersSocket, address, &length) < 0) return 1;
+  if (bind(peersSocket, address, length) < 0 || getsockname(peersSocket, address, &length) < 0) abort();
   const Address peers = fromSocketAddress(name);
   std::cout << peers.port << std::endl;
 
@@ -147,7 +147,7 @@ int main() {
     const pid_t child = fork();
     if (child == 0) playInChild(line, peersSocket, peers);
     int status = 0;
-    if (child < 0 || waitpid(child, &status, 0) < 0) return 1;
+    if (child < 0 || waitpid(child, &status, 0) < 0) abort();
     if (status != 0) std::cout << "null" << std::endl;
   }
 }
