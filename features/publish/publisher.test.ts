@@ -11,8 +11,8 @@ import { serves } from "./return-routes.ts";
 
 const web = { network: "weave", name: "web", ...parsePorts("80"), masquerade: true, boundTo: null };
 
-/** `a` publishes, and `b` has a container `web` that owns these addresses. */
-async function publisherWith(stored: unknown, addresses: readonly string[] = [], hasAddress = true) {
+/** `a` publishes, and `b` has a container `web` that owns these addresses. `ownWeb`: the address of a `web` on `a`. */
+async function publisherWith(stored: unknown, addresses: readonly string[] = [], hasAddress = true, ownWeb?: string) {
   const mesh = new MemoryMesh();
   const host = mesh.launch(a, undefined, new Map([["publish/ports", utf8Encode(JSON.stringify(stored))]]));
   const owner = { container: "weave:expose", interface: "weave" };
@@ -23,6 +23,7 @@ async function publisherWith(stored: unknown, addresses: readonly string[] = [],
   const { addressOwners } = host.context.ipam();
   Object.assign(addressOwners ?? {}, { isOwner: () => true });
   mesh.set(recordPages.nameOf({ host: b, id: "0" }), recordPages.write([entry]));
+  if (ownWeb !== undefined) await host.put(rowOf("web", ownWeb));
   const names = new NameIndex({ isOwn: () => true, networkName: () => "weave" });
   names.add({ name, network: 0, addresses, host: b, owner: "web", level: "container", isAway: false });
   return new Publisher({ ...host.context, ...host, names, domain, ingress: {} } as unknown as PublishDeps);
@@ -49,6 +50,15 @@ test("a member that lists an IPv6 address first does not get it into the IPv4 ru
   const publisher = await publisherWith([web], ["fd00::a28:1", "10.40.0.1"]);
   publisher.replace(publisher.all);
   expect(publisher.all).toMatchObject([{ target: "10.40.0.1" }]);
+});
+
+test("a bound port does not lead to an address that another host's container has too", async () => {
+  const targetWith = async (ownWeb: string) => {
+    const publisher = await publisherWith([{ ...web, boundTo: b }], ["10.40.0.1"], true, ownWeb);
+    publisher.replace(publisher.all);
+    return publisher.all[0]?.target;
+  };
+  expect([await targetWith("10.40.0.2"), await targetWith("10.40.0.1")]).toEqual(["10.40.0.1", undefined]);
 });
 
 test("an approval is for one name on one network, at the publishing host and at the container's", () => {
