@@ -212,6 +212,8 @@ export const switchedPacketShortcut: Rule = [
 export const hostCopyRule: Rule = [
   match("iifname", "==", anyBridge),
   match("meta priority", "==", misaddressedPriority),
+  // The tunnels of a routed mesh are no bridges, so their frames have no copies.
+  match("iifname", "!=", "weave-*"),
   drop("not_exposed"),
 ];
 

@@ -349,6 +349,11 @@ function trialsForAll(filtersBridges: boolean) {
       [{ from: tap7 }, tracked(worker)],
     ),
     ...trials(
+      "a tunnel's frame for all",
+      { from: "weave-rt-ipip", nextHop: "all", source: "10.33.0.9", target: "10.32.255.1" },
+      "host, tracked",
+    ),
+    ...trials(
       "IPv6 multicast",
       toAll6,
       `host, ${ports}, tracked`,

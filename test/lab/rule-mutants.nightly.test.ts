@@ -125,6 +125,7 @@ const subjects: readonly Subject[] = [
       "since Linux 5.13 the reverse-path check passes these packets by itself": [
         /^for_all: \[ip6 saddr :: meta l4proto icmpv6 return\]$/,
       ],
+      "the match only lets other traffic take the early exit": [/^input_access: \[iifname weave\*\] meta priority /],
     },
   },
   {
