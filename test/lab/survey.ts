@@ -196,6 +196,9 @@ class SurveyedHost {
       // Docker reloads firewalld when it first starts.
       await this.sh(`firewall-cmd ${opened.join(" ")}; firewall-cmd --permanent ${opened.join(" ")}`);
     }
+    // With nftables, Docker leaves this to the administrator.
+    if (docker?.flags?.includes("nftables"))
+      await this.sh("sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.forwarding=1");
     if (docker) await lab.startDocker(this.name, docker);
     else {
       await Promise.all([podman5Configure(lab, this.name, lab.folder), lab.makeImage()]);
