@@ -283,7 +283,6 @@ function hostTrials(filtersBridges: boolean) {
   const fromOutside: Packet = { from: "eth0", source: "192.168.5.254", target: "192.168.5.2" };
   const unaddressed: Packet = { from: lan, nextHop: "all", source: "0.0.0.0", target: "224.0.0.1" };
   const flooded = [tap, vxlan, vm, web];
-  const unlessFiltered = filtersBridges ? [] : ["host"];
   return [
     ...[web, "weavenet0007", "vethdb", "vethforeign", "podman0"].flatMap((from) =>
       trials(
@@ -339,11 +338,7 @@ function hostTrials(filtersBridges: boolean) {
       { ...unaddressed, protocol: "igmp", type: 0x11 },
       everyOf("host", ...flooded),
     ),
-    ...trials(
-      "unicast in a frame for all",
-      { ...call, nextHop: "all" },
-      everyOf(...unlessFiltered, tap, vxlan, lan, vm),
-    ),
+    ...trials("unicast in a frame for all", { ...call, nextHop: "all" }, everyOf(tap, vxlan, lan, vm)),
     ...trials(
       "the same on Docker's bridge for egress",
       { from: "vethforeign", nextHop: "all", source: "172.18.0.2", target: "172.18.0.1" },
