@@ -20,8 +20,9 @@ import { subsystem, type Transaction } from "./transaction.ts";
 const notFound = 2;
 /** EMSGSIZE */
 const tooLong = 90;
+const notSupported = 95;
 /** ENOENT, EOPNOTSUPP and EAFNOSUPPORT: the answers of a kernel that lacks an option. */
-const unsupported = [notFound, 95, 97];
+const unsupported = [notFound, notSupported, 97];
 
 /** Apart, so that no change waits for a long list. */
 const changes = new NetlinkSocket(NETLINK_NETFILTER, true);
@@ -75,7 +76,9 @@ export async function check(transaction: Transaction, netns?: string): Promise<v
 function assertAccepted(transaction: Transaction, { refusals: [first] }: Answer): void {
   if (first === undefined) return;
   const { errno, sequence } = first;
-  const ids = unsupported.includes(errno) ? transaction.optionsOf(sequence) : [];
+  const ofMessage = unsupported.includes(errno) ? transaction.optionsOf(sequence) : [];
+  const isWrongHook = ofMessage.length === 0 && errno === notSupported && transaction.checksReversePath;
+  const ids = isWrongHook ? (["reversePath"] as const) : ofMessage;
   const options = ids.map((id) => optionText(kernelOptions[id]));
   // The outer machine's limit for socket buffers is also the limit for a transaction.
   if (errno === tooLong && isInUserNamespace)

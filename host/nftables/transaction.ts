@@ -276,6 +276,11 @@ export class Transaction {
     return this.#options.get(sequence - 2) ?? [];
   }
 
+  /** The kernel checks whether a rule suits a hook only when a base chain jumps to it, and then blames the jump. */
+  get checksReversePath(): boolean {
+    return [...this.#options.values()].some((options) => options.includes("reversePath"));
+  }
+
   #needs(options: readonly OptionId[]): void {
     if (options.length > 0) this.#options.set(this.#changes.length - 1, options);
   }
