@@ -108,3 +108,10 @@ test("a match that begins many rules is tested once, and a prefix stands for the
     ]),
   ).toEqual([[match("iifname", "!=", "weave*"), match("th dport", "!=", 6783), accept]]);
 });
+
+test("many single ports need one look-up, and a range of ports keeps its test", () => {
+  const toPorts = (from: number, to = from) => [match("th dport", "==", { from, to }), drop("no_gateway")];
+  expect(earlyExits("inet", [[toPorts(1), toPorts(2), toPorts(3, 9), toPorts(4), toPorts(5), toPorts(6)]])).toEqual([
+    [match("th dport", "!=", { from: 3, to: 9 }), match("th dport", "!=", [1, 2, 4, 5, 6]), accept],
+  ]);
+});

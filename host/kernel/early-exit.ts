@@ -75,7 +75,23 @@ function testsToSkip(
     for (const test of ofChain) tests.set(JSON.stringify(test), test);
   }
   const all = [...tests.values()];
-  return all.filter((test) => !all.some((wider) => wider !== test && implies(wider, test)));
+  return withPortsInOneSet(all.filter((test) => !all.some((wider) => wider !== test && implies(wider, test))));
+}
+
+/** One look-up in a set costs about as much as this many comparisons. */
+const comparisonsMax = 4;
+
+/** A host may publish hundreds of ports. */
+function withPortsInOneSet(tests: readonly Match[]): readonly Match[] {
+  const portOf = ({ match: field, operator, operand }: Match) => {
+    if (field !== "th dport" || operator !== "!=") return undefined;
+    const isSingle = typeof operand === "object" && "from" in operand && operand.from === operand.to;
+    const port = isSingle ? operand.from : operand;
+    return typeof port === "number" ? port : undefined;
+  };
+  const ports = new Set(tests.flatMap((test) => portOf(test) ?? []));
+  if (ports.size <= comparisonsMax) return tests;
+  return [...tests.filter((test) => portOf(test) === undefined), match("th dport", "!=", [...ports])];
 }
 
 function testsToSkipChain(rules: readonly Rule[], version: Version | undefined): readonly Match[] | undefined {

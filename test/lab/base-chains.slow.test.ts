@@ -1,34 +1,59 @@
 /**
- * The budget for base chains of nftables. Every packet enters each base chain at the hooks that it passes, also packets that have
- * nothing to do with weave. So each new base chain slows down the whole host (decision 0136). Prefer a rule in a chain that exists.
+ * The budget for weave's base chains of nftables, and for their early exits. Every packet enters each base chain at the hooks that it
+ * passes, and passes the tests of its exit, also a packet that has nothing to do with weave (decision 0152). If a number grows, look for
+ * a first match that the stage has already.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { containerLab, networkPolicy, selecting, soon } from "./container-lab.ts";
 
-/** The number of weave's base chains by family and hook. */
-type Counts = Readonly<Record<string, Readonly<Record<string, number>>>>;
+/** For each base chain, the tests that a packet of IPv4 passes in its early exit. `all`: there is none, and the packet meets all rules. */
+type Counts = Readonly<Record<string, number | "all">>;
 
 const afterLaunch: Counts = {
-  bridge: { prerouting: 2, input: 2, forward: 1, postrouting: 1 },
-  inet: { prerouting: 3, input: 4, forward: 3, output: 4, postrouting: 3 },
-  ip: { prerouting: 2, input: 1, output: 3 },
+  "bridge weave prerouting": 3,
+  "bridge weave forward": 2,
+  "bridge weave input": 3,
+  "bridge weave_gate input": "all",
+  "bridge weave_gate postrouting": "all",
+  "inet weave prerouting": 5,
+  "inet weave prerouting_nat": 1,
+  "inet weave input": 6,
+  "inet weave forward": 4,
+  "inet weave output": 5,
+  "inet weave output_nat": 1,
+  "inet weave postrouting": 3,
+  "inet weave_gate postrouting": "all",
 };
 const withDocker: Counts = {
-  bridge: { prerouting: 1, input: 2, forward: 1, output: 1, postrouting: 1 },
-  inet: { prerouting: 3, input: 4, forward: 4, output: 4, postrouting: 4 },
-  ip: { prerouting: 4, input: 1, output: 5 },
+  ...afterLaunch,
+  "bridge weave prerouting": 4,
+  "bridge weave forward": 4,
+  "inet weave prerouting": 7,
+  "inet weave prerouting_nat": 2,
+  "inet weave output": 6,
+  "inet weave output_nat": 2,
+  "inet weave postrouting_nat": 1,
 };
 const withFeatures: Counts = {
-  bridge: { prerouting: 1, input: 2, forward: 2, output: 2, postrouting: 1 },
-  inet: { prerouting: 4, input: 5, forward: 7, output: 6, postrouting: 6 },
-  ip: { prerouting: 5, input: 2, output: 6, postrouting: 1 },
-  netdev: { ingress: 1, egress: 1 },
+  ...withDocker,
+  "bridge weave forward": 5,
+  "bridge weave output": 1,
+  "inet weave prerouting_nat": 3,
+  "inet weave prerouting_translated": 1,
+  "inet weave input": 7,
+  "inet weave output_nat": 3,
+  "inet weave postrouting_nat": 5,
+  "inet weave_policy forward": "all",
+  "inet weave_policy output": "all",
+  "netdev weave_lan_lan0 arriving": "all",
+  "netdev weave_lan_lan0 leaving": "all",
 };
 
-/** An entry of `nft --json list chains`. Only a base chain has a hook. */
+/** An entry of `nft --json list ruleset`. Only a base chain has a hook. */
 interface Listed {
-  readonly chain?: { readonly family: string; readonly table: string; readonly hook?: string };
+  readonly chain?: { readonly family: string; readonly table: string; readonly name: string; readonly hook?: string };
+  readonly rule?: { readonly family: string; readonly table: string; readonly chain: string; readonly expr: object[] };
 }
 
 describe("the number of base chains", () => {
@@ -36,13 +61,20 @@ describe("the number of base chains", () => {
 
   async function baseChains(): Promise<Counts> {
     const { nftables }: { nftables: readonly Listed[] } = JSON.parse(
-      await lab.ok("h1", "nft", "--json", "list", "chains"),
+      await lab.ok("h1", "nft", "--json", "--terse", "list", "ruleset"),
     );
-    const counts: Record<string, Record<string, number>> = {};
+    const counts: Record<string, number | "all"> = {};
     for (const { chain } of nftables) {
       if (chain?.hook === undefined || !chain.table.startsWith("weave")) continue;
-      const hooks = counts[chain.family] ?? {};
-      counts[chain.family] = { ...hooks, [chain.hook]: (hooks[chain.hook] ?? 0) + 1 };
+      const { family, table, name } = chain;
+      const rules = nftables.flatMap(({ rule }) =>
+        rule?.family === family && rule.table === table && rule.chain === name ? [rule.expr] : [],
+      );
+      const isExit = (rule: readonly object[]) =>
+        "accept" in (rule.at(-1) ?? {}) && !/"lo"|ip6|ipv6/.test(JSON.stringify(rule));
+      const firstJump = rules.findIndex(([first = {}]) => "jump" in first);
+      const exit = rules.slice(0, Math.max(0, firstJump)).find(isExit);
+      counts[`${family} ${table} ${name}`] = exit === undefined ? "all" : exit.length - 1;
     }
     return counts;
   }
