@@ -25,7 +25,7 @@ describe("the workflows", () => {
     const suites = flags.filter((flag) => flag !== "--quick" && flag !== "--slow").map((flag) => `./test/run ${flag}`);
     expect(suites).toContain("./test/run --conformance");
     const commands: readonly string[] = jobs.check.strategy.matrix.suite;
-    const withoutJob = [...suites, "./test/long-run", "./test/mutate"].filter(
+    const withoutJob = [...suites, "./test/long-run", "./test/scale/run", "./test/mutate"].filter(
       (suite) => !commands.some((job) => job.startsWith(suite)),
     );
     expect(withoutJob).toEqual([]);

@@ -23,6 +23,7 @@ jobs:
           - ./test/run --kernels
           - ./test/long-run --hours 1
           - ./test/mutate
+          - ./test/scale/run --hosts 300 --conn-limit 10 --until join
     container:
       # Debian 12 with git and npm.
       image: node:24-bookworm
