@@ -30,8 +30,8 @@ function passes(packet: Packet, { match: field, operator, operand }: Match): boo
   const value = packet[field as string];
   if (value === undefined) return false;
   if (operator === ">") return Number(value) > Number(operand);
-  const isPrefix = String(operand).endsWith("*");
-  const isEqual = isPrefix ? String(value).startsWith(String(operand).slice(0, -1)) : value === operand;
+  const isPrefix = typeof operand === "string" && operand.endsWith("*");
+  const isEqual = isPrefix ? String(value).startsWith(operand.slice(0, -1)) : value === operand;
   return isEqual === (operator === "==");
 }
 
