@@ -87,6 +87,8 @@ export function lxcContainer(lab: ContainerLab, host: string, address: string) {
     async stop(): Promise<void> {
       await lab.exec(host, "lxc-stop", ...naming, "--kill");
       await running?.ended;
+      // LXC leaves this empty group behind. The kernel refuses to remove it while another container uses it.
+      await lab.exec(host, "sh", "-c", "rmdir /sys/fs/cgroup/lxc.pivot /sys/fs/cgroup/*/lxc.pivot");
     },
   };
 }
