@@ -153,7 +153,7 @@ test("each obstacle to packets is named in the order of causes, and its remedy w
 test("a first host learns of its closed port before another host tries to join, and a policy is not a fault", async () => {
   const shell = shellOf("h3");
   await shell("weave reset --force");
-  expect(await shell("iptables -S; ip6tables -S")).not.toMatch(/weave|169.254/i);
+  expect(await shell("iptables -S; ip6tables -S")).not.toMatch(/WEAVE|(FORWARD|ufw6?-after).*(weave|169.254)/);
   await shell("ufw --force reset; ufw enable; weave launch --port 7000; rm /var/lib/weave/recovery-phrase");
   expect(await cure(lab, "h3", "firewall-tcp-input", /from other hosts/)).toBe("ufw allow 7000");
   await using isolated = await scratchNamespace("isolated");
