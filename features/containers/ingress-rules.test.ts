@@ -4,7 +4,8 @@ import { writeTable } from "../../host/kernel/tables.ts";
 import { droppedFor } from "../../host/testing/dropped.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
-import { ingressRules } from "./ingress-rules.ts";
+import { spoofSetUps } from "../../host/testing/spoof-trials.ts";
+import { ingressRules, markingTable } from "./ingress-rules.ts";
 import { ingressSetUps } from "./testing/ingress-trials.ts";
 
 const guard = {
@@ -122,4 +123,15 @@ test("origins, routes and the host's addresses each belong to one network", asyn
 test.each(ingressSetUps)("packets that differ in one field: $name", async ({ open, trials }) => {
   await using bench = await open();
   expect(await bench.failures(trials)).toEqual([]);
+});
+
+// Both sections use the frame's priority on its way to the host.
+test.each(spoofSetUps)("a gateway's marks hide no forgery from anti-spoofing: $name", async ({ open, trials }) => {
+  await using bench = await open();
+  const tables = ingressRules({ ...guard, gateways: [{ bridge: "weave", address: "10.32.255.1" }] });
+  for (const table of tables)
+    if (table.family === markingTable.family) await writeTable(table, undefined, bench.host.path);
+  const flooded = trials.filter(({ packets }) => packets.at(-1)?.nextHop === "all");
+  expect(flooded).not.toEqual([]);
+  expect(await bench.failures(flooded)).toEqual([]);
 });

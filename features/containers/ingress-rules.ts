@@ -381,8 +381,9 @@ export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
     ...(uTurns?.packets ?? []),
   ];
   // With br_netfilter the hook `prerouting` has run already, and the mark counts. Otherwise the priority does.
+  // The stage `frame_to_host` has already dropped the frames whose priority marks them as misaddressed (spoof-rules.ts).
   const mark = [addToMark(ownContainerMark), assign("meta priority", priorityFor(ownContainerMark))];
-  const marking = stageChains({ frame_to_host: [[match("iifname", "==", `${namePrefix}*`), ...mark]] });
+  const marking = stageChains({ frame_marks: [[match("iifname", "==", `${namePrefix}*`), ...mark]] });
   return [
     { ...markingTable, chains: [...(guard.gateways.length > 0 ? marking : []), ...(uTurns?.frames ?? [])] },
     { ...ingressTable, sets: ipFamilies.map((family) => setOf(openedSets[family], guard.opened[family])), chains },

@@ -14,7 +14,10 @@ export interface BaseChain {
   readonly family: SharedFamily;
   readonly name: string;
   readonly hook: Hook;
-  /** In the order in which a packet passes them. */
+  /**
+   * In the order in which a packet passes them. Within a stage the sections run in the order of their names, so a rule that changes a
+   * packet must not share a stage with another section's rule that reads the changed field.
+   */
   readonly stages: readonly Stage[];
   /** Packets on the loopback interface leave by the first rule. The stages of the hook `output` have seen them. */
   readonly skipsLoopback?: true;
@@ -39,7 +42,7 @@ const chains = [
     hook: filter("forward", -300),
     stages: ["switch_u_turn", "switch_destination", "switch_access"],
   },
-  { family: "bridge", name: "input", hook: filter("input", -300), stages: ["frame_to_host"] },
+  { family: "bridge", name: "input", hook: filter("input", -300), stages: ["frame_to_host", "frame_marks"] },
   { family: "bridge", name: "output", hook: filter("output", -300), stages: ["frame_from_host"] },
   { family: "bridge", name: "postrouting", hook: filter("postrouting", -300), stages: ["frame_delivery"] },
 
