@@ -86,10 +86,11 @@ export async function containersOn(networkId: string): Promise<readonly string[]
   return Object.values((JSON.parse(found.text) as InspectedNetwork).Containers ?? {}).map(({ Name }) => Name);
 }
 
-/** Whether docker_gwbridge has `unisolatedLabel`. Undefined: Docker does not answer. */
+/** Whether docker_gwbridge has `unisolatedLabel`. Undefined: Docker does not answer, or answers with an error. */
 export async function isEgressBridgeUnisolated(): Promise<boolean | undefined> {
   const found = await askDocker(`/networks/${egressBridge}`);
-  if (found === undefined) return undefined;
+  if (found?.status === 404) return false;
+  if (found?.status !== 200) return undefined;
   const network = parseJson(found.text);
   return isFields(network) && unisolatedLabel in fieldsAt(network, "Labels");
 }
