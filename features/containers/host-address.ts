@@ -25,6 +25,7 @@ import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import type { Task } from "../../host/periodic.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
+import { resolvedConf } from "../../host/resolved.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -179,7 +180,7 @@ export class HostAddress {
     const used = [
       ...outside.map(({ address }) => ipOf(address)),
       ...this.#deps.underlayPeers(),
-      ...serversIn(resolvConf),
+      ...[resolvConf, resolvedConf].flatMap(serversIn),
     ];
     const inside = used.flatMap((text) => parseIpv4(text) ?? []).find((address) => cidrContains(range, address));
     if (inside === undefined) return;
