@@ -13,6 +13,7 @@ import { overlayTap } from "../../host/tap.ts";
 /**
  * `frames` are for the family `bridge`, and `packets` for `inet`. `mac`: the bridge's. `destinations`: each matches connections to addresses
  * that the host serves to the mesh. A ClusterIP must not be among them, or its clients could get the node's address.
+ * `publishes`: the host forwards connections from the mesh to the ports of `weave publish`.
  */
 export function uTurnChains(
   mac: string,

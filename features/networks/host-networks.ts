@@ -60,8 +60,9 @@ export class Networks implements Feature {
   /** By holder. A symbol represents an attach that is under way. */
   readonly #holds = new Map<string | symbol, Network>();
   readonly #listeners: (() => void | Promise<void>)[] = [];
-  /** Serializes changes of devices and of this host's declarations. */
+  /** As `allowBetween` last got them. */
   #allowedBetween: readonly Rule[] = [];
+  /** Serializes changes of devices and of this host's declarations. */
   readonly #serialize = oneAtATime();
   #view: { readonly mesh: MeshNetworks; readonly present: ReadonlySet<PeerKey> } | undefined;
   /** Until then the devices do not show which networks this host uses. */

@@ -7,7 +7,7 @@ export function addCommands(program: Command): void {
     usage: "route",
     summary: "Reach networks behind other hosts",
     details:
-      "All hosts use the routes to private networks, and others after weave route accept. A container uses a route if you attach it with --route.",
+      "Hosts use a route to a private network at once, and a route to public addresses after weave route accept. A container uses a route if you attach it with --route.",
     examples: [
       ["route add 192.168.5.0/24", "on a host in that network"],
       ["route ls", ""],
