@@ -202,7 +202,7 @@ function* confinementsHold(history: History): Generator<string> {
 
 /**
  * Whatever records the history has left, any admin can change the networks of an ordinary host. Only terms that a stolen admin
- * signed may need the command on the other admins too.
+ * signed may need the command on the other admins too. The host itself stays within its limit until its root accepts the grant.
  */
 function* confiningWorks(history: History): Generator<string> {
   const { world, tampered } = history;
@@ -217,11 +217,18 @@ function* confiningWorks(history: History): Generator<string> {
     if (reply === "done") break;
     if (!tampered.has(host)) yield `${admin.name} cannot confine ${host.name}: ${reply}`;
   }
-  for (const { name, members: view } of members) {
-    const usable = networkNumbers.filter((network) => view.mayUseNetwork(host.key, network));
-    if (usable.join() !== usableWith(networks).join())
-      yield `${host.name} was just granted ${grantText(networks)}, and ${name} lets it use [${usable.join()}]`;
+  const usableFor = (judge: SimHost) =>
+    networkNumbers.filter((network) => judge.members.mayUseNetwork(host.key, network)).join();
+  if (members.includes(host)) {
+    const { limit } = host.members.status();
+    const withinLimit = usableWith(networks).filter((network) => usableWith(limit).includes(network));
+    if (usableFor(host) !== withinLimit.join())
+      yield `${host.name} has the limit ${grantText(limit)}, was granted ${grantText(networks)}, and uses [${usableFor(host)}]`;
+    host.request(world.nowMs, { kind: "accept-networks", networks });
   }
+  for (const judge of members)
+    if (usableFor(judge) !== usableWith(networks).join())
+      yield `${host.name} was just granted ${grantText(networks)}, and ${judge.name} lets it use [${usableFor(judge)}]`;
 }
 
 /** Whatever records the history has left, a new cluster can add a node and remove it. */

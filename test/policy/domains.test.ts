@@ -9,7 +9,7 @@ import {
   type Labels,
   type PolicyObject,
 } from "../../api/policy-types.ts";
-import { parseCidr } from "../../base/address.ts";
+import { type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { EndpointRow } from "../../features/containers/endpoint-row.ts";
 import { hostOwner } from "../../features/containers/owners.ts";
@@ -33,6 +33,16 @@ type Domain = keyof typeof domains;
 const names = Object.keys(domains) as Domain[];
 const service = { protocol: "TCP", port: 80 } as const;
 const range = parseCidr("10.32.0.0/12");
+/** The ring gives each host the /16 of its endpoints. */
+const addressUsers = {
+  range,
+  ipv6Prefix: Uint8Array.of(0xfd, ...new Uint8Array(11)),
+  blocks: Object.values(domains).map(({ key, db }) => {
+    const start = (parseIpv4(db) as Ipv4) - 1;
+    return { start, end: start + 2 ** 16, hosts: [key] };
+  }),
+  floating: new Map(),
+};
 const nothing = async () => {};
 
 interface Claims {
@@ -57,6 +67,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain) {
     ...host.context,
     directory: host.directory,
     ipam: () => ({ ...host.context.ipam(), range }),
+    addressUsers: () => addressUsers,
     clock: { after: () => () => {} },
     kernel: { watch: () => {}, set: nothing },
   } as unknown as PolicyDeps;

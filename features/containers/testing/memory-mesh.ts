@@ -137,7 +137,14 @@ export class MemoryMesh {
             else stored.set(key, value);
         },
       },
-      members: () => ({ hosts: Array.from(this.members, ([peer, name]) => ({ peer, id: peer.slice(0, 2), name })) }),
+      members: () => ({
+        hosts: Array.from(this.members, ([peer, name]) => ({
+          peer,
+          id: peer.slice(0, 2),
+          name,
+          terms: { cluster: this.clusters.get(peer) },
+        })),
+      }),
       mayUseNetwork: (host: PeerKey) => this.members.has(host),
       clusterOf: (host: PeerKey) => this.clusters.get(host),
       isAdmin: (host: PeerKey) => this.admins.has(host),
