@@ -117,7 +117,7 @@ test("detaching removes the pair, and may be repeated, also after the container'
     expect(await getLink("ethwe", a.path)).toBeUndefined();
     // The count of its broadcasts ages by itself.
     const { stdout } = await host.run("nft", "list", "table", "bridge", "weave");
-    expect(stdout.replace(/set storms \{.*?\n\t\}/s, "")).not.toContain(attached.hostInterface);
+    expect(stdout.replace(/set spoofing\.storms \{.*?\n\t\}/s, "")).not.toContain(attached.hostInterface);
   }
   expect(await detachContainers([who], host.path)).toBe(0);
   await attachOn(host, requestFor(a, 1));

@@ -80,7 +80,7 @@ function writePrivately(file: string, content: Uint8Array): void {
 
 /** A packet with one of these indexes passes the flood filter (datapath/flood-filter/flood-filter-rules.ts). */
 function withoutSessionIndexes(ruleset: string): string {
-  return ruleset.replace(/(\bset sessions \{[^{}]*elements = )\{[^}]*\}/g, "$1{ omitted }");
+  return ruleset.replace(/(\bset flood\.sessions \{[^{}]*elements = )\{[^}]*\}/g, "$1{ omitted }");
 }
 
 function reportOfRouter(): Promise<ReportView> {

@@ -12,7 +12,6 @@ import { SqliteStore } from "../../base/store.ts";
 import { realCrypto, systemRandom } from "../../crypto/primitives.ts";
 import { refusalMeanings } from "../../crypto/refusal.ts";
 import type { RecordEntry } from "../../features/containers/record-entry.ts";
-import { flowTables } from "../../features/flows/flow-rules.ts";
 import { decodeRecords } from "../../gossip/signed-record.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { run } from "../../host/run.ts";
@@ -143,7 +142,9 @@ describe("a default mesh", () => {
       expect(everything).toContain('"name": "h1"');
       const file = (await run("tar", ["-xzOf", archive, "--wildcards", "*/host/nftables.json"])).stdout;
       expect(JSON.parse(file)).toMatchObject({
-        chains: expect.arrayContaining([{ table: flowTables[1], name: expect.any(String), base: expect.anything() }]),
+        chains: expect.arrayContaining([
+          { table: { family: "inet", name: "weave" }, name: expect.any(String), base: expect.anything() },
+        ]),
       });
       expect(phrase).toMatch(/^(\w+ ){11}\w+$/);
       expect(everything).not.toContain(phrase);
@@ -163,7 +164,7 @@ describe("a default mesh", () => {
       const indexes = ((await listed())?.match(/\w{6,}/g) ?? []).map(Number);
       await lab.ok("h1", "weave", "report", archive);
       const everything = (await run("tar", ["-xzOf", archive], { timeoutMs: 30_000 })).stdout;
-      expect(everything).toContain("set sessions");
+      expect(everything).toContain("set flood.sessions");
       expect(indexes.length).toBeGreaterThan(0);
       for (const index of indexes) expect(everything).not.toMatch(new RegExp(`${index}|${index.toString(16)}`));
     });

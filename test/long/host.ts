@@ -32,7 +32,7 @@ for pid in $router $datapath; do awk '/^RssAnon/ { print $2 }' /proc/$pid/status
 find /proc/$router/fd /proc/$datapath/fd -mindepth 1 | wc -l
 du -sk --exclude=weave.db-wal /var/lib/weave | cut -f1
 du -sk /var/lib/weave/weave.db-wal /var/log/weave | cut -f1
-{ ip -o link; ip route show table all; nft list ruleset | sed '/set sessions {/,/^.}/d; /set peers {/,/^.}/d'; } | grep -vc expires`;
+{ ip -o link; ip route show table all; nft list ruleset | sed '/set flood.sessions {/,/^.}/d; /set flood.peers {/,/^.}/d'; } | grep -vc expires`;
 
 export class Host {
   readonly name: string;
