@@ -65,7 +65,9 @@ function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGatew
     match("fib daddr type", "==", "local"),
   ];
   const ofClient = [...toPorts, ...(publication.masquerade ? [] : isFromPublic)];
-  const fromOutside = [...ofClient, match("iifname", "!=", anyBridge)];
+  // The container may be on another host. With one packet in the name of a machine in this host's LAN, its "replies" would reach that machine.
+  const hasReturnRoute = match("fib saddr . iif oif", "!=", 0);
+  const fromOutside = [...ofClient, match("iifname", "!=", anyBridge), hasReturnRoute];
   // The kernel answers the host's own programs, and a server may listen at a loopback address.
   const isLeftOver = [...toPorts, match("ct state", "==", "new"), match("iifname", "!=", "lo")];
   // An IPv6 client should try IPv4 at once, but may take ICMP for a passing error. IPv4 keeps ICMP, because with br_netfilter a reset
