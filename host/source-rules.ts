@@ -120,6 +120,8 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
     ...inBothFamilies((family) => [isIn("saddr", "mesh", family), leave]),
     // Every link has these, and no host forwards to them.
     [match("ip6 saddr", "==", linkLocalIpv6), leave],
+    // No machine sends from a group's address (RFC 1122, 3.2.1.3). Connection tracking would take it for the reply to a broadcast.
+    ...inBothFamilies((family) => [match(`${headerOf[family]} saddr`, "==", groupsOf[family]), forged]),
     ...inBothFamilies((family) => [isIn("saddr", "elsewhere", family), goto("from_elsewhere")]),
     ...inBothFamilies((family) => [
       isIn("daddr", "mesh", family),
@@ -200,7 +202,7 @@ const packetChains: Readonly<Record<string, readonly Rule[]>> = {
  * Ends the source check for unicast that br_netfilter only shows to the hooks of IP. The bridge's rules have checked it, and the later rules
  * concern only packets for the host.
  */
-export const switchedPacketShortcut: Rule = [
+const switchedPacketShortcut: Rule = [
   match("iifname", "==", overlayBridge),
   isForHost,
   match("meta mark &", "!=", forHostMark),
@@ -222,6 +224,6 @@ export function sourcePackets(sources: Sources | undefined): Part {
   return {
     sets: [addressSet(sources, "mesh", "IPv4"), addressSet(sources, "routed", "IPv4")],
     chains: chainsFrom(packetChains),
-    arriving: [[match("iifname", "==", anyBridge), jump("sources")]],
+    arriving: [switchedPacketShortcut, [match("iifname", "==", anyBridge), jump("sources")]],
   };
 }

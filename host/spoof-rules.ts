@@ -36,7 +36,7 @@ import {
   update,
 } from "./nftables/rules.ts";
 import type { Selector } from "./nftables/selectors.ts";
-import { hostCopyRule, type Sources, sourceFrames, sourcePackets, switchedPacketShortcut } from "./source-rules.ts";
+import { hostCopyRule, type Sources, sourceFrames, sourcePackets } from "./source-rules.ts";
 
 export const spoofTable = sectionOf("bridge", "spoofing");
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
@@ -332,7 +332,7 @@ export function spoofTables(
   });
   const packetRules = { dns: [...(countsDnsShares ? dnsShareRules : []), ...dnsRules] };
   const packetStages = stageChains({
-    source_check: [...packets.arriving, switchedPacketShortcut, ...packetSources.arriving, ...portRules],
+    source_check: [...packets.arriving, ...packetSources.arriving, ...portRules],
     input_access: [hostCopyRule],
   });
   return [

@@ -278,11 +278,14 @@ function leavingRules(guard: IngressGuard): readonly Rule[] {
  */
 function masqueradedReplyRules({ origins, hidden, exposed, gateways }: IngressGuard): readonly Rule[] {
   const own = new Set([...hidden, ...[...exposed, ...gateways].map(({ address }) => address)]);
-  const toOrigins = Object.entries(origins).flatMap(([bridge, named]) =>
-    named.map((origin) => [match("iifname", "==", bridge), isToOrigin(origin)]),
-  );
+  const toOrigins = (protocol: string) =>
+    Object.entries(origins).flatMap(([bridge, named]) =>
+      named
+        .filter((origin) => !isNetwork(origin) || protocolOf(origin) === protocol)
+        .map((origin) => [match("iifname", "==", bridge), isToOrigin(origin)]),
+    );
   return [...Map.groupBy(own, protocolOf)].flatMap(([protocol, addresses]) =>
-    toOrigins.map((toOrigin) => [
+    toOrigins(protocol).map((toOrigin) => [
       match("ct direction", "==", "reply"),
       match(`ct reply ${protocol} daddr`, "==", addresses),
       ...toOrigin,
@@ -315,7 +318,10 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
     // No later rule drops these (decision 0136). VXLAN has no replies, so it would meet most of them.
     ...guard.ranges.map((range) => [isOutside, ...isNotToMesh(range), accept]),
     [fromMesh, isRelated, jump("errors")],
-    [isReply, accept],
+    [isOutside, isReply, accept],
+    // Only replies to the host's own connections. Broadcasts that the bridge passes on are tracked although the host drops its copy,
+    // so a member can make any exchange of broadcasts look established.
+    [isReply, match("ct direction", "==", "reply"), match("fib daddr type", "==", "local"), accept],
     [match("iifname", "==", "lo"), accept],
     // spoof-rules.ts has dropped all but DNS.
     [isTo(linkLocalAddress), accept],

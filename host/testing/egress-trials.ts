@@ -4,7 +4,16 @@ import { type EgressPorts, egressFrames, egressPackets, heldPortsTable } from ".
 import { egressBridge } from "../network-devices.ts";
 import type { Element } from "../nftables/rules.ts";
 import { spoofTables } from "../spoof-rules.ts";
-import { droppedWith, type Layout, type Packet, packetBench, replyTo, type SetUp, trials } from "./packet-bench.ts";
+import {
+  droppedWith,
+  everyOf,
+  type Layout,
+  type Packet,
+  packetBench,
+  replyTo,
+  type SetUp,
+  trials,
+} from "./packet-bench.ts";
 
 /** `web` and `db` are egress interfaces. `swarm` and `other` belong to foreign containers. `loose` has lost its bridge. */
 const [web, db, loose, swarm, other] = ["vethweb", "vethdb", "vethloose", "vethswarm", "vethother"];
@@ -118,6 +127,16 @@ const egressTrials = [
     arp,
     other,
     ...droppedWith({ source: "172.18.0.2" }, { arpMac: web }, { nextHop: web }),
+  ),
+  ...trials(
+    "a foreign container broadcasts",
+    { from: swarm, nextHop: "all", source: "172.18.0.9", target: "255.255.255.255" },
+    everyOf("host", other),
+  ),
+  ...trials(
+    "an egress interface broadcasts",
+    { from: web, nextHop: "all", source: "172.18.0.2", target: "255.255.255.255" },
+    "host",
   ),
   ...trials("ARP of an egress interface", { ...arp, from: web, source: "172.18.0.2" }, "dropped"),
   ...trials(

@@ -11,7 +11,7 @@ import { type Layout, type Packet, packetBench, replyTo, type SetUp, trials } fr
 
 const [tap, web, lan] = ["weave-tap", "vethweplweb", "lan0"];
 /** A separate network, in which the host has no address. */
-const [tap7, worker] = ["weave-tap0007", "vethweplworker"];
+const [tap7, worker, lan7] = ["weave-tap0007", "vethweplworker", "lan7"];
 
 /** Packets from this port pass only with the priority that keeps the frames of a LAN port off the fast path. */
 const needsSleeve = 1004;
@@ -24,6 +24,7 @@ const layout: Layout = {
     [lan]: { bridge: "weave" },
     [tap7]: { bridge: "weavenet0007" },
     [worker]: { bridge: "weavenet0007" },
+    [lan7]: { bridge: "weavenet0007" },
     "weave-rt-ipip": {},
     vethdb: { bridge: "docker0", machines: ["172.17.0.2", "fd17::2"] },
     vethcache: { bridge: "docker0" },
@@ -47,7 +48,8 @@ const layout: Layout = {
     table ip6 tracking { chain tracking { ct state new; }; }
     table bridge steering { chain leaving { type filter hook postrouting priority 0
       udp sport ${needsSleeve} meta priority != ${priorityFor(sleeveMark)} drop; }; }
-    table netdev lan { chain arriving { type filter hook ingress device ${lan} priority 0; meta priority set ${priorityFor(sleeveMark)}; }; }'`,
+    table netdev lan { chain arriving { type filter hook ingress devices = { ${lan}, ${lan7} } priority 0
+      meta priority set ${priorityFor(sleeveMark)}; }; }'`,
   showsTracking: true,
 };
 
@@ -200,6 +202,18 @@ function trialsAcrossBridge(filtersBridges: boolean) {
       tracked(tap),
     ),
     ...trials(
+      "the same on a separate network",
+      { from: lan7, nextHop: tap7, source: "192.168.7.1", target: "10.39.0.9", sourcePort: needsSleeve },
+      tracked(tap7),
+    ),
+    ...trials(
+      "a container sends from an address to which the host has no route by the bridge",
+      { from: web, nextHop: tap, source: "fd07::9", target: "fd00::9" },
+      tracked(tap),
+    ),
+    ...trials("a frame comes from a group", { ...toWeb, source: "224.0.0.1" }, "dropped", dropped("255.255.255.255")),
+    ...trials("a frame comes from a group of IPv6", { ...toWeb6, source: "ff02::1" }, "dropped"),
+    ...trials(
       "a frame on a separate network",
       toWorker,
       tracked(worker),
@@ -346,7 +360,7 @@ function trialsForAll(filtersBridges: boolean) {
       `host, ${ports}, tracked`,
       [{ source: "192.168.7.1" }, tracked(ports)],
       [{ source: "172.17.0.2" }, ports],
-      [{ from: tap7 }, tracked(worker)],
+      [{ from: tap7 }, tracked(`${lan7}, ${worker}`)],
     ),
     ...trials(
       "a tunnel's frame for all",

@@ -14,6 +14,8 @@ const [web, vm, loose] = ["vethweplweb", "vethweplvm", "vethweplloose"];
 const stranger = "02:00:00:00:09:09";
 /** Packets from this port get the priority of those that a node has translated (u-turn-rules.ts). */
 const turnedBack = 1002;
+/** A second address of `web`. The host has no route to it by the bridge. */
+const unroutable = "192.168.11.9";
 const lldp = "01:80:c2:00:00:0e";
 
 const layoutWith = (filtersBridges: boolean): Layout => ({
@@ -26,6 +28,8 @@ const layoutWith = (filtersBridges: boolean): Layout => ({
     [loose]: {},
     vethforeign: { bridge: egressBridge },
     vethdb: { bridge: "docker0" },
+    vnet0: { bridge: "virbr0" },
+    vnet1: { bridge: "virbr0" },
     "weave-rt-ipip": {},
     weavenet0007: {},
     podman0: {},
@@ -51,14 +55,14 @@ async function benchWith(filtersBridges: boolean) {
   const bench = await packetBench(layoutWith(filtersBridges));
   try {
     const { path } = bench.host;
-    const allow = (port: string, ipv4: string, ipv6: string, allowed: readonly string[]) => {
-      const addresses = [ipv4].flatMap((text) => parseAddressWithPrefix(text) ?? []);
+    const allow = (port: string, ipv4: readonly string[], ipv6: string, allowed: readonly string[]) => {
+      const addresses = ipv4.flatMap((text) => parseAddressWithPrefix(text) ?? []);
       return allowPort(port, { mac: bench.macOf(port), addresses, ipv6: [ipv6], allowed }, path);
     };
     const mesh = [{ from: "10.32.0.0", to: "10.39.255.255" }];
     await Promise.all([
-      allow(web, "10.32.0.2/16", "fd00::2", []),
-      allow(vm, "10.32.0.4/16", "fd00::4", ["192.168.7.0/24", "fd07::/64"]),
+      allow(web, ["10.32.0.2/16", `${unroutable}/24`], "fd00::2", []),
+      allow(vm, ["10.32.0.4/16"], "fd00::4", ["192.168.7.0/24", "169.254.0.0/16", "fd07::/64"]),
       guardSources({ mesh, receivers: mesh, elsewhere: [], internet: [], routed: [], published: [] }, path),
     ]);
     await kernelOf(path).gate.open();
@@ -326,6 +330,34 @@ function hostTrials(filtersBridges: boolean) {
       { source: "10.32.0.9" },
       everyOf("host", ...flooded),
     ]),
+    ...trials(
+      "a container's sender is checked on the way to the host too",
+      call,
+      "host",
+      ...droppedWith(
+        { source: "10.32.0.3" },
+        { source: unroutable },
+        { mac: stranger },
+        { hasVlanTag: true },
+        { port: 68 },
+      ),
+    ),
+    ...trials(
+      "a container sends the host an error about another container's packet",
+      { ...call, protocol: "icmp", type: 3, quotes: { from: "host", source: call.target, target: "10.32.0.4" } },
+      "dropped",
+    ),
+    ...trials(
+      "a container that may use link-local addresses sends ARP",
+      { from: vm, nextHop: tap, source: "169.254.0.9", target: "10.32.0.9", protocol: "arp" },
+      tap,
+      ...droppedWith({ source: linkLocalAddress }),
+    ),
+    ...trials(
+      "a virtual machine on another bridge has the DNS server's address",
+      { from: "vnet0", nextHop: "vnet1", source: linkLocalAddress, target: "169.254.0.9", protocol: "arp" },
+      "vnet1",
+    ),
     ...trials(
       "a virtual machine on another bridge asks the host's DHCP server",
       { ...dhcpRequest, from: "vethdb", nextHop: "all" },

@@ -43,14 +43,20 @@ const subjects: readonly Subject[] = [
     setUps: spoofSetUps,
     harmless: {
       "the rule only saves time: later rules accept the same packets (decision 0136)": [
-        /^source_check: \[meta pkttype host .* accept\]$/,
-        /^frame_source: \[meta pkttype other .* accept\]$/,
+        /^frame_source: \[(iifname vethwepl\* )?meta pkttype (other|host) .* senders4 .* accept\]$/,
         /^remote: \[ether type ip ip saddr != \S+ accept\]$/,
         /^switch_destination: \[oifname weave-\* iifname != weave-\* accept\]$/,
       ],
-      "such an early rule has accepted the packets that would differ": [
-        /^remote: ether type ip \[ip saddr \S+\] drop/,
-        /^switch_destination: \[iifname weave-tap,\S+\] oifname /,
+      "such an early rule has accepted the packets that would differ": [/^remote: ether type ip \[ip saddr \S+\] drop/],
+      "the match only saves a look-up": [
+        /^frame_source: \[iifname vethwepl\*\] meta pkttype other /,
+        /^switch_destination: \[iifname weave-\*\] iifname weave-tap,/,
+      ],
+      "the only other port with such a name is the anonymous client's, which has trials of its own": [
+        /^switch_destination: iifname weave-\* \[iifname weave-tap,\S+\] oifname /,
+      ],
+      "only frames on Docker's bridge differ, and the trials of egress interfaces have those": [
+        /^switch_destination: \[oifname weave-\*\] iifname != weave-\* accept$/,
       ],
       "a match of a header's field implies the frame's type": [
         /\[ether type arp\] (iifname,)?arp [sd]addr /,
@@ -64,7 +70,7 @@ const subjects: readonly Subject[] = [
       [needsFlood]: [
         /^dns: .* drop dns_limited\]?$/,
         /^checked: \[meta pkttype broadcast,multicast\]? change update,storms,/,
-        /^frame_source: \[meta pkttype other\] /,
+        /^frame_source: \[meta pkttype host\] /,
       ],
     },
   },
@@ -73,6 +79,9 @@ const subjects: readonly Subject[] = [
     setUps: egressSetUps,
     harmless: {
       "the match only saves a lookup: all ports in the set are veths": [/^source_check: \[iifname veth\*\] /],
+      "the match only saves a lookup: an earlier stage has dropped this unicast": [
+        /^switch_destination: \[meta pkttype != other\] /,
+      ],
     },
   },
   {
@@ -126,6 +135,9 @@ const subjects: readonly Subject[] = [
         /^for_all: \[ip6 saddr :: meta l4proto icmpv6 return\]$/,
       ],
       "the match only lets other traffic take the early exit": [/^input_access: \[iifname weave\*\] meta priority /],
+      "the rule only saves time: later rules accept the same packets (decision 0136)": [
+        /^source_check: \[iifname weave meta pkttype host .* accept\]$/,
+      ],
     },
   },
   {
@@ -149,12 +161,9 @@ const subjects: readonly Subject[] = [
     setUps: ingressSetUps,
     harmless: {
       "the rule only saves time: later rules accept the same packets (decision 0136)": [
-        /^source_check: \[(ip6? saddr != \S+ ip6? daddr != \S+|iifname lo) accept\]$/,
         /^input_access: \[iifname != weave\* (ip6? daddr != \S+ )+accept\]$/,
-        /^output_access: \[meta nfproto ipv4 oifname != weave\* accept\]$/,
       ],
       "such an early rule has accepted the packets that would differ": [
-        /^source_check: ip6? saddr \S+ \[ip6? daddr \S+\] fib/,
         /^input_access: iifname != weave\* (ip6? saddr \S+|iifname wg0) \[ip6? daddr [^!]\S+\] /,
         /^input_access: \[iifname != weave\* accept\]$/,
         /^input_access: \[iifname weave\*\] ct state related jump errors$/,
@@ -168,7 +177,6 @@ const subjects: readonly Subject[] = [
         // Only the ports of our bridges give this priority, and no route to another plugin's pod leads through them.
         /^route_marks: \[iifname (!= )?weave\*\] /,
       ],
-      "the next rule drops only packets for the range": [/^output_access: \[ip6 daddr \S+\] ct status dnat accept$/],
       "all packets that enter the mesh get this mark later": [
         /^forward_access: \[iifname weave\*\] oifname weave\* ct status dnat addToMark /,
         /^route_marks: iifname != weave\* \[ip6? saddr \S+\] /,

@@ -228,7 +228,29 @@ function trackingTrials(own: Addresses): readonly Trial[] {
   // A frame that only crosses the bridge is tracked too.
   const planted: Packet = { from: tap, nextHop: pod, source: own.database, target: own.remote };
   const ofPod: Packet = { from: pod, nextHop: tap, source: own.pod, target: own.database };
+  const toAll: Packet = {
+    from: tap8,
+    nextHop: "host",
+    source: own.remote,
+    target: own === v4 ? "255.255.255.255" : "ff02::1",
+  };
+  const toHost: Packet = { ...toAll, target: own.hostInLan };
+  const crossing = (packet: Packet): Packet => ({ ...packet, from: tap, nextHop: pod });
   return [
+    // The bridge of `tap8` is closed in every set-up. Frames that cross another bridge make the flow look established.
+    ...[toAll, toHost].flatMap((packet) => {
+      const [request, reply] = [crossing(packet), crossing(replyTo(packet, tap))];
+      return trials(
+        `a member continues a flow to ${packet.target} that it has forged`,
+        { ...packet, after: [request, reply] },
+        "dropped",
+      );
+    }),
+    ...trials(
+      "a member answers a broadcast address that it has forged",
+      { ...toAll, after: [crossing(replyTo(toAll, tap))] },
+      "dropped",
+    ),
     ...trials("a client of a published port", published, `${pod} to ${own.pod}`, ...dropped("source", own.remote), [
       { sourcePort: sourcePorts.needsSleeve },
       `${pod} to ${own.pod}`,
@@ -489,6 +511,15 @@ const exposedHost: readonly Trial[] = [
     query,
     `host to ${linkLocalAddress} port ${excessPort}`,
     [{ protocol: "tcp" }, `host to ${linkLocalAddress} port ${socketPort}`],
+    [{ port: 54 }, "host"],
+    [{ target: v4.hostInLan }, "host"],
+    [{ from: tap }, "host"],
+    ...dropped("source", v4.stranger),
+  ),
+  ...trials(
+    "an origin asks the DNS server by TCP",
+    { ...query, protocol: "tcp" },
+    `host to ${linkLocalAddress} port ${socketPort}`,
     [{ port: 54 }, "host"],
     [{ target: v4.hostInLan }, "host"],
     [{ from: tap }, "host"],

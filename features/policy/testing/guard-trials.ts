@@ -14,7 +14,7 @@ import { proxyGuard } from "../proxy-guard.ts";
 function proxySetUp(): SetUp {
   const layout: Layout = {
     links: { eth0: { machines: ["192.168.5.9"] }, docker_gwbridge: {}, docker0: {}, "br-1": {}, weave: {} },
-    addresses: { eth0: ["192.168.5.2/24", "192.168.5.3/24", "169.254.67.83/32"] },
+    addresses: { eth0: ["192.168.5.2/24", "192.168.5.3/24", "169.254.67.83/32", "fd05::2/64"] },
     script: "",
   };
   const table = proxyGuard([
@@ -39,6 +39,8 @@ function proxySetUp(): SetUp {
         [{ port: 80 }, "host"],
         [{ port: 8081 }, "host"],
       ),
+      // Docker leaves IPv6 to its proxy on purpose.
+      ...trials("a visitor with IPv6", { ...visit, source: "fd05::9", target: "fd05::2" }, "host"),
       ...trials(
         "a visitor of a port on one address",
         { ...visit, protocol: "tcp", port: 8443 },
