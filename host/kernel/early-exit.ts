@@ -57,10 +57,16 @@ function outcomeOf({ match: field, operator, operand }: Match, facts: readonly M
 
 function exitWith(version: Rule, tests: readonly Match[] | undefined): readonly Rule[] {
   if (tests === undefined) return [];
-  // Weave's own packets fail a test of their interface, and should do so before they pay for the others.
-  const isByInterface = ({ match: selector, operand }: Match) =>
-    (selector === "iifname" || selector === "oifname") && typeof operand === "string";
-  return [[...tests.filter(isByInterface), ...version, ...tests.filter((test) => !isByInterface(test)), accept]];
+  // Weave's own packets fail a test of their interface, and should do so before they pay for the others. Neighbouring tests of one
+  // name share its load, and a comparison is cheaper than a look-up.
+  const ofName = (field: Selector) =>
+    tests
+      .filter((test) => test.match === field)
+      .toSorted((a, b) => Number(typeof a.operand !== "string") - Number(typeof b.operand !== "string"));
+  const byName = [...new Set(tests.map((test) => test.match))].flatMap((field) =>
+    field === "iifname" || field === "oifname" ? ofName(field) : [],
+  );
+  return [[...byName, ...version, ...tests.filter((test) => !byName.includes(test)), accept]];
 }
 
 /** The matches that a packet of this version must pass, so that none of the chains concerns it. */

@@ -52,25 +52,24 @@ function gateChain(hook: keyof typeof separateStages.gate, rules: readonly Rule[
  */
 function labelling(hasLabels: boolean): TableSpec {
   const label = hasLabels ? [labelConnection(judgedLabel)] : [];
-  const mark = (bridge: string) => [match("oifname", "==", bridge), addToMark(acceptedMark), accept];
+  const isElsewhere = [overlayBridge, `${separateBridgePrefix}*`, egressBridge].map((bridge) =>
+    match("oifname", "!=", bridge),
+  );
   const rules = [
     [isLoopback("meta oif"), accept],
-    // This rule labels all packets, because its match comes later.
-    [...label, ...mark(overlayBridge)],
-    mark(`${separateBridgePrefix}*`),
-    mark(egressBridge),
+    // This rule labels all packets, because its matches come later.
+    [...label, ...isElsewhere, accept],
+    [addToMark(acceptedMark)],
   ];
   return { family: "inet", name, chains: [gateChain("postrouting", rules)] };
 }
 
 /** The frames of other bridges keep their marks. */
 function marking(borrowedPorts: readonly string[]): TableSpec {
-  const marks = (port: "iifname" | "oifname") =>
-    [`${namePrefix}*`, "weave-*", set(borrowed.name)].map((ports) => [
-      match(port, "==", ports),
-      addToMark(acceptedMark),
-      accept,
-    ]);
+  const marks = (port: "iifname" | "oifname") => [
+    [...[`${namePrefix}*`, "weave-*", set(borrowed.name)].map((ports) => match(port, "!=", ports)), accept],
+    [addToMark(acceptedMark)],
+  ];
   const chains = [gateChain("input", marks("iifname")), gateChain("postrouting", marks("oifname"))];
   return { family: "bridge", name, sets: [setOf(borrowed, borrowedPorts)], chains };
 }

@@ -166,3 +166,19 @@ test("any sequence of declarations leaves what the last ones alone would leave",
     { numRuns: 40 },
   );
 });
+
+test("nft prints an exit that loads a name once for several tests, and can load what it printed", async () => {
+  await using host = await loopbackHost();
+  const toPort2 = (name: string | { set: string }) => [match("oifname", "==", name), toPort(2), drop("local_only")];
+  const section = {
+    ...sectionOf("inet", "a"),
+    sets: [setOf({ name: "ports", key: "ifname" }, ["eth7"])],
+    chains: stageChains({ output_access: [toPort2(set("ports")), toPort2("weave*"), toPort2("lo")] }),
+  };
+  await writeTable(section, undefined, host.path);
+  const written = await listing(host);
+  expect(written).toContain('oifname != "weave*" oifname != "lo" oifname != @a.ports accept');
+  expect(await blockedPorts(host)).toEqual([2]);
+  await host.run("sh", "-ec", 'saved=$(nft list ruleset); nft flush ruleset; echo "$saved" | nft -f -');
+  expect(await listing(host)).toBe(written);
+});

@@ -79,6 +79,8 @@ class RuleCompiler {
   readonly #context: RuleContext;
   /** The header types that the rule has already checked for. */
   readonly #known = new Set<string>();
+  /** The interface name that the first register still holds. */
+  #loadedName: Selector | undefined;
 
   constructor(context: RuleContext) {
     this.#context = context;
@@ -170,10 +172,14 @@ class RuleCompiler {
 
   #put(expression: Expression): void {
     this.expressions.push(expression);
+    const onlyReads = expression.name === "cmp" || (expression.name === "lookup" && !("dreg" in expression));
+    if (!onlyReads) this.#loadedName = undefined;
   }
 
   #match(selection: Selection, operator: Operator, operand: Operand): void {
-    const type = this.#select(selection);
+    // The kernel copies a name for each load, and early exits compare one name several times.
+    const type = selection === this.#loadedName ? "ifname" : this.#select(selection);
+    if (selection === "iifname" || selection === "oifname") this.#loadedName = selection;
     if (typeof operand === "object" && ("set" in operand || (Array.isArray(operand) && !types[type].isMask))) {
       const where = "set" in operand ? operand : (operand as readonly Value[]).map((key) => ({ key }));
       const isNot = operator === "!=" ? { flags: 1 } : {};
