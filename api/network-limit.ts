@@ -26,7 +26,26 @@ export function unacceptedGrant({ networks, limit }: Networks): UnacceptedGrant 
   if (networks === null) return { networks: "all networks", command: "weave host accept --all" };
   const names = networks.flatMap((network) => (isAmong(limit, network) ? [] : network.name));
   if (names.length === 0) return undefined;
-  // An admin chose the names, and root pastes the command into a shell.
-  const words = names.map((name) => (/^[A-Za-z0-9][\w.-]*$/.test(name) ? name : "NETWORK"));
+  const words = names.map(asWord);
   return { networks: words.join(", "), command: `weave host accept ${words.join(" ")}` };
 }
+
+/**
+ * Tells a host's root which networks the host uses, and who can add others. An admin can end a confinement and cannot raise a limit,
+ * so the two must never read alike. Undefined: the host uses all networks.
+ */
+export function ownNetworksText(own: Networks): string | undefined {
+  const usable = usableNetworks(own);
+  if (usable === undefined) return undefined;
+  if (own.limit === null)
+    return `${listed(usable)}. This host has no limit of its own: an admin has confined it, and can give it all networks without asking you`;
+  const limit = listed(own.limit.map(({ name }) => name));
+  const text = `${listed(usable)}. This host's limit is ${limit}, and only its root can raise it`;
+  const waiting = unacceptedGrant(own);
+  if (waiting === undefined) return text;
+  return `${text}. An admin has granted ${waiting.networks}, which this host uses only if you agree: ${waiting.command}`;
+}
+
+/** An admin chose the name. It must not pass for a part of our sentence, and root pastes commands with it into a shell. */
+const asWord = (name: string) => (/^[A-Za-z0-9][\w.-]*$/.test(name) ? name : "NETWORK");
+const listed = (names: readonly string[]) => names.map(asWord).join(", ") || "none";

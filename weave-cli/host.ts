@@ -6,7 +6,7 @@ import { invalidField } from "../api/error.ts";
 import { hostLabel } from "../api/host-label.ts";
 import { findHost } from "../api/host-lookup.ts";
 import type { MembersView } from "../api/members.ts";
-import { unacceptedGrant, usableNetworks } from "../api/network-limit.ts";
+import { ownNetworksText, unacceptedGrant, usableNetworks } from "../api/network-limit.ts";
 import { escapeControls } from "../base/printable.ts";
 import { type EjectOptions, eject, membersText, waitingText } from "./members.ts";
 import { note, print } from "./output.ts";
@@ -52,17 +52,31 @@ export async function accept(
   if (all === named.length > 0)
     throw invalidField("networks", "name the networks that this host may use too, or use --all alone");
   const client = new WeaveClient();
+  await assertNoHostIsNamed(client, named);
   const { changed } = await client.call("POST /v1/members/accept", { networks: all ? null : named });
   const [{ router }, { members }] = await Promise.all([client.call("GET /v1/status"), client.call("GET /v1/members")]);
   const own = members.find(({ id }) => id === router.id);
   const usable = own && usableNetworks(own);
   print({ json }, { changed, networks: usable ?? null }, () => {
-    const now = `this host may use ${usable === undefined ? "all networks" : usable.join(", ") || "no network"}`;
+    const now = `this host may use ${(own && ownNetworksText(own)) ?? "all networks"}`;
     const missing = named.filter((name) => usable?.includes(name) === false);
     if (usable === undefined || (!all && missing.length === 0)) return now;
     const words = all ? `--undo ${router.name}` : [router.name, ...usable, ...missing].join(" ");
     return `${now}\nFor ${all ? "all networks" : missing.join(", ")}, an admin must also run: weave host confine ${words}`;
   });
+}
+
+/** The other commands of `weave host` take a host, so admins try `weave host accept HOST`. @throws API_REQUEST_INVALID */
+async function assertNoHostIsNamed(client: WeaveClient, named: readonly string[]): Promise<void> {
+  const [{ router }, { members }] = await Promise.all([client.call("GET /v1/status"), client.call("GET /v1/members")]);
+  const host = members.find(({ name, limit }) => limit !== null && named.includes(name));
+  // On a host with a limit, the word may also be the name of a network.
+  if (host === undefined || members.some(({ id, limit }) => id === router.id && limit !== null)) return;
+  const command = unacceptedGrant(host)?.command ?? "weave host accept NETWORK";
+  throw invalidField(
+    "networks",
+    `${host.name} is a host, and only its own root can accept networks. Run there: ${command}`,
+  );
 }
 
 export async function remove(hosts: readonly string[], options: EjectOptions): Promise<void> {

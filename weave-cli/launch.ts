@@ -11,7 +11,7 @@ import { WeaveClient } from "../api/client.ts";
 import { invalidSetting, parseConfigFile } from "../api/config-file.ts";
 import { configFile, installedTokenFile, launchOptions, oneTimeOptions, routedLimits } from "../api/launch-options.ts";
 import type { MemberView } from "../api/members.ts";
-import { usableNetworks } from "../api/network-limit.ts";
+import { ownNetworksText, usableNetworks } from "../api/network-limit.ts";
 import { recoveryPhraseFile, runPaths } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
 import type { StatusView } from "../api/status.ts";
@@ -274,7 +274,6 @@ async function report(admitted: StatusView, flags: Flags, json: boolean, changed
   const { admission, admin, members } = await new WeaveClient().call("GET /v1/members");
   noteTakenName(storedValue("name") ?? hostname(), status.router.name, members);
   const own = members.find(({ id }) => id === status.router.id);
-  const granted = own && usableNetworks(own);
   const isWaiting = admission === "invitation" && own === undefined;
   if (isWaiting) note("weave: warning: this host has not joined its mesh yet. weave status shows why");
   print({ json }, { changed, ...status }, ({ router, ipam }) =>
@@ -285,7 +284,7 @@ async function report(admitted: StatusView, flags: Flags, json: boolean, changed
         ? "the router starts again at boot"
         : "the router does not start at boot, because this host has no systemd. Run weave launch from a boot script",
       "",
-      ...(granted ? confinedSteps(granted) : nextSteps(admin && admission === "invitation", hasNetwork)),
+      ...((own && confinedSteps(own)) ?? nextSteps(admin && admission === "invitation", hasNetwork)),
     ].join("\n"),
   );
 }
@@ -307,9 +306,12 @@ function nextSteps(mayInvite: boolean, hasNetwork: boolean): readonly string[] {
   ];
 }
 
-function confinedSteps(networks: readonly string[]): readonly string[] {
+/** Undefined: the host uses all networks. */
+function confinedSteps(own: MemberView): readonly string[] | undefined {
+  const networks = usableNetworks(own);
+  if (networks === undefined) return undefined;
   return [
-    `this host may use:    ${networks.join(", ")}`,
+    `networks:             ${ownNetworksText(own)}`,
     `connect a container:  weave attach --network ${networks[0] ?? "NAME"} CONTAINER`,
   ];
 }

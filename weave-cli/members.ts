@@ -298,25 +298,32 @@ export function membersText({
     ...(showsNetworks ? ["NETWORKS"] : []),
     ...(showsEphemeral ? ["EPHEMERAL"] : []),
   ];
+  // NETWORKS is what admins grant. LIMIT is the most that the host's own root allows.
+  const showsLimit = members.some((one) => one.networks ?? one.limit);
+  const networksCell = (networks: MemberView["networks"]) =>
+    networks === null ? "all" : networks.map(({ name }) => name).join(",") || "none";
   const termsCells = ({
     networks,
     ephemeralSeconds,
     cluster,
   }: Pick<MemberView, "networks" | "ephemeralSeconds" | "cluster">) => [
     ...(showsCluster ? [cluster ?? ""] : []),
-    ...(showsNetworks ? [networks === null ? "all" : networks.map(({ name }) => name).join(",") || "none"] : []),
+    ...(showsNetworks ? [networksCell(networks)] : []),
     ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
   ];
-  const rows = members.map(({ name, id, state, by, at, reachable, ...terms }: MemberView) => [
+  const rows = members.map(({ name, id, state, by, at, reachable, limit, ...terms }: MemberView) => [
     name,
     id,
     state,
     by ?? (admission === "invitation" ? "recovery phrase" : "itself"),
     ago(at),
+    ...(showsLimit ? [limit === null ? "no limit" : networksCell(limit)] : []),
     ...termsCells(terms),
     state === "ejected" ? "" : reachable ? "reachable" : "not reachable",
   ]);
-  const parts = [table([["HOST", "ID", "STATE", "BY", "SINCE", ...termsHeadings, ""], ...rows])];
+  const parts = [
+    table([["HOST", "ID", "STATE", "BY", "SINCE", ...(showsLimit ? ["LIMIT"] : []), ...termsHeadings, ""], ...rows]),
+  ];
   const waiting = members.flatMap((member) => (member.state === "ejected" ? [] : (waitingText(member) ?? [])));
   if (waiting.length > 0) parts.push(waiting.join("\n"));
   if (invitations.length > 0) {

@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import type { NetworksView } from "../../api/members.ts";
-import { unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
+import { ownNetworksText } from "../../api/network-limit.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { coalesced } from "../../host/serialize.ts";
@@ -57,11 +57,7 @@ export function limitReportFeature(context: FeatureContext): Feature {
     statusLine() {
       const { hosts, limit } = context.members();
       const own = hosts.find(({ peer, state }) => peer === context.self && state !== "ejected");
-      const networks = own && { networks: networksView(own.terms.networks), limit: networksView(limit) };
-      const waiting = networks && unacceptedGrant(networks);
-      if (networks === undefined || waiting === undefined) return undefined;
-      const used = usableNetworks(networks)?.join(", ") || "none";
-      return `${used}. An admin has granted ${waiting.networks}, which this host uses only if you agree: ${waiting.command}`;
+      return own && ownNetworksText({ networks: networksView(own.terms.networks), limit: networksView(limit) });
     },
   };
 }

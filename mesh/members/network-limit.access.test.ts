@@ -1,6 +1,6 @@
 /** The networks that a host uses itself, after it has joined for some of them and admins have signed others. */
 import { expect, test } from "vitest";
-import { unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
+import { ownNetworksText, unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { identityOf } from "../../crypto/identity.ts";
@@ -176,5 +176,21 @@ testVariants(
     ["granted", [movedShared], ["", "weave host accept shared"]],
     ["granted", [shared, { ...backups, number: 0 }], ["shared", "weave host accept weave"]],
     ["granted", [shared, { ...backups, name: "a; reboot" }], ["shared", "weave host accept NETWORK"]],
+  ],
+);
+
+testVariants(
+  "a host's root is told its limit, and never takes an admin's confinement for one",
+  ({ token, granted }: Omit<Facts, "accepted">) => {
+    const text = ownNetworksText({ limit: networksView(listed(token)), networks: networksView(listed(granted)) });
+    return text?.match(/limit is .*, and only its root|no limit/)?.[0] ?? "nothing";
+  },
+  { token: [shared], granted: [shared] },
+  "limit is shared, and only its root",
+  [
+    ["token", "all", "no limit"],
+    ["token", [shared, backups], "limit is shared, backups, and only its root"],
+    ["token", [{ ...backups, name: "shared, and only its root" }], "limit is NETWORK, and only its root"],
+    ["granted", "all", "limit is shared, and only its root"],
   ],
 );

@@ -35,7 +35,9 @@ test("the friend stays in its network when the admin ends the confinement, and b
   await sh(admin, `ip route add ${publicNetwork} via ${machine}`);
   await weave(friend, "reset", "--force");
   await weave(admin, "host", "rm", friend);
-  expect(await join(friend, "--network=shared")).toContain("this host may use:    shared");
+  const limited = "shared. This host's limit is shared, and only its root can raise it";
+  expect(await join(friend, "--network=shared")).toContain(limited);
+  expect(await weave(friend, "status")).toContain(`Networks: ${limited}`);
   web = (await attach(admin)).address;
   const [theirs, own] = [await attach(admin, "--network=shared"), await attach(friend, "--network=shared")];
   await sh(admin, `weave route add ${siteNetwork}`);
@@ -45,6 +47,7 @@ test("the friend stays in its network when the admin ends the confinement, and b
   const awaited = /h2 joined for fewer networks, and uses shared\. .*: weave host accept --all/;
   expect(await weave(admin, "host", "confine", "--undo", friend)).toMatch(awaited);
   expect(await weave(admin, "host", "ls")).toMatch(awaited);
+  expect((await tries(admin, "host", "accept", friend)).stderr).toContain("Run there: weave host accept --all");
   await site.becomes(member, machine, gateway);
   for (const isRestarted of [false, true]) {
     if (isRestarted) await restart(friend);
@@ -109,6 +112,15 @@ test("a route to the host's name server waits for its root too", async () => {
   expect(traced.stdout).toContain(`it has a name server of this host. To agree, run weave route accept ${siteNetwork}`);
   await weave(member, "route", "accept", siteNetwork);
   await site.becomes(member, machine, gateway);
+});
+
+test("a host that an admin has merely confined is told that it has no limit", async () => {
+  await weave(admin, "host", "confine", member, "shared");
+  const unlimited = "shared. This host has no limit of its own";
+  await eventually(() => weave(member, "status")).toContain(`Networks: ${unlimited}`);
+  for (const words of [["launch"], ["host", "accept", "shared"]])
+    expect(await weave(member, ...words)).toContain(unlimited);
+  expect(await weave(member, "host", "ls")).toMatch(/^h3 .* no limit +shared /m);
 });
 
 test("a mesh whose range is public gets a host's traffic only after its root accepts the range", async () => {

@@ -16,7 +16,8 @@ export function addCommands(program: Command): void {
   command(host, {
     usage: "ls",
     summary: "List hosts with their ids and roles, and invitations",
-    details: "weave status shows how this host reaches them.",
+    details:
+      "NETWORKS are those that admins grant a host. LIMIT is the most that the host's own root allows, as that host reports it. weave status shows how this host reaches the others.",
     examples: [["host ls", ""]],
   }).action(lazily(async () => (await import("../host.ts")).list));
 
