@@ -125,7 +125,7 @@ export const apiErrors = {
   DETACH_REFUSED: "refused",
   /** Another container of this host has the same MAC address. Facts: container, mac. */
   MAC_TAKEN: "refused",
-  /** Hosts of a routed mesh cannot have an address on the mesh. */
+  /** The host cannot take or give up an address on the mesh: the mesh is routed, or the address would draw the host's other traffic. */
   EXPOSE_REFUSED: "refused",
   /** Not a valid name or subnet for a network. Facts: network. */
   NETWORK_INVALID: "usage",

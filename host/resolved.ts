@@ -1,11 +1,18 @@
 /** systemd-resolved, which can send the queries for one domain to the DNS server of one interface (resolvectl(1)). */
 
 import { readFileSync } from "node:fs";
+import { type Ipv4, parseIpv4 } from "../base/address.ts";
+import { resolvConf, serversIn } from "./resolv-conf.ts";
 import { run } from "./run.ts";
 import { readText } from "./text-file.ts";
 
 /** It lists the host's real servers, and the search domains of all interfaces. */
 export const resolvedConf = "/run/systemd/resolve/resolv.conf";
+
+/** The servers that the host's programs query, directly or through systemd-resolved. */
+export function ipv4NameServers(): readonly Ipv4[] {
+  return [resolvConf, resolvedConf].flatMap(serversIn).flatMap((server) => parseIpv4(server) ?? []);
+}
 
 /**
  * Identifies the running instance by the inode of its socket at 127.0.0.53:53; undefined: there is none. Its files and its bus would

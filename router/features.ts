@@ -88,7 +88,8 @@ export function featuresOf(
     isNode,
     hasServices: config.isNode,
   });
-  routes.accepted.changed = () => void hostAddress.retry();
+  routes.accepted.changed = () => hostAddress.acceptanceChanged();
+  routes.accepted.assertRemovable = (network) => exposure.assertIndependentOf(network);
   names.server.resolvers = () => routes.resolvers();
   policy.services = () => routes.services();
   const ready = async (): Promise<ReadyView> =>

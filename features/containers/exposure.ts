@@ -15,19 +15,23 @@ import {
   type Cidr,
   cidrContains,
   formatCidr,
+  formatIpv4,
   type Ipv4,
   parseAddressWithPrefix,
   parseIpv4,
   subnetOf,
 } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
+import { isPrivateNetwork } from "../../base/private-networks.ts";
 import type { Millis } from "../../base/time.ts";
 import { closeWithoutAddress } from "../../host/bridge.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
-import { routesOverlapping } from "../../host/route.ts";
+import { ipv4NameServers } from "../../host/resolved.ts";
+import { ownNetworks, routesOverlapping } from "../../host/route.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted } from "./address-requests.ts";
 import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn } from "./bridge-addresses.ts";
@@ -38,7 +42,10 @@ import { exposedKey, exposedOwner, gatewayOwner, hostAddressIn } from "./owners.
 import { assertOutsideOthers, requestIn } from "./placement.ts";
 
 interface ExposureDeps extends BridgeAddressesDeps {
-  readonly hostAddress: Pick<HostAddress, "take" | "reconcile" | "releaseIfUnused">;
+  readonly hostAddress: Pick<
+    HostAddress,
+    "takeDespiteUnderlay" | "assertRangeAccepted" | "reconcile" | "releaseIfUnused"
+  >;
 }
 
 const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
@@ -132,6 +139,22 @@ export class Exposure {
     return hidden.map(({ cidr }) => cidr);
   }
 
+  /** Call it before root's acceptance of the network ends. @throws EXPOSE_REFUSED if an address here would keep its route to the public range */
+  assertIndependentOf(accepted: Cidr): void {
+    const { range } = this.#deps.settings();
+    if (isPrivateNetwork(range) || !covers(rangeOf(accepted), rangeOf(range))) return;
+    const held = this.#bridges.held().filter(({ cidr }) => cidrContains(range, cidr.address));
+    const obstacle = held.find(isGateway) ?? held[0];
+    if (obstacle === undefined) return;
+    const reason = isGateway(obstacle)
+      ? "is a gateway for containers of podman or CNI. Only weave reset removes that address"
+      : "is exposed. Run weave hide first";
+    throw apiError(
+      "EXPOSE_REFUSED",
+      `cannot take back the acceptance of ${formatCidr(accepted)}: this host's address ${formatCidr(obstacle.cidr)} ${reason}`,
+    );
+  }
+
   /** The exposed addresses, each with the origins of its network. */
   declared(): readonly unknown[] {
     return this.#bridges.exposed().map(({ cidr, owner }) => [cidr, this.#deps.ingress.originsOf(owner.interface)]);
@@ -178,7 +201,7 @@ export class Exposure {
     if (network.number !== defaultNetwork || !meansOwn)
       return this.#take(ownerIn(network.number, exposedOwner), requested, signal);
     this.#assertBridged();
-    const address = await this.#deps.hostAddress.take();
+    const address = await this.#deps.hostAddress.takeDespiteUnderlay();
     if (signal?.aborted === true) throw apiError("API_TIMEOUT", "the caller went away");
     this.#deps.store.write([{ key: exposedKey, value: Uint8Array.of(1) }]);
     return address;
@@ -186,15 +209,38 @@ export class Exposure {
 
   /** It has no abort signal, because several callers wait for one gateway. */
   async #addGateway(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateways> {
-    const ipv4 = await this.#take(ownerIn(network.number, gatewayOwner), requestIn(network, requested));
+    const wanted = requestIn(network, requested);
+    if (wanted.kind !== "exact")
+      await this.#assertKeepsNameServers(
+        wanted.kind === "subnet" ? wanted.subnet : this.#deps.settings().defaultSubnet,
+        network,
+      );
+    const ipv4 = await this.#take(ownerIn(network.number, gatewayOwner), wanted);
     if (masquerade) this.#bridges.masquerade([ipv4]);
     await this.#reconcile();
     return gatewaysAt({ ipv4, ipv6: (await this.#bridges.ipv6For([ipv4]))[0] });
   }
 
+  /** An admin chose the subnet, and the gateway's address comes with a route to it (decision 0160). @throws EXPOSE_REFUSED */
+  async #assertKeepsNameServers(subnet: Cidr, network: Network): Promise<void> {
+    // The root of a Kubernetes node has configured the range.
+    if (this.#deps.ingress.isNode) return;
+    const isRoutedAlready =
+      hostAddressIn(this.#deps.ipam()) !== undefined ||
+      this.#heldIn(network.number).some((held) => covers(rangeOf(subnetOf(held)), rangeOf(subnet)));
+    const server = isRoutedAlready ? undefined : await nameServerDrawnBy(subnet);
+    if (server === undefined) return;
+    const command = network.number === defaultNetwork ? "weave expose" : `weave expose --network ${network.name}`;
+    throw apiError(
+      "EXPOSE_REFUSED",
+      `this host cannot be the gateway of ${formatCidr(subnet)}: the queries for its name server ${formatIpv4(server)} would go to the mesh. ${command} takes an address anyway`,
+    );
+  }
+
   async #take(owner: AddressOwner, requested: AddressRequest, signal?: AbortSignal): Promise<Cidr> {
     this.#assertBridged();
     if (requested.kind === "exact") await assertUnusedElsewhere(requested.address, this.#deps.settings().range);
+    else this.#deps.hostAddress.assertRangeAccepted();
     const [address] = await granted(this.#deps.request, owner, requested, signal);
     // The host sends from the address of a subnet that the bridge got first.
     await this.#deps.hostAddress.reconcile();
@@ -274,6 +320,14 @@ async function assertUnusedElsewhere(wanted: Cidr, range: Cidr): Promise<void> {
   const { destination, device } = taken;
   const text = `${formatCidr(wanted)} lies in ${destination}, which this host reaches by ${device}; choose an address that is free`;
   throw apiError("EXPOSE_REFUSED", text, { address: formatCidr(wanted), destination, device });
+}
+
+/** A name server of the host that a route to the subnet would win, because the host has no longer prefix for it. */
+async function nameServerDrawnBy(subnet: Cidr): Promise<Ipv4 | undefined> {
+  const servers = ipv4NameServers().filter((server) => cidrContains(subnet, server));
+  if (servers.length === 0) return undefined;
+  const longer = (await ownNetworks()).filter(({ prefixLength }) => prefixLength > subnet.prefixLength);
+  return servers.find((server) => !longer.some((own) => cidrContains(own, server)));
 }
 
 function means(requested: AddressRequest, held: Cidr, network: Network): boolean {

@@ -24,8 +24,7 @@ import type { KernelState } from "../../host/kernel/state.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import type { Task } from "../../host/periodic.ts";
-import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
-import { resolvedConf } from "../../host/resolved.ts";
+import { ipv4NameServers } from "../../host/resolved.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -87,10 +86,12 @@ export class HostAddress {
     void this.reconcile();
   }
 
-  /** Tries again at once after a failure whose cause root may have removed. */
-  retry(): Promise<void> {
+  /** Root has accepted a network or taken that back, so the host may have to take or give up its address at once. */
+  async acceptanceChanged(): Promise<void> {
     this.#failure = undefined;
-    return this.reconcile();
+    await this.releaseIfUnused();
+    // A new address may have to come from another host.
+    void this.reconcile();
   }
 
   close(): void {
@@ -102,8 +103,18 @@ export class HostAddress {
     return [`this host has no address on the mesh, so its programs cannot reach containers: ${this.#failure.reason}`];
   }
 
-  /** Returns the address when the bridge has it. A lone host founds its mesh for it. @throws the errors of an allocation */
+  /**
+   * Returns the address when the bridge has it. A lone host founds its mesh for it. Any admin can add a route that leads to this call.
+   * @throws EXPOSE_REFUSED, the errors of an allocation
+   */
   async take(): Promise<Cidr> {
+    // The root of a Kubernetes node has configured the range, which may contain the addresses of another pod network.
+    if (this.#isAutomatic && this.#held() === undefined) await this.#assertOutsideUnderlay();
+    return this.takeDespiteUnderlay();
+  }
+
+  /** As `take`, also if the host uses addresses of the range outside the mesh. Only the host's root may decide that. */
+  async takeDespiteUnderlay(): Promise<Cidr> {
     this.#takers++;
     try {
       return await this.#ensure();
@@ -114,9 +125,11 @@ export class HostAddress {
 
   async #ensure(): Promise<Cidr> {
     if (this.#held() === undefined) {
-      this.#assertRangeAccepted();
+      this.assertRangeAccepted();
       await this.#allocate();
     }
+    // Root may have taken its acceptance back, and a new host may have learned the range only during the allocation.
+    if (!isHostExposed(this.#deps.store)) this.assertRangeAccepted();
     await this.#declare();
     this.#failure = undefined;
     return this.#held() as Cidr;
@@ -142,9 +155,10 @@ export class HostAddress {
     }
   });
 
-  /** Gives the address up if nothing needs it. */
+  /** Gives the address up if nothing needs it, or if root no longer accepts the range. */
   async releaseIfUnused(): Promise<void> {
-    if (this.#held() === undefined || this.#takers > 0 || this.#isWanted()) return;
+    if (this.#held() === undefined || this.#takers > 0) return;
+    if (this.#isWanted() && (this.#isRangeAccepted() || isHostExposed(this.#deps.store))) return;
     await this.#deps.request({ kind: "release", owner: hostOwner, address: undefined });
     await this.#declare();
   }
@@ -163,10 +177,18 @@ export class HostAddress {
     return isAllowed && (this.#isAutomatic || this.isNeededByRoutes || isHostExposed(this.#deps.store));
   }
 
-  /** The address comes with a route to the whole range, and the founder may have chosen one with public addresses (decision 0160). */
-  #assertRangeAccepted(): void {
+  #isRangeAccepted(): boolean {
     const { range } = this.#deps.settings();
-    if (isPrivateNetwork(range) || this.#deps.isAccepted(range)) return;
+    return isPrivateNetwork(range) || this.#deps.isAccepted(range);
+  }
+
+  /**
+   * Each address on a bridge comes with a route, and the founder may have chosen a range with public addresses (decision 0160).
+   * @throws EXPOSE_REFUSED
+   */
+  assertRangeAccepted(): void {
+    if (this.#isRangeAccepted()) return;
+    const { range } = this.#deps.settings();
     throw apiError(
       "EXPOSE_REFUSED",
       `the mesh's range ${formatCidr(range)} has public addresses, whose traffic would go to the mesh. To agree, run weave route accept ${formatCidr(range)}`,
@@ -177,16 +199,14 @@ export class HostAddress {
   async #assertOutsideUnderlay(): Promise<void> {
     const { range } = this.#deps.settings();
     const outside = (await listAddresses()).filter(({ device }) => !device.startsWith(overlayBridge));
-    const used = [
-      ...outside.map(({ address }) => ipOf(address)),
-      ...this.#deps.underlayPeers(),
-      ...[resolvConf, resolvedConf].flatMap(serversIn),
-    ];
-    const inside = used.flatMap((text) => parseIpv4(text) ?? []).find((address) => cidrContains(range, address));
+    const used = [...outside.map(({ address }) => ipOf(address)), ...this.#deps.underlayPeers()].flatMap(
+      (text) => parseIpv4(text) ?? [],
+    );
+    const inside = [...used, ...ipv4NameServers()].find((address) => cidrContains(range, address));
     if (inside === undefined) return;
     throw apiError(
       "EXPOSE_REFUSED",
-      `it uses ${formatIpv4(inside)} outside the mesh, which is in the mesh's range ${formatCidr(range)}. weave expose takes an address anyway`,
+      `the mesh's range ${formatCidr(range)} contains ${formatIpv4(inside)}, which this host uses outside the mesh. weave expose takes an address anyway`,
     );
   }
 

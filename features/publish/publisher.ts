@@ -209,7 +209,7 @@ export class Publisher {
       return `hides another server: ${used}. To reach that server, run weave publish rm ${portsText(hostPorts)}`;
     // On the default network a host takes its address by itself, and `weave expose` would open all of its ports.
     if (!own && network === defaultNetworkName)
-      return "waits until this host has its address on the mesh. If this stays, run weave status";
+      return "waits until this host has its address on the mesh. If this stays, a warning of weave status says why";
     if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
     if (boundTo !== self && !this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
       return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${networkOption(publication)}`);

@@ -40,7 +40,9 @@ function isCovered(route: Cidr, accepted: readonly Cidr[]): boolean {
 
 export class AcceptedRoutes {
   /** Called after each change. */
-  changed = (): void => {};
+  changed = async (): Promise<void> => {};
+  /** Throws if the host would go on sending the network's traffic to the mesh. */
+  assertRemovable = (_network: Cidr): void => {};
   readonly #store: FeatureContext["store"];
 
   constructor(store: FeatureContext["store"]) {
@@ -56,7 +58,7 @@ export class AcceptedRoutes {
   }
 
   /** Accepts all routes within the network, also future ones. False: it was accepted already. @throws ROUTE_INVALID */
-  add(network: Cidr): boolean {
+  async add(network: Cidr): Promise<boolean> {
     if (isDefault(network)) {
       const text = "cannot accept default: only containers with the label weave.route=default use it. Name a network";
       throw apiError("ROUTE_INVALID", text, { network: "default" });
@@ -65,19 +67,20 @@ export class AcceptedRoutes {
   }
 
   /** False: it was not accepted. @throws ROUTE_UNKNOWN if an overlapping network stays accepted, which the user may have meant */
-  remove(network: Cidr): boolean {
-    if (this.#set(network, undefined)) return true;
+  async remove(network: Cidr): Promise<boolean> {
+    if (await this.#set(network, undefined)) return true;
     const other = this.all().find((one) => cidrContains(one, network.address) || cidrContains(network, one.address));
     if (other === undefined) return false;
     const text = `this host has accepted ${formatCidr(other)}, and not ${formatCidr(network)}. Name that network`;
     throw apiError("ROUTE_UNKNOWN", text, { network: formatCidr(network) });
   }
 
-  #set(network: Cidr, value: Uint8Array | undefined): boolean {
+  async #set(network: Cidr, value: Uint8Array | undefined): Promise<boolean> {
     const key = keyPrefix + formatCidr(network);
     if ((this.#store.get(key) === undefined) === (value === undefined)) return false;
+    if (value === undefined) this.assertRemovable(network);
     this.#store.write([{ key, value }]);
-    this.changed();
+    await this.changed();
     return true;
   }
 }

@@ -23,7 +23,7 @@ import type { HostRoute } from "./announcements.ts";
 import { clientAddress } from "./anonymous-client.ts";
 import { destinationText, everywhere, isDefault, overlap, whyNotRoutable } from "./destinations.ts";
 import { compareCandidates, type Election } from "./election.ts";
-import type { MeshRoutes } from "./mesh-routes.ts";
+import { isAddressRefused, type MeshRoutes } from "./mesh-routes.ts";
 import { problemOf } from "./offers.ts";
 
 type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
@@ -34,7 +34,13 @@ const routesNamedMax = 3;
 
 export function routesHandlers(parts: RoutesParts): RoutesHandlers {
   const { routes } = parts;
-  const applied = (changed: boolean) => routes.apply().then(() => ({ changed }));
+  const applied = async (changed: boolean) => {
+    // The change has succeeded although the host may have no address for other routes. `reconcile` makes that a warning.
+    await routes
+      .apply()
+      .catch((error: unknown) => (isAddressRefused(error) ? routes.reconcile() : Promise.reject(error)));
+    return { changed };
+  };
   return {
     "GET /v1/routes": () => routesView(parts),
     "PUT /v1/routes": async ({ network: text, twoWay }, signal) => {
@@ -58,8 +64,10 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
       const client = clientAddress(parts);
       return { client: client === undefined ? null : formatIpv4(client.address) };
     },
-    "PUT /v1/routes/accepted": async ({ network }) => applied(routes.accepted.add(parseDestination(network))),
-    "DELETE /v1/routes/accepted": async ({ network }) => applied(routes.accepted.remove(parseDestination(network))),
+    "PUT /v1/routes/accepted": async ({ network }) =>
+      routes.accepted.add(parseDestination(network, "accept")).then(applied),
+    "DELETE /v1/routes/accepted": async ({ network }) =>
+      routes.accepted.remove(parseDestination(network, "accept")).then(applied),
     "PUT /v1/routes/approvals": (request) => setApproval(parts, request, true).then(applied),
     "DELETE /v1/routes/approvals": (request) => setApproval(parts, request, false).then(applied),
   };
@@ -96,11 +104,11 @@ function assertOffered(parts: RoutesParts, range: Cidr): void {
 }
 
 /** @throws ROUTE_INVALID */
-function parseDestination(text: string): Cidr {
+function parseDestination(text: string, verb: "route" | "accept" = "route"): Cidr {
   const network = text === "default" ? everywhere : parseCidr(text);
   const reason = network === undefined ? whyNotNetwork(text) : whyNotRoutable(network);
   if (network !== undefined && reason === undefined) return network;
-  throw apiError("ROUTE_INVALID", `cannot route ${text}: ${reason}`, { network: text });
+  throw apiError("ROUTE_INVALID", `cannot ${verb} ${text}: ${reason}`, { network: text });
 }
 
 function whyNotNetwork(text: string): string {

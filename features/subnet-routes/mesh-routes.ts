@@ -4,6 +4,7 @@
  */
 
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
@@ -11,8 +12,7 @@ import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
-import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
-import { resolvedConf } from "../../host/resolved.ts";
+import { ipv4NameServers } from "../../host/resolved.ts";
 import { ownIpv4Addresses, ownNetworks } from "../../host/route.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
@@ -41,8 +41,7 @@ export const routesKernel = {
   setAnonymousClient,
   ownNetworks,
   ownIpv4Addresses,
-  nameServers: (): readonly Ipv4[] =>
-    [resolvConf, resolvedConf].flatMap(serversIn).flatMap((server) => parseIpv4(server) ?? []),
+  nameServers: ipv4NameServers,
   probe: probeByTcp,
 };
 export type RoutesKernel = typeof routesKernel;
@@ -67,6 +66,10 @@ const claimAfterRounds = 6;
 const probedMax = 64;
 /** Other hosts probe each gateway twice a second, and this host gets a report of it once a second. */
 const heardWithinMs = 2_500;
+
+/** Whether the host's root has yet to agree to an address on the mesh (host-address.ts). */
+export const isAddressRefused = (error: unknown): boolean =>
+  error instanceof WeaveError && error.code === "EXPOSE_REFUSED";
 
 export class MeshRoutes {
   readonly name = "Routes";
@@ -276,7 +279,7 @@ export class MeshRoutes {
     await this.#reviewOffers(range);
     if (!isNeeded || !isAllowed) return this.#removeBridged();
     this.#isUsed = true;
-    const { address } = await this.#deps.hostAddress.take();
+    const { address } = await this.#takeAddress();
     const surroundings = await this.#surroundings();
     const whyWaiting = this.acceptanceCheck();
     // All containers get the route of an offer without asking for it, so they follow their host.
@@ -306,6 +309,18 @@ export class MeshRoutes {
     this.#reportGateways(this.elections());
     if (own.routes.length > 0 && own.address !== address) await this.announcements.setAddress(address);
     this.#probeLater();
+  }
+
+  /** The routes need the address as their source. So they go when root no longer accepts the mesh's range. */
+  async #takeAddress(): Promise<Cidr> {
+    try {
+      return await this.#deps.hostAddress.take();
+    } catch (error) {
+      if (isAddressRefused(error) && this.#address !== undefined) await this.#removeBridged();
+      // The task must go on trying.
+      this.#isUsed = true;
+      throw error;
+    }
   }
 
   /** A node leaves all Service addresses to its kube-proxy: its own cluster's range may be the same as an offered one. */

@@ -3,6 +3,7 @@
  * all networks. h1 is the gateway to a site, whose machine also has a public address and answers with the client's address.
  */
 import { expect, test } from "vitest";
+import { cniCaller, network as cniNetwork } from "./cni-calls.ts";
 import { meshLab } from "./mesh-lab.ts";
 import { scratchPods } from "./scratch-pods.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
@@ -28,6 +29,17 @@ const routeOn = async (host: string, network: string) =>
   (await lab.client(host).call("GET /v1/routes")).routes.find((route) => route.network === network);
 const hasMeshAddress = async (host: string) => (await sh(host, "ip -4 address")).includes("weave:host");
 let web = "";
+let added = 0;
+
+/** Adds a container of CNI whose gateway is its host, and returns the error or `added`. */
+async function addWithGateway(host: string): Promise<string> {
+  const plugins = "/run/cni-plugins";
+  await weave(host, "setup-cni", `--bin-dir=${plugins}`, `--conf-dir=${plugins}.d`);
+  const container = { container: `pod${added++}`, netns: (await newPod()).path };
+  const call = cniCaller(() => lab.name, host, plugins);
+  const { status, output } = await call({ command: "ADD", ...container, config: cniNetwork({ isGateway: true }) });
+  return status === 0 ? "added" : JSON.stringify(output);
+}
 
 test("the friend stays in its network when the admin ends the confinement, and both see what waits", async () => {
   await sh(admin, "weave network create shared; weave network create backups");
@@ -125,6 +137,7 @@ test("a host that an admin has merely confined is told that it has no limit", as
 
 test("a mesh whose range is public gets a host's traffic only after its root accepts the range", async () => {
   for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await sh(member, ": >/run/resolv.conf");
   await sh(admin, `ip route del ${publicNetwork}; weave launch --name=h1 --ipalloc-range=${publicNetwork}`);
   await lab.hostAddress(admin);
   await join(member);
@@ -132,6 +145,38 @@ test("a mesh whose range is public gets a host's traffic only after its root acc
   await eventually(async () => JSON.stringify(await statusOf(member))).toContain(remedy);
   expect(await site.seenAs(member, publicAddress)).toBe(underlayOf(member));
   const { address } = await attach(admin);
+  await sh(admin, `weave route add ${siteNetwork}`);
+  expect(await addWithGateway(member)).toContain(remedy);
   await sh(member, remedy);
   await reaches(member, address);
+  await eventually(() => sh(member, `ip route get ${machine}`)).toContain("dev weave");
+
+  const undo = ["route", "accept", "--undo", publicNetwork];
+  await weave(member, "expose");
+  expect(await tries(member, ...undo)).toMatchObject(failure(5, "weave hide"));
+  await weave(member, "hide");
+  await weave(member, ...undo);
+  await site.becomes(member, publicAddress, underlayOf(member));
+  expect(await sh(member, `ip route get ${machine}`)).not.toContain("dev weave");
+  expect(await weave(member, "status")).toContain(remedy);
+  await sh(member, remedy);
+  await eventually(() => sh(member, `ip route get ${machine}`)).toContain("dev weave");
+  expect(await addWithGateway(member)).toBe("added");
+  expect(await tries(member, ...undo)).toMatchObject(failure(5, "gateway"));
+});
+
+test("neither a route nor a gateway draws a name server in the mesh's range, until root exposes the host", async () => {
+  const server = "10.36.0.53";
+  const routeToServer = () => sh(member, `ip route get ${server}`);
+  for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await sh(member, `echo nameserver ${server} >/run/resolv.conf`);
+  await sh(admin, `weave launch --name=h1; weave route add ${siteNetwork}`);
+  await join(member);
+  await eventually(() => weave(member, "status")).toMatch(/cannot apply the routes.* 10\.36\.0\.53/);
+  expect(await addWithGateway(member)).toContain(`name server ${server}`);
+  expect(await routeToServer()).toContain(`via ${underlayOf(friend)}`);
+  await weave(member, "expose");
+  expect(await routeToServer()).toContain("dev weave");
+  await eventually(() => sh(member, `ip route get ${machine}`)).toContain("dev weave");
+  expect(await addWithGateway(member)).toBe("added");
 });
