@@ -16,7 +16,12 @@ export async function list({ json = false }: { readonly json?: boolean }): Promi
 }
 
 export async function rename(host: string, name: string, { json = false }: { readonly json?: boolean }): Promise<void> {
-  const { changed } = await new WeaveClient().call("POST /v1/members/rename", { peer: host, name });
+  const client = new WeaveClient();
+  const warningsNow = async () => new Set((await client.call("GET /v1/status")).router.warnings);
+  const before = await warningsNow();
+  const { changed } = await client.call("POST /v1/members/rename", { peer: host, name });
+  // A policy may still deny the former name.
+  for (const warning of (await warningsNow()).difference(before)) note(escapeControls(`weave: warning: ${warning}`));
   print({ json }, { changed, host, name }, () =>
     changed ? `${host} is now called ${name}` : `renamed nothing: a host is called ${name} already`,
   );

@@ -184,6 +184,7 @@ export class HostPolicy {
     const isJudging = this.#isFiltering && !this.isOfKubernetes;
     return [
       ...this.#mesh.warnings(rows),
+      ...this.#memberAddresses.unknownHostWarnings(this.#objects.policies.values()),
       ...this.#labelWarnings,
       ...(this.#ignoresMeshPolicies ? [meshPoliciesIgnored] : []),
       ...(this.#handedIn.cluster === undefined ? [] : nonPodWarnings(rows)),

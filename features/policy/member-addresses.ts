@@ -3,11 +3,17 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type IpRange, rangeOf } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
+import { printable } from "../../base/printable.ts";
 import type { AddressUsers } from "../../ipam-crdt/address-users.ts";
 import type { FeatureContext } from "../feature.ts";
+import { listedHosts } from "./objects/owner-labels.ts";
+import type { Policy } from "./objects/policy.ts";
 import type { HostAddresses } from "./objects/read-cluster-policy.ts";
 
 type Deps = Pick<FeatureContext, "addressUsers" | "members">;
+
+/** The longest value of a label. */
+const nameLengthMax = 63;
 
 export class MemberAddresses {
   readonly #deps: Deps;
@@ -32,9 +38,27 @@ export class MemberAddresses {
     return this.#known.hosts;
   }
 
+  /** A rule follows a name, so `weave host rename` ends the Deny of a host. One warning for each name that no member has. */
+  unknownHostWarnings(policies: Iterable<Policy>): readonly string[] {
+    return [...policies].flatMap((policy) => {
+      if (!policy.deniesHosts) return [];
+      const unknown = deniedNamesIn(policy).difference(new Set(this.all().map(({ name }) => name)));
+      return [...unknown].map(
+        (name) =>
+          `the policy ${policy.id} denies the host ${printable(name, nameLengthMax)}, but no host has that name. If the host was renamed, apply the policy with its new name`,
+      );
+    });
+  }
+
   membersChanged(): void {
     this.#known = undefined;
   }
+}
+
+function deniedNamesIn({ ingress = [], egress = [] }: Policy): Set<string> {
+  const peers = [...ingress, ...egress].flatMap((rule) => (rule.action === "Deny" ? (rule.peers ?? []) : []));
+  const selectors = peers.flatMap((peer) => (peer.kind === "pods" ? [peer.pods, peer.namespaces] : []));
+  return new Set(selectors.flatMap((selector) => (typeof selector === "string" ? [] : listedHosts(selector))));
 }
 
 /** A floating or disputed address counts for each host that may use it. An IPv6 address of the mesh ends with an IPv4 address. */

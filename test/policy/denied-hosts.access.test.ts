@@ -77,6 +77,7 @@ async function guardedDatabase(first: Facts) {
   };
   return {
     objects,
+    warnings: () => members.unknownHostWarnings(objects.policies.values()),
     /** The directions in which the peer and the database can connect. */
     open: () => {
       objects.followHosts();
@@ -119,6 +120,16 @@ testVariants("a block ends at its last address", openWith, { ...base, first: "10
 
 testVariants("a Deny of all hosts leaves out the nodes", openWith, { ...base, podSelector: byHost("Exists") }, "", [
   ["isNode", true, both],
+]);
+
+const warningsWith = async (facts: Facts) => (await guardedDatabase(facts)).warnings().length;
+
+testVariants("a Deny of a name that no host has is a warning", warningsWith, { ...base, name: "renamed" }, 1, [
+  ["name", "vps", 0],
+  ["action", "Accept", 0],
+  ["podSelector", byHost("NotIn", "vps"), 0],
+  ["podSelector", byHost("In", "vps", "renamed", "office"), 2],
+  ["namespaceSelector", byHost("In", "office"), 2],
 ]);
 
 test("the label counts in a selector of namespaces too", async () => {

@@ -25,7 +25,7 @@ export function addCommands(program: Command): void {
     usage: "rename <host> <name>",
     summary: "Give a host another name",
     details:
-      "HOST is a name, or an id from weave host ls. Run it on an admin. All hosts show the new name, and a DNS name that weave expose gave the host follows it.",
+      "HOST is a name, or an id from weave host ls. Run it on an admin. All hosts show the new name, and a DNS name that weave expose gave the host follows it. Policies that name the host by the label weave.host do not: apply them with the new name.",
     examples: [["host rename ubuntu-2 office", ""]],
   }).action(lazily(async () => (await import("../host.ts")).rename));
 

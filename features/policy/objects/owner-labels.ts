@@ -37,6 +37,13 @@ export function namesOnlyHosts(selectors: readonly Selector[]): boolean {
   return requirements.length > 0 && requirements.every(({ key }) => key === hostLabel);
 }
 
+/** The names that the selector lists as the values of `weave.host` that it matches. */
+export function listedHosts({ requirements }: Selector): readonly string[] {
+  return requirements.flatMap(({ key, operator, values }) =>
+    key === hostLabel && operator === "In" ? [...values] : [],
+  );
+}
+
 /** Pods lack the label, so `Exists` means "all containers", and must not match the nodes. A node counts only if its name is listed. */
 export function selectsHost(selectors: readonly Selector[], { name, isNode }: SignedHost): boolean {
   const isListed = selectors.some(({ requirements }) => requirements.some(({ operator }) => operator === "In"));
