@@ -13,7 +13,13 @@ import type { SharedFamily } from "./stages.ts";
 
 type Version = "ipv4" | "ipv6";
 
-const versionOfHeader: Readonly<Record<string, Version>> = { ip: "ipv4", icmp: "ipv4", ip6: "ipv6", icmpv6: "ipv6" };
+const versionOfHeader: Readonly<Record<string, Version>> = {
+  ip: "ipv4",
+  icmp: "ipv4",
+  igmp: "ipv4",
+  ip6: "ipv6",
+  icmpv6: "ipv6",
+};
 
 const isMatch = (statement: Statement): statement is Match => "match" in statement;
 const isVersionMatch = (statement: Statement) =>

@@ -35,7 +35,7 @@ const comparisons: Readonly<Record<Operator, number>> = { "==": 0, "!=": 1, "<":
 /** NFT_DYNSET_OP_* */
 const changes = { add: 0, update: 1, delete: 2 } as const;
 const networks = { ip: "ipv4", ip6: "ipv6" } as const;
-const transports = { icmp: "ip", icmpv6: "ip6", tcp: undefined, udp: undefined } as const;
+const transports = { icmp: "ip", icmpv6: "ip6", igmp: "ip", tcp: undefined, udp: undefined } as const;
 const ethernet = 1;
 /** NF_NAT_RANGE_* */
 const portGiven = 2;

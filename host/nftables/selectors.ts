@@ -3,7 +3,7 @@ import type { Expression } from "./expressions.ts";
 import type { Scalar, TypeName } from "./types.ts";
 
 /** The protocol that a packet must have before a field is read: only IPv4 has an IPv4 header. */
-export type Header = "ethernet" | "ip" | "ip6" | "arp" | "icmp" | "icmpv6" | "tcp" | "udp";
+export type Header = "ethernet" | "ip" | "ip6" | "arp" | "icmp" | "icmpv6" | "igmp" | "tcp" | "udp";
 
 export interface Selected {
   readonly type: TypeName;
@@ -122,8 +122,7 @@ const table = {
   "ip6 saddr & last byte": { ...payload("ipv6_addr", "ip6", "network", 8, 16), mask: "::ff" },
   "icmp type": payload("icmp_type", "icmp", "transport", 0, 1),
   "icmpv6 type": payload("icmpv6_type", "icmpv6", "transport", 0, 1),
-  /** For a rule that has matched the protocol. */
-  "igmp type": payload("igmp_type", undefined, "transport", 0, 1),
+  "igmp type": payload("igmp_type", "igmp", "transport", 0, 1),
   "tcp dport": payload("inet_service", "tcp", "transport", 2, 2),
   "tcp flags": payload("tcp_flag", "tcp", "transport", 13, 1),
   "udp sport": payload("inet_service", "udp", "transport", 0, 2),

@@ -714,6 +714,17 @@ const toGroup: Packet = { from: tap, source: v4.remote, target: "224.0.0.1", pro
 const solicitation: Packet = { from: tap, source: v6.remote, target: v6.gateway, protocol: "icmp", type: 135 };
 const privateGateway: readonly Trial[] = [
   ...[v4, v6].flatMap((own) => gatewayTrials(own, false)),
+  // The first byte of each source port is the type of a message that the gateway accepts: IGMP's query, and those of ICMPv6.
+  ...[v4, v6].flatMap((own) =>
+    (["tcp", "udp"] as const).flatMap((protocol) =>
+      trials(
+        `a member calls the gateway ${own.gateway} by ${protocol}`,
+        { from: tap, source: own.remote, target: own.gateway, protocol },
+        "dropped",
+        ...dropped("sourcePort", ...[0x11, 130, 135, 136].map((type) => type << 8)),
+      ),
+    ),
+  ),
   ...trials("the querier's query", toGroup, "host", ...dropped("type", 0x16), ...dropped("from", tap8)),
   ...trials(
     "neighbour discovery",
