@@ -13,6 +13,8 @@ export interface RunPaths {
   readonly endpoints: string;
   /** The role of the router that set up the host's network, one line (router/role.ts). */
   readonly role: string;
+  /** The interfaces on which the router has turned forwarding on (features/containers/forwarding-interfaces.ts). */
+  readonly forwarding: string;
   /** Copies of the shared values, in a folder for each identity of the host. */
   readonly values: string;
   /** Authenticates the sessions of browsers that look at the map. */
@@ -40,6 +42,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
     datapathSocket: `${directory}/datapath.sock`,
     endpoints: `${directory}/endpoints`,
     role: `${directory}/role`,
+    forwarding: `${directory}/forwarding.json`,
     values: `${directory}/values`,
     mapKey: `${directory}/map.key`,
     token: `${directory}/token`,

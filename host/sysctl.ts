@@ -102,11 +102,6 @@ export function restoreSysctls(refused: (name: string, error: Error) => void): P
   });
 }
 
-/** Whether this process has set it, and not released it. */
-export function isSysctlKept(name: string): boolean {
-  return kept.has(name);
-}
-
 /** Stops maintaining these settings. */
 export function releaseSysctls(names: readonly string[]): void {
   for (const name of names) kept.delete(name);

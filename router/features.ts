@@ -76,7 +76,11 @@ export function featuresOf(
   });
   // Beside another pod network, the host is a gateway like any other.
   const isNode = config.expectPolicy;
-  const ingress = new Ingress({ ...context, networks, isNode }, config.exposeFrom, names.servedDomain() !== undefined);
+  const ingress = new Ingress(
+    { ...context, networks, isNode, forwardingFile: paths.forwarding },
+    config.exposeFrom,
+    names.servedDomain() !== undefined,
+  );
   const isAccepted = (range: Cidr): boolean => isSameCidr(range, config.range) || routes.accepted.covers(range);
   const hostAddress = new HostAddress({ ...context, networks, ingress, isAccepted }, !config.isNode);
   const exposure = new Exposure({ ...context, networks, ingress, hostAddress });

@@ -218,7 +218,7 @@ export class HostNetwork {
 }
 
 /** Removes containers' interfaces, bridge, TAP device and all rules. The datapath process has ended before. */
-export async function takeDownNetwork({ endpoints, values, role }: RunPaths): Promise<void> {
+export async function takeDownNetwork({ endpoints, values, role, forwarding }: RunPaths): Promise<void> {
   await releaseLanPorts();
   await removeAttachments();
   for (const { name, master } of await listLinks())
@@ -227,7 +227,7 @@ export async function takeDownNetwork({ endpoints, values, role }: RunPaths): Pr
   await removeAllRouting();
   await removeAllLinks();
   // Other interfaces stop forwarding before their guard goes.
-  await forwardFrom(noInterfaces, () => removeAllTables());
+  await forwardFrom(noInterfaces, forwarding, () => removeAllTables());
   // Last, because another program may hold the lock of iptables.
   await withdrawForwarding();
 }

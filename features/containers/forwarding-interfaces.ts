@@ -1,16 +1,20 @@
 /**
  * The gateway of containers, of a route or of `weave expose --from` must forward packets that arrive on its other interfaces. `net.ipv4.ip_forward=1` would make it a
  * router between all its networks, also after `weave reset`. So where that setting is 0, a gateway turns on forwarding
- * for single interfaces, and ingress-rules.ts lets them forward only to the mesh. The guard also records them.
+ * for single interfaces, and ingress-rules.ts lets them forward only to the mesh. A file under /run records them, because
+ * a flush deletes the guard, and the next router must not take the setting for the administrator's.
  * A host that publishes ports does the same for IPv6, which has such a setting since Linux 6.17.
  */
 
+import { rmSync } from "node:fs";
+import { jsonIn } from "../../base/fields.ts";
 import { familyOf, type IpFamily, ipFamilies, ipOf, linkLocalIpv6, prefixContains } from "../../base/ip.ts";
 import { overlayBridge } from "../../host/bridge.ts";
+import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
-import { listElements } from "../../host/nftables/listing.ts";
-import { isSysctlKept, readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
-import { ingressTable, openedSets } from "./ingress-rules.ts";
+import { placeFile } from "../../host/place-file.ts";
+import { readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
+import { readText } from "../../host/text-file.ts";
 
 /** Names of interfaces, for each family. */
 export type Interfaces = Readonly<Record<IpFamily, readonly string[]>>;
@@ -40,25 +44,44 @@ export async function outsideInterfaces(family: IpFamily): Promise<readonly stri
 /**
  * Makes these interfaces forward, and turns forwarding off where an earlier call turned it on. `guard` must replace the guard; it gets
  * the interfaces that forward only for this reason.
- * @throws the errors of `guard`
+ * @param file records these interfaces by index, which a new name does not change
+ * @throws the errors of `guard`, and the system's error for the file
  */
-export async function forwardFrom(wanted: Interfaces, guard: (opened: Interfaces) => Promise<void>): Promise<void> {
-  const opened = { IPv4: await closeAllBut(wanted.IPv4, "IPv4"), IPv6: await closeAllBut(wanted.IPv6, "IPv6") };
+export async function forwardFrom(
+  wanted: Interfaces,
+  file: string,
+  guard: (opened: Interfaces) => Promise<void>,
+): Promise<void> {
+  const links = [...(await linkSummaries()).values()];
+  const recorded = jsonIn(Buffer.from(readText(file) ?? "")) as Partial<Record<IpFamily, unknown>> | null | undefined;
+  const close = (family: IpFamily) => {
+    const indexes = recorded?.[family];
+    const before = links
+      .filter(({ index }) => Array.isArray(indexes) && indexes.includes(index))
+      .map(({ name }) => name);
+    return closeAllBut(wanted[family], before, family);
+  };
+  const opened = { IPv4: await close("IPv4"), IPv6: await close("IPv6") };
+  const indexesOf = (names: readonly string[]) =>
+    links.filter(({ name }) => names.includes(name)).map(({ index }) => index);
+  if (opened.IPv4.length + opened.IPv6.length === 0) rmSync(file, { force: true });
+  else placeFile(file, 0o600, JSON.stringify({ IPv4: indexesOf(opened.IPv4), IPv6: indexesOf(opened.IPv6) }));
   await guard(opened);
   const settings = ipFamilies.flatMap((family) => opened[family].map((name) => [forwardingOf(name, family), "1"]));
   await writeSysctls(Object.fromEntries(settings));
 }
 
 /** Turns forwarding off where it is no longer wanted. Returns those of `wanted` that would not forward without weave. */
-async function closeAllBut(wanted: readonly string[], family: IpFamily): Promise<readonly string[]> {
-  const before = ((await listElements(ingressTable, openedSets[family])) ?? []).map(({ key }) => String(key[0]));
+async function closeAllBut(
+  wanted: readonly string[],
+  before: readonly string[],
+  family: IpFamily,
+): Promise<readonly string[]> {
   const isRouter = (await readSysctl(hostWide[family])) === "1";
   const opened: string[] = [];
   for (const name of isRouter ? [] : new Set(wanted)) {
-    // A kept setting is ours also after another program flushed the guard.
-    const isOurs = before.includes(name) || isSysctlKept(forwardingOf(name, family));
     const value = await readSysctl(forwardingOf(name, family));
-    if (value === "0" || (isOurs && value !== undefined)) opened.push(name);
+    if (value === "0" || (before.includes(name) && value !== undefined)) opened.push(name);
   }
   for (const name of before.filter((one) => !opened.includes(one))) {
     const setting = forwardingOf(name, family);

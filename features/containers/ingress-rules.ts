@@ -33,7 +33,7 @@ import { uTurnChains } from "./u-turn-rules.ts";
 export const ingressTable = sectionOf("inet", "ingress");
 /** Only rules of this family see the port by which a packet came. */
 export const markingTable = sectionOf("bridge", "ingress");
-export const openedSets: Readonly<Record<IpFamily, NamedSet>> = {
+const openedSets: Readonly<Record<IpFamily, NamedSet>> = {
   IPv4: { name: "opened", key: "ifname" },
   IPv6: { name: "opened6", key: "ifname" },
 };
@@ -318,10 +318,9 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
     // No later rule drops these (decision 0136). VXLAN has no replies, so it would meet most of them.
     ...guard.ranges.map((range) => [isOutside, ...isNotToMesh(range), accept]),
     [fromMesh, isRelated, jump("errors")],
-    [isOutside, isReply, accept],
     // Only replies to the host's own connections. Broadcasts that the bridge passes on are tracked although the host drops its copy,
     // so a member can make any exchange of broadcasts look established.
-    [isReply, match("ct direction", "==", "reply"), match("fib daddr type", "==", "local"), accept],
+    [match("ct direction", "==", "reply"), match("fib daddr type", "==", "local"), accept],
     [match("iifname", "==", "lo"), accept],
     // spoof-rules.ts has dropped all but DNS.
     [isTo(linkLocalAddress), accept],

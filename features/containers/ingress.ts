@@ -40,6 +40,8 @@ type IngressDeps = FeatureContext & {
   readonly networks: Pick<Networks, "here">;
   /** Weave is the pod network of this Kubernetes node. */
   readonly isNode: boolean;
+  /** `RunPaths.forwarding` */
+  readonly forwardingFile: string;
 };
 
 export type Destinations = Pick<IngressGuard, "announced" | "twoWay" | "sites" | "approved" | "exitAddresses">;
@@ -154,13 +156,17 @@ export class Ingress {
     const sysctls = Object.fromEntries(
       ipFamilies.flatMap((family) => forwarding[family].map((bridge) => [forwardingOf(bridge, family), "1"])),
     );
-    await forwardFrom({ ...wanted, IPv4: wanted.IPv4.filter((origin) => !isNetwork(origin)) }, async (opened) => {
-      const names = [...opened.IPv4, ...opened.IPv6];
-      const bridges = names.length === 0 ? [] : await listLinks("bridge");
-      const openedBridges = bridges.map(({ name }) => name).filter((name) => names.includes(name));
-      const tables = ingressRules({ ...guard, opened, openedBridges });
-      await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
-    });
+    await forwardFrom(
+      { ...wanted, IPv4: wanted.IPv4.filter((origin) => !isNetwork(origin)) },
+      this.#deps.forwardingFile,
+      async (opened) => {
+        const names = [...opened.IPv4, ...opened.IPv6];
+        const bridges = names.length === 0 ? [] : await listLinks("bridge");
+        const openedBridges = bridges.map(({ name }) => name).filter((name) => names.includes(name));
+        const tables = ingressRules({ ...guard, opened, openedBridges });
+        await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
+      },
+    );
     this.gatewayFor = { isExit: guard.exitAddresses.length > 0, bridges: guard.gateways.map(({ bridge }) => bridge) };
     // A node's TAP device always allows them (router/network.ts).
     if (!this.isNode) await allowUTurns(this.gatewayFor.isExit && guard.published.IPv4.length > 0);
@@ -189,7 +195,7 @@ export class Ingress {
     const networks = (await hasChain(ingressTable, "input_access")) ? this.#deps.networks.here() : [];
     for (const network of networks) if ((await listAddresses(bridgeOf(network))).length > 0) return;
     const tables = [ingressTable, markingTable].map((table) => ({ ...table, chains: [] }));
-    await forwardFrom(noInterfaces, () => this.#deps.kernel.set(this.name, { tables }));
+    await forwardFrom(noInterfaces, this.#deps.forwardingFile, () => this.#deps.kernel.set(this.name, { tables }));
   }
 }
 

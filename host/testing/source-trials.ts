@@ -211,6 +211,11 @@ function trialsAcrossBridge(filtersBridges: boolean) {
       { from: web, nextHop: tap, source: "fd07::9", target: "fd00::9" },
       tracked(tap),
     ),
+    ...trials(
+      "a frame for another MAC has the address and port that Docker publishes",
+      { ...toDevice, target: "10.32.255.1", port: 8080 },
+      lan,
+    ),
     ...trials("a frame comes from a group", { ...toWeb, source: "224.0.0.1" }, "dropped", dropped("255.255.255.255")),
     ...trials("a frame comes from a group of IPv6", { ...toWeb6, source: "ff02::1" }, "dropped"),
     ...trials(

@@ -149,6 +149,16 @@ describe("IPv6", () => {
     await sh(home, `weave detach ${pod.path}`);
   });
 
+  test("a router that starts after a flush guards the interfaces that the earlier one opened", async () => {
+    const guarded = () => says(vps, "nft list set inet weave ingress.opened6");
+    const wasOpened = (await guarded()).includes('"site"');
+    await lab.lab("kill", vps);
+    await sh(vps, "nft delete table inet weave");
+    await lab.lab("start", vps);
+    await soon(() => get6(8080)).toBe(`web ${client6}`);
+    expect((await guarded()).includes('"site"')).toBe(wasOpened);
+  });
+
   test("a flow ends with weave publish rm, and so does forwarding with the last port", async () => {
     const running = flow(server6, 7002);
     await running.printed("web");

@@ -144,6 +144,9 @@ const subjects: readonly Subject[] = [
     name: "published ports",
     setUps: forwardingSetUps,
     harmless: {
+      "without a container the packet is lost either way": [
+        / \[(iifname != weave\*|fib saddr \. iif oif != 0)\] .*drop no_gateway$/,
+      ],
       "a connection to the container that was first for a public address has been translated": [
         /\[ct status dnat\] .* takeSource ct original ip6? daddr$/,
       ],

@@ -23,6 +23,9 @@ const v4 = {
   other: "10.32.0.3",
   client: "203.0.113.9",
   elsewhere: "203.0.113.10",
+  /** Public addresses to which the host has a route by the mesh, and by its LAN. */
+  behindMesh: "198.18.0.1",
+  behindLan: "198.18.0.2",
   /** The host's addresses at which no port is published. */
   unpublished: [linkLocalAddress, "127.0.0.1"],
   /** Of the host and of a container on the container bridge with this index. */
@@ -42,6 +45,8 @@ const v6: Addresses = {
   other: "fd00::3",
   client: "2001:db8:9::9",
   elsewhere: "2001:db8:9::a",
+  behindMesh: "2001:db8:7::1",
+  behindLan: "2001:db8:7::2",
   unpublished: [],
   onBridge: (at, machine) => `fd17:${at + 1}::${machine}`,
   uplink: (at) => `2001:db8:2::${at + 1}`,
@@ -51,6 +56,9 @@ const containerBridges = ["docker0", "br-1", "podman0"];
 const linkLocal = "fe80::1";
 /** The networks whose machines are not clients. */
 const excluded = ["10.32.0.0/13", "172.16.0.0/12", "192.168.0.0/16"];
+
+/** Addresses of those networks to which the host has a route by its uplink. */
+const excludedClients = ["10.39.0.9", "172.31.0.9"];
 
 /** Other programs: one translates before weave, one after it, and `weave expose` masquerades what enters the mesh. */
 function otherPrograms({ other, ownInLan, web, exposed }: Addresses): string {
@@ -84,6 +92,8 @@ const layout: Layout = {
     ),
   },
   script: `ip route add default via ${v4.router}; ip route add default via ${v6.router}
+    ${both.map((own) => `ip route add ${own.behindMesh} dev weave; ip route add ${own.behindLan} dev eth1`).join("; ")}
+    ip route add ${excludedClients[0]} via ${v4.router}
     sysctl -qw net.ipv4.conf.all.route_localnet=1 net.ipv6.icmp.ratemask=255 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.weave.send_redirects=0
     ${both.map(otherPrograms).join("\n")}`,
 };
@@ -255,12 +265,28 @@ const gatewayTrials = trials(
 
 type Variant = readonly [changes: Partial<Publication>, trials: readonly Trial[], ofGateway?: Clients["ofGateway"]];
 
+/** Packets that have a return route but come from the mesh, and packets from the uplink without one. Their refusal does not return to the sender. */
+const ofWrongInterface = both.flatMap((own) => [
+  ...trials(
+    `${own.behindMesh} comes from the mesh`,
+    { ...visitOf(own), from: "weave", source: own.behindMesh },
+    "dropped",
+  ),
+  ...trials(`${own.behindLan} is forged on the uplink`, { ...visitOf(own), source: own.behindLan }, "dropped"),
+]);
+const ofExcluded = excludedClients.flatMap((source) =>
+  trials(`the private client ${source}`, { ...visitOf(v4), source }, "refused"),
+);
+
 const variants: Readonly<Record<string, Variant>> = {
-  "a port": [{}, [...both.flatMap(portTrials), ...toUnpublishedIpv6]],
-  "a port with --masquerade": [{ masquerade: true }, [...both.flatMap(masqueradeTrials), ...toUnpublishedIpv6]],
+  "a port": [{}, [...both.flatMap(portTrials), ...ofWrongInterface, ...ofExcluded, ...toUnpublishedIpv6]],
+  "a port with --masquerade": [
+    { masquerade: true },
+    [...both.flatMap(masqueradeTrials), ...ofWrongInterface, ...toUnpublishedIpv6],
+  ],
   "a port without a container": [
     { target: undefined, targetIpv6: undefined },
-    [...both.flatMap(trialsWithoutContainer), ...toUnpublishedIpv6],
+    [...both.flatMap(trialsWithoutContainer), ...ofWrongInterface, ...ofExcluded, ...toUnpublishedIpv6],
   ],
   "a port of a container without IPv6": [
     { targetIpv6: undefined },
