@@ -119,6 +119,10 @@ const wasTo = (addresses: string | Interval) =>
 const isFromOrigin = (origin: string) => (isNetwork(origin) ? isFrom(origin) : match("iifname", "==", origin));
 const isToOrigin = (origin: string) => (isNetwork(origin) ? isTo(origin) : match("oifname", "==", origin));
 
+/** The host's addresses on the mesh, by the header that carries them. */
+const ownAddressesOf = ({ hidden, exposed, gateways }: IngressGuard) =>
+  Map.groupBy(new Set([...hidden, ...[...exposed, ...gateways].map(({ address }) => address)]), protocolOf);
+
 const bridgesOf = (addresses: readonly BridgeAddress[]) => [...new Set(addresses.map(({ bridge }) => bridge))];
 const isNotOn = (addresses: readonly BridgeAddress[]) =>
   bridgesOf(addresses).map((bridge) => match("iifname", "!=", bridge));
@@ -170,6 +174,18 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
         .map((network) => [isTo(range), isFrom(network), hasNoReturnRoute, forged]),
     ),
   ];
+}
+
+/**
+ * A bridged frame in the host's name would be tracked as the host's own connection, and the input rules accept the replies to those. The
+ * datapath process admits such a source from a host for which an admin has approved it.
+ */
+function ownSourceRules(guard: IngressGuard): readonly Rule[] {
+  return Array.from(ownAddressesOf(guard), ([protocol, addresses]) => [
+    match("iifname", "==", "weave-*"),
+    match(`${protocol} saddr`, "==", addresses),
+    forged,
+  ]);
 }
 
 /** Marks for the later chains. They are set after VPNs have overwritten the mark, and before destination NAT. */
@@ -276,15 +292,14 @@ function leavingRules(guard: IngressGuard): readonly Rule[] {
  * (gateway.ts), so a reply to the host's own address shows that the request was real. Where the host does not masquerade, containers
  * reply by their gateway or by a route, which `leavingRules` admits without connection tracking.
  */
-function masqueradedReplyRules({ origins, hidden, exposed, gateways }: IngressGuard): readonly Rule[] {
-  const own = new Set([...hidden, ...[...exposed, ...gateways].map(({ address }) => address)]);
+function masqueradedReplyRules(guard: IngressGuard): readonly Rule[] {
   const toOrigins = (protocol: string) =>
-    Object.entries(origins).flatMap(([bridge, named]) =>
+    Object.entries(guard.origins).flatMap(([bridge, named]) =>
       named
         .filter((origin) => !isNetwork(origin) || protocolOf(origin) === protocol)
         .map((origin) => [match("iifname", "==", bridge), isToOrigin(origin)]),
     );
-  return [...Map.groupBy(own, protocolOf)].flatMap(([protocol, addresses]) =>
+  return [...ownAddressesOf(guard)].flatMap(([protocol, addresses]) =>
     toOrigins(protocol).map((toOrigin) => [
       match("ct direction", "==", "reply"),
       match(`ct reply ${protocol} daddr`, "==", addresses),
@@ -390,7 +405,14 @@ export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
   const mark = [addToMark(ownContainerMark), assign("meta priority", priorityFor(ownContainerMark))];
   const marking = stageChains({ frame_marks: [[match("iifname", "==", `${namePrefix}*`), ...mark]] });
   return [
-    { ...markingTable, chains: [...(guard.gateways.length > 0 ? marking : []), ...(uTurns?.frames ?? [])] },
+    {
+      ...markingTable,
+      chains: [
+        ...stageChains({ frame_source: ownSourceRules(guard) }),
+        ...(guard.gateways.length > 0 ? marking : []),
+        ...(uTurns?.frames ?? []),
+      ],
+    },
     { ...ingressTable, sets: ipFamilies.map((family) => setOf(openedSets[family], guard.opened[family])), chains },
   ];
 }

@@ -172,6 +172,21 @@ function translatedTrials(own: Addresses): readonly Trial[] {
   ];
 }
 
+/** For an address that the guard knows as the host's own. */
+const ownSourceTrials = (own: Addresses) =>
+  trials(
+    `a frame from the mesh has the host's address ${own.host}`,
+    { from: tap, nextHop: "all", source: own.host, target: own.pod },
+    "dropped",
+    [{ nextHop: pod }, "dropped"],
+  ).concat(
+    trials(
+      "a container sends with that address",
+      { from: pod, nextHop: tap, source: own.host, target: own.remote },
+      tap,
+    ),
+  );
+
 /** They hold for each guard without gateways. */
 function commonTrials(own: Addresses): readonly Trial[] {
   const ofHost: Packet = { from: "host", source: own.host, target: own.remote };
@@ -302,6 +317,7 @@ function trackingTrials(own: Addresses): readonly Trial[] {
 }
 
 const hiddenHost: readonly Trial[] = [
+  ...ownSourceTrials(v4),
   ...[v4, v6].flatMap(commonTrials),
   ...[v4, v6].flatMap((own) =>
     trials(
@@ -499,6 +515,7 @@ function originReplyTrials(request: Packet, translated: string, stranger: string
 const query: Packet = { from: "eth0", source: v4.origin, target: v4.host, port: 53 };
 const visitOfBeyond: Packet = { from: "host", source: hostBeyond, target: beyond };
 const exposedHost: readonly Trial[] = [
+  ...[v4, v6].flatMap(ownSourceTrials),
   ...[v4, v6].flatMap(exposedTrials),
   ...trials(
     "an origin pings a container",
