@@ -12,7 +12,8 @@ export const dropReasons = {
   isolated: "networks are separate",
   not_exposed: "only weave expose and routes connect the mesh with a host and its other networks",
   no_gateway: "no announced route allows it, or a published port has no container",
-  private_client: "a published port needs --masquerade for a client with a private address",
+  private_client:
+    "a client of a published port has a private address and needs --masquerade, or has no return route by its interface",
   local_only: "its protocol or address must stay on one host or link",
   loop: "it would circle, or carry a tunnel inside itself",
   own_broadcast: "a container does not get its own broadcasts and multicast back; this is normal",
