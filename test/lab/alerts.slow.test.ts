@@ -140,7 +140,8 @@ test("both ends report a path that loses packets", { timeout: patienceMs }, asyn
   await stream.stop();
 });
 
-test("a healthy mesh raises nothing, until a router has a warning", { timeout: patienceMs }, async () => {
+// On a busy machine a minute lasts up to 8 s, and the quiet time alone then takes half of `patienceMs`.
+test("a healthy mesh raises nothing, until a router has a warning", { timeout: patienceMs + 16 * 8_000 }, async () => {
   await sleep(16 * minuteMs);
   expect(await fired()).toEqual([]);
   await lab.ok("h1", "touch", await phraseFile());
