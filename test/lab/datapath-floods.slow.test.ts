@@ -195,7 +195,9 @@ describe("a line of three hosts", () => {
     const began = performance.now();
     h1.inContainer(`python3 -c 'import socket,time
 s=socket.socket(type=socket.SOCK_DGRAM)
-for i in range(15000): s.sendto(bytes(1000),("${h3.overlay}",9));time.sleep(0.01*(i%50==0))'`);
+for burst in range(300):
+  for _ in range(50): s.sendto(bytes(1000),("${h3.overlay}",9))
+  time.sleep(0.01)'`);
     const after = (await h2.counters()).peers.find(({ peer }) => peer === 1);
     const bytesMax = (kbits / 8) * (performance.now() - began + 200);
     expect((after?.relayedFor ?? 0) - before).toBeLessThan(1.05 * bytesMax);
