@@ -172,20 +172,19 @@ function translatedTrials(own: Addresses): readonly Trial[] {
   ];
 }
 
-/** For an address that the guard knows as the host's own. */
-const ownSourceTrials = (own: Addresses) =>
-  trials(
-    `a frame from the mesh has the host's address ${own.host}`,
-    { from: tap, nextHop: "all", source: own.host, target: own.pod },
-    "dropped",
-    [{ nextHop: pod }, "dropped"],
-  ).concat(
-    trials(
-      "a container sends with that address",
-      { from: pod, nextHop: tap, source: own.host, target: own.remote },
-      tap,
-    ),
-  );
+/** One of the host's addresses of each family, as the source of a bridged frame. */
+function ownSourceTrials({ hidden, exposed, gateways }: IngressGuard): readonly Trial[] {
+  const all = [...hidden, ...[...exposed, ...gateways].map(({ address }) => address)];
+  return [v4, v6].flatMap((own) => {
+    const source = all.find((address) => address.includes(":") === (own === v6));
+    if (source === undefined) return [];
+    const fromMesh: Packet = { from: tap, nextHop: pod, source, target: own.pod };
+    return [
+      ...trials(`a frame from the mesh has the host's address ${source}`, fromMesh, "dropped"),
+      ...trials(`a container sends from ${source}`, { from: pod, nextHop: tap, source, target: own.remote }, tap),
+    ];
+  });
+}
 
 /** They hold for each guard without gateways. */
 function commonTrials(own: Addresses): readonly Trial[] {
@@ -317,7 +316,6 @@ function trackingTrials(own: Addresses): readonly Trial[] {
 }
 
 const hiddenHost: readonly Trial[] = [
-  ...ownSourceTrials(v4),
   ...[v4, v6].flatMap(commonTrials),
   ...[v4, v6].flatMap((own) =>
     trials(
@@ -515,7 +513,6 @@ function originReplyTrials(request: Packet, translated: string, stranger: string
 const query: Packet = { from: "eth0", source: v4.origin, target: v4.host, port: 53 };
 const visitOfBeyond: Packet = { from: "host", source: hostBeyond, target: beyond };
 const exposedHost: readonly Trial[] = [
-  ...[v4, v6].flatMap(ownSourceTrials),
   ...[v4, v6].flatMap(exposedTrials),
   ...trials(
     "an origin pings a container",
@@ -993,7 +990,7 @@ export const ingressSetUps: readonly SetUp[] = Object.entries(guards).map(([name
   return {
     name,
     tables,
-    trials,
+    trials: [...trials, ...ownSourceTrials({ ...closed, ...guard })],
     open: () => packetBench({ ...layout, script: `${layout.script}\n${script}` }, tables),
   };
 });
