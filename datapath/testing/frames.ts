@@ -24,7 +24,7 @@ export interface Ipv4Frame extends Macs {
   /** By default UDP. */
   readonly protocol?: number;
   readonly payload?: string;
-  /** Of a later fragment, in units of 8 bytes. */
+  /** The offset of a later fragment, in units of 8 bytes. */
   readonly fragmentOffset?: number;
   /** Replaces the frame's type. */
   readonly type?: number;

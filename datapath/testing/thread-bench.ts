@@ -39,7 +39,7 @@ async function nextLine(): Promise<string> {
 export const endpoint = { host: "127.0.0.1", port: Number(await nextLine()) };
 
 /**
- * What the last step causes, sorted: `network 0` for a frame to that TAP device; `to 2`, `flood to 2` or `relayed to 2` for a data
+ * The effects of the last step, sorted: `network 0` for a frame to that TAP device; `to 2`, `flood to 2` or `relayed to 2` for a data
  * datagram; `heartbeat to 2` for an echo; the counters of drops; and some events. Otherwise `nothing`, or `crashed`.
  */
 export async function outcomeOf(...steps: readonly Step[]): Promise<string> {

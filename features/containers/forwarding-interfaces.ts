@@ -83,7 +83,7 @@ async function closeAllBut(
     const value = await readSysctl(forwardingOf(name, family));
     if (value === "0" || (before.includes(name) && value !== undefined)) opened.push(name);
   }
-  for (const name of before.filter((one) => !opened.includes(one))) {
+  for (const name of before.filter((earlier) => !opened.includes(earlier))) {
     const setting = forwardingOf(name, family);
     releaseSysctls([setting]);
     // In IPv4 the host-wide setting works through those of the interfaces.

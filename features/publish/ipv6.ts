@@ -1,4 +1,4 @@
-/** What a published port needs to serve IPv6 clients (decision 0163). */
+/** The conditions under which a published port serves IPv6 clients (decision 0163). */
 import { type Cidr, cidrContains, parseIpv4 } from "../../base/address.ts";
 import { ipOf } from "../../base/ip.ts";
 import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";

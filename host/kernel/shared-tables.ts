@@ -128,7 +128,8 @@ class SharedTable {
 
   /** Another program may have deleted a section that this process wrote. An early exit must not refer to its sets then. */
   #entriesIn(found: Found): Entries {
-    const hasItsSets = (rules: readonly Rule[]) => rules.flat().every((one) => isAbsentOrIn(setOf(one), found.sets));
+    const hasItsSets = (rules: readonly Rule[]) =>
+      rules.flat().every((statement) => isAbsentOrIn(setNameIn(statement), found.sets));
     return new Map(
       regularChainsIn(found).flatMap((name) => {
         if (!isEntry(this.#table, splitFullName(name).name)) return [];
@@ -148,7 +149,8 @@ class SharedTable {
           base.hook === hooks[hook.hook] &&
           base.priority === hook.priority,
       );
-    const inNoSection = found.chains.filter(({ name }) => !regularChainsIn(found).includes(name));
+    const inSections = new Set(regularChainsIn(found));
+    const inNoSection = found.chains.filter(({ name }) => !inSections.has(name));
     for (const { name } of inNoSection) to.flushChain(name);
     for (const name of found.sets) if (splitFullName(name).section === undefined) to.deleteSet({ name });
     for (const chain of inNoSection) if (!isOurs(chain)) to.deleteChain(chain.name);
@@ -191,14 +193,14 @@ const isEntry = ({ family }: Table, chain: string) =>
   baseChains.some((base) => base.family === family && base.stages.some((stage) => stage === chain));
 
 /** The named set in which a statement looks a packet up. */
-function setOf(statement: Statement): string | undefined {
+function setNameIn(statement: Statement): string | undefined {
   const operand = "match" in statement ? statement.operand : undefined;
   return typeof operand === "object" && "set" in operand ? operand.set : undefined;
 }
 
 function withSection(entries: Entries, section: TableSpec): Entries {
   const withFullName = (statement: Statement): Statement => {
-    const set = setOf(statement);
+    const set = setNameIn(statement);
     return set === undefined ? statement : { ...statement, operand: { set: fullNameIn(section, set) } };
   };
   const own = section.chains

@@ -84,7 +84,7 @@ class Trial {
     datapath_.outbox.flush();
   }
 
-  // What has left the datapath, and the counters that have grown, since the last call.
+  // The packets that have left the datapath, and the counters that have grown, since the last call.
   Json collect() {
     Json result = {{"events", std::exchange(events, Json::array())}};
     result["frames"] = result["datagrams"] = result["counters"] = Json::array();

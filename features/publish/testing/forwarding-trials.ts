@@ -28,7 +28,7 @@ const v4 = {
   behindLan: "198.18.0.2",
   /** The host's addresses at which no port is published. */
   unpublished: [linkLocalAddress, "127.0.0.1"],
-  /** Of the host and of a container on the container bridge with this index. */
+  /** The address of the host or of a container, on the container bridge with this index. */
   onBridge: (at: number, machine: number) => `172.${17 + at}.0.${machine}`,
   /** A public address on that bridge, which makes it an uplink too, as a hypervisor's bridge is. */
   uplink: (at: number) => `192.0.2.${at + 1}`,
