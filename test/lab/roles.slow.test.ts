@@ -44,6 +44,8 @@ test("the router's pod is refused beside the router of a member or an admin, whi
 
 test("it is also refused after weave stop, and with another state directory, and the policy holds", async () => {
   await sh("h2", "weave stop");
+  // The kernel changes a link's state up to a second after the loss of its carrier (net/core/link_watch.c).
+  await soon(() => sh("h2", "ip -brief link show weave-tap")).toContain("NO-CARRIER");
   // Without the elements of sets, because the kernel adds and expires those of rate limits and flows by itself.
   const snapshot = () => sh("h2", "sha256sum /var/lib/weave/*; nft --stateless --terse list ruleset; ip -brief link");
   const before = await snapshot();
