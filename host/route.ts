@@ -41,6 +41,14 @@ export async function ownNetworks(): Promise<readonly Cidr[]> {
   return (await outsideRoutes(undefined)).map(({ to }) => to);
 }
 
+/** The narrowest route outside the mesh that contains all of `subnet`. A route to `subnet` would take a part of its traffic. */
+export async function routeCovering(subnet: Cidr): Promise<Route | undefined> {
+  return (await outsideRoutes(undefined))
+    .filter(({ type }) => type === "unicast")
+    .filter(({ to }) => to.prefixLength <= subnet.prefixLength && cidrContains(to, subnet.address))
+    .toSorted((a, b) => b.to.prefixLength - a.to.prefixLength)[0];
+}
+
 /** The host's IPv4 addresses outside the mesh. */
 export async function ownIpv4Addresses(): Promise<readonly Ipv4[]> {
   const routes = await routesIn(localTable, undefined);

@@ -2,7 +2,7 @@
 
 import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
-import { type Cidr, isSameCidr } from "../base/address.ts";
+import type { Cidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { podmanFeature } from "../cni/netavark/feature.ts";
@@ -81,8 +81,11 @@ export function featuresOf(
     config.exposeFrom,
     names.servedDomain() !== undefined,
   );
-  const isAccepted = (range: Cidr): boolean => isSameCidr(range, config.range) || routes.accepted.covers(range);
-  const hostAddress = new HostAddress({ ...context, networks, ingress, isAccepted }, !config.isNode);
+  const isAccepted = (range: Cidr): boolean => routes.accepted.covers(range);
+  const hostAddress = new HostAddress(
+    { ...context, networks, ingress, configuredRange: config.range, isAccepted },
+    !config.isNode,
+  );
   const exposure = new Exposure({ ...context, networks, ingress, hostAddress });
   const routes = routesFeature(context, {
     ingress,

@@ -44,7 +44,7 @@ import { assertOutsideOthers, requestIn } from "./placement.ts";
 interface ExposureDeps extends BridgeAddressesDeps {
   readonly hostAddress: Pick<
     HostAddress,
-    "takeDespiteUnderlay" | "assertRangeAccepted" | "reconcile" | "releaseIfUnused"
+    "takeDespiteUnderlay" | "assertRangeAccepted" | "assertOutsideOwnRoutes" | "reconcile" | "releaseIfUnused"
   >;
 }
 
@@ -211,7 +211,7 @@ export class Exposure {
   async #addGateway(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateways> {
     const wanted = requestIn(network, requested);
     if (wanted.kind !== "exact")
-      await this.#assertKeepsNameServers(
+      await this.#assertDrawsNoTraffic(
         wanted.kind === "subnet" ? wanted.subnet : this.#deps.settings().defaultSubnet,
         network,
       );
@@ -222,15 +222,15 @@ export class Exposure {
   }
 
   /** An admin chose the subnet, and the gateway's address comes with a route to it (decision 0160). @throws EXPOSE_REFUSED */
-  async #assertKeepsNameServers(subnet: Cidr, network: Network): Promise<void> {
+  async #assertDrawsNoTraffic(subnet: Cidr, network: Network): Promise<void> {
     // The root of a Kubernetes node has configured the range.
     if (this.#deps.ingress.isNode) return;
-    const isRoutedAlready =
-      hostAddressIn(this.#deps.ipam()) !== undefined ||
-      this.#heldIn(network.number).some((held) => covers(rangeOf(subnetOf(held)), rangeOf(subnet)));
-    const server = isRoutedAlready ? undefined : await nameServerDrawnBy(subnet);
-    if (server === undefined) return;
+    if (this.#heldIn(network.number).some((held) => covers(rangeOf(subnetOf(held)), rangeOf(subnet)))) return;
     const command = network.number === defaultNetwork ? "weave expose" : `weave expose --network ${network.name}`;
+    await this.#deps.hostAddress.assertOutsideOwnRoutes(subnet, command);
+    const isRangeRouted = hostAddressIn(this.#deps.ipam()) !== undefined;
+    const server = isRangeRouted ? undefined : await nameServerDrawnBy(subnet);
+    if (server === undefined) return;
     throw apiError(
       "EXPOSE_REFUSED",
       `this host cannot be the gateway of ${formatCidr(subnet)}: the queries for its name server ${formatIpv4(server)} would go to the mesh. ${command} takes an address anyway`,

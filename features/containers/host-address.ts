@@ -10,6 +10,7 @@ import {
   cidrSize,
   formatCidr,
   formatIpv4,
+  isSameCidr,
   parseAddressWithPrefix,
   parseIpv4,
 } from "../../base/address.ts";
@@ -25,6 +26,7 @@ import { listAddresses } from "../../host/netlink/address.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import type { Task } from "../../host/periodic.ts";
 import { ipv4NameServers } from "../../host/resolved.ts";
+import { routeCovering } from "../../host/route.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -36,7 +38,9 @@ import { hostAddressIn, hostOwner, isHostExposed } from "./owners.ts";
 type HostAddressDeps = FeatureContext & {
   readonly ingress: Pick<Ingress, "apply">;
   readonly networks: Pick<Networks, "separate">;
-  /** Whether this host's root has chosen the range, or has accepted routes to it. */
+  /** The range of this host's own options: root's choice or the default. No other host has had a say in it. */
+  readonly configuredRange: Cidr;
+  /** Whether this host's root has accepted routes to the range. */
   readonly isAccepted: (range: Cidr) => boolean;
 };
 
@@ -179,7 +183,7 @@ export class HostAddress {
 
   #isRangeAccepted(): boolean {
     const { range } = this.#deps.settings();
-    return isPrivateNetwork(range) || this.#deps.isAccepted(range);
+    return isPrivateNetwork(range) || isSameCidr(range, this.#deps.configuredRange) || this.#deps.isAccepted(range);
   }
 
   /**
@@ -195,6 +199,24 @@ export class HostAddress {
     );
   }
 
+  /**
+   * An admin may have chosen the range or a subnet inside the host's LAN or VPN, where its longer prefix would win (decision 0160).
+   * @param override the command by which root takes the address anyway
+   * @throws EXPOSE_REFUSED
+   */
+  async assertOutsideOwnRoutes(subnet: Cidr, override: string): Promise<void> {
+    const { range } = this.#deps.settings();
+    const route = await routeCovering(subnet);
+    if (route === undefined) return;
+    // Clouds and VPNs route all of 10.0.0.0/8, which contains the default range.
+    const isRangeAgreed = isSameCidr(range, this.#deps.configuredRange) || this.#held() !== undefined;
+    if (isRangeAgreed && route.to.prefixLength <= range.prefixLength) return;
+    throw apiError(
+      "EXPOSE_REFUSED",
+      `this host reaches ${formatCidr(route.to)} by ${route.device}, and its traffic to ${formatCidr(subnet)} would go to the mesh instead. ${override} takes an address anyway`,
+    );
+  }
+
   /** The route to the range would cut the host off from machines outside the mesh that use the same addresses. */
   async #assertOutsideUnderlay(): Promise<void> {
     const { range } = this.#deps.settings();
@@ -203,7 +225,7 @@ export class HostAddress {
       (text) => parseIpv4(text) ?? [],
     );
     const inside = [...used, ...ipv4NameServers()].find((address) => cidrContains(range, address));
-    if (inside === undefined) return;
+    if (inside === undefined) return this.assertOutsideOwnRoutes(range, "weave expose");
     throw apiError(
       "EXPOSE_REFUSED",
       `the mesh's range ${formatCidr(range)} contains ${formatIpv4(inside)}, which this host uses outside the mesh. weave expose takes an address anyway`,

@@ -32,12 +32,16 @@ let web = "";
 let added = 0;
 
 /** Adds a container of CNI whose gateway is its host, and returns the error or `added`. */
-async function addWithGateway(host: string): Promise<string> {
+async function addWithGateway(host: string, network?: string): Promise<string> {
   const plugins = "/run/cni-plugins";
   await weave(host, "setup-cni", `--bin-dir=${plugins}`, `--conf-dir=${plugins}.d`);
   const container = { container: `pod${added++}`, netns: (await newPod()).path };
   const call = cniCaller(() => lab.name, host, plugins);
-  const { status, output } = await call({ command: "ADD", ...container, config: cniNetwork({ isGateway: true }) });
+  const { status, output } = await call({
+    command: "ADD",
+    ...container,
+    config: cniNetwork({ isGateway: true, network }),
+  });
   return status === 0 ? "added" : JSON.stringify(output);
 }
 
@@ -54,7 +58,9 @@ test("the friend stays in its network when the admin ends the confinement, and b
   const [theirs, own] = [await attach(admin, "--network=shared"), await attach(friend, "--network=shared")];
   await sh(admin, `weave route add ${siteNetwork}`);
   expect((await tries(admin, "route", "add", publicNetwork)).stderr).toContain(`weave route accept ${publicNetwork}`);
-  await eventually(async () => (await lab.client(admin).call("GET /v1/members")).members[1]?.limit).toHaveLength(1);
+  const limits = async () =>
+    (await lab.client(admin).call("GET /v1/members")).members.flatMap(({ limit }) => limit ?? []);
+  await eventually(limits).toHaveLength(1);
 
   const awaited = /h2 joined for fewer networks, and uses shared\. .*: weave host accept --all/;
   expect(await weave(admin, "host", "confine", "--undo", friend)).toMatch(awaited);
@@ -179,4 +185,33 @@ test("neither a route nor a gateway draws a name server in the mesh's range, unt
   expect(await routeToServer()).toContain("dev weave");
   await eventually(() => sh(member, `ip route get ${machine}`)).toContain("dev weave");
   expect(await addWithGateway(member)).toBe("added");
+});
+
+test("neither the range nor a network's subnet draws a part of the host's VPN or LAN, until root exposes the host", async () => {
+  const [behindVpn, inLan] = ["172.20.9.9", "172.20.1.200"];
+  const routeTo = (address: string) => sh(member, `ip route get ${address}`);
+  const outside = `via ${underlayOf(friend)}`;
+  for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await sh(member, `: >/run/resolv.conf; ip route add 172.16.0.0/12 ${outside}; ip route add 172.20.1.0/24 ${outside}`);
+  await sh(admin, "weave launch --name=h1 --ipalloc-range=172.20.0.0/16");
+  await weave(admin, "network", "create", "inside", "--subnet=172.20.1.128/25");
+  await join(member);
+  await eventually(() => weave(member, "status")).toMatch(/no address on the mesh.* reaches 172\.16\.0\.0\/12/);
+  expect(await addWithGateway(member)).toContain("reaches 172.16.0.0/12");
+  expect(await routeTo(behindVpn)).toContain(outside);
+  await weave(member, "expose");
+  expect(await routeTo(behindVpn)).toContain("dev weave");
+
+  expect(await addWithGateway(member, "inside")).toMatch(/reaches 172\.20\.1\.0\/24.* weave expose --network inside/);
+  expect(await routeTo(inLan)).toContain(outside);
+  await weave(member, "expose", "--network=inside");
+  expect(await addWithGateway(member, "inside")).toBe("added");
+});
+
+test("a host with a cloud's route to 10.0.0.0/8 takes its address in the default range", async () => {
+  for (const host of [admin, member]) await weave(host, "reset", "--force");
+  await sh(member, `ip route add 10.0.0.0/8 via ${underlayOf(friend)}`);
+  await sh(admin, "weave launch --name=h1");
+  await join(member);
+  await reaches(member, (await attach(admin)).address);
 });
