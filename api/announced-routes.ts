@@ -105,7 +105,7 @@ export const announcedRoutes = {
     summary: "Take back the acceptance of a network's routes",
     request: RouteRequest,
     answer: ChangeView,
-    errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN"],
+    errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN", "EXPOSE_REFUSED"],
   },
   "PUT /v1/routes/approvals": {
     summary: "Allow a host to be the gateway to a network, or to use its route",

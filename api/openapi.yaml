@@ -1252,7 +1252,7 @@ paths:
                 properties: {changed: {type: boolean, description: "False: it was already so."}}
                 required: [changed]
         default:
-          description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN
+          description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN, EXPOSE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes/approvals:
     put:

@@ -1,7 +1,9 @@
 /** Which routes a host's own programs use without its root's agreement. */
-import { type Cidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
+import { expect, test } from "vitest";
+import { type Cidr, formatCidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { testVariants } from "../../base/testing/variants.ts";
-import { whyUnaccepted } from "./accepted-routes.ts";
+import { MemoryDisk } from "../../ipam-crdt/testing/world.ts";
+import { AcceptedRoutes, whyUnaccepted } from "./accepted-routes.ts";
 
 const cidr = (text: string) => parseCidr(text) as Cidr;
 const host = { route: "192.168.5.0/24", accepted: "198.51.100.0/24", nameServer: "192.168.1.1", hasLimit: false };
@@ -32,3 +34,12 @@ testVariants("a host uses an accepted route", reasonFor, { ...host, route: "198.
   ["nameServer", "198.51.100.1", "used"],
   ["hasLimit", true, "used"],
 ]);
+
+test("an undo that succeeds leaves no route within its network accepted", async () => {
+  const routes = new AcceptedRoutes(new MemoryDisk());
+  for (const network of ["203.0.113.0/24", "203.0.113.0/25", "198.51.100.0/24"]) await routes.add(cidr(network));
+  await expect(routes.remove(cidr("203.0.113.0/25"))).rejects.toThrow("--undo 203.0.113.0/24");
+  expect(await routes.remove(cidr("203.0.113.0/24"))).toBe(true);
+  expect(routes.all().map(formatCidr)).toEqual(["198.51.100.0/24"]);
+  expect(await routes.remove(cidr("203.0.113.0/24"))).toBe(false);
+});

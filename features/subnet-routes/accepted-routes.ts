@@ -11,6 +11,7 @@ import type { FeatureContext } from "../feature.ts";
 import { isDefault } from "./destinations.ts";
 
 const keyPrefix = "routes/accepted/";
+const keyOf = (network: Cidr) => keyPrefix + formatCidr(network);
 const present = Uint8Array.of(1);
 
 export type AcceptanceReason = NonNullable<RouteView["unaccepted"]>;
@@ -63,23 +64,28 @@ export class AcceptedRoutes {
       const text = "cannot accept default: only containers with the label weave.route=default use it. Name a network";
       throw apiError("ROUTE_INVALID", text, { network: "default" });
     }
-    return this.#set(network, present);
+    if (this.#store.get(keyOf(network)) !== undefined) return false;
+    this.#store.write([{ key: keyOf(network), value: present }]);
+    await this.changed();
+    return true;
   }
 
-  /** False: it was not accepted. @throws ROUTE_UNKNOWN if an overlapping network stays accepted, which the user may have meant */
+  /**
+   * Takes back every acceptance within the network. False: there was none.
+   * @throws ROUTE_UNKNOWN if a wider network would stay accepted, and the errors of `assertRemovable`
+   */
   async remove(network: Cidr): Promise<boolean> {
-    if (await this.#set(network, undefined)) return true;
-    const other = this.all().find((one) => cidrContains(one, network.address) || cidrContains(network, one.address));
-    if (other === undefined) return false;
-    const text = `this host has accepted ${formatCidr(other)}, and not ${formatCidr(network)}. Name that network`;
-    throw apiError("ROUTE_UNKNOWN", text, { network: formatCidr(network) });
-  }
-
-  async #set(network: Cidr, value: Uint8Array | undefined): Promise<boolean> {
-    const key = keyPrefix + formatCidr(network);
-    if ((this.#store.get(key) === undefined) === (value === undefined)) return false;
-    if (value === undefined) this.assertRemovable(network);
-    this.#store.write([{ key, value }]);
+    const [widest] = this.all()
+      .filter((accepted) => accepted.prefixLength < network.prefixLength && cidrContains(accepted, network.address))
+      .toSorted((a, b) => a.prefixLength - b.prefixLength);
+    if (widest !== undefined) {
+      const text = `this host has accepted all of ${formatCidr(widest)}, which contains ${formatCidr(network)}. Run weave route accept --undo ${formatCidr(widest)}`;
+      throw apiError("ROUTE_UNKNOWN", text, { network: formatCidr(network) });
+    }
+    const within = this.all().filter((accepted) => isCovered(accepted, [network]));
+    if (within.length === 0) return false;
+    for (const accepted of within) this.assertRemovable(accepted);
+    this.#store.write(within.map((accepted) => ({ key: keyOf(accepted), value: undefined })));
     await this.changed();
     return true;
   }

@@ -7,7 +7,7 @@ export function addCommands(program: Command): void {
     usage: "route",
     summary: "Reach networks behind other hosts",
     details:
-      "Hosts use a route to a private network at once, and a route to public addresses after weave route accept. A container uses a route if you attach it with --route.",
+      "Hosts use most routes to private networks at once. Other routes wait for weave route accept. A container uses a route if you attach it with --route.",
     examples: [
       ["route add 192.168.5.0/24", "on a host in that network"],
       ["route ls", ""],
@@ -81,7 +81,7 @@ export function addCommands(program: Command): void {
       ["route accept --undo 203.0.113.0/24", ""],
     ],
   })
-    .option("--undo", "take the acceptance back")
+    .option("--undo", "take back every acceptance within NETWORK")
     .action(lazily(async () => (await import("../route.ts")).accept));
 
   command(route, {
