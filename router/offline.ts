@@ -4,7 +4,7 @@
  * - `check` reads launch orders from standard input, and checks their values.
  * - `stop` ends a datapath process that outlived its router.
  * - `discard-identity [FLAGS]` also removes interfaces, rules and state.
- * - `uninstall` also removes Docker's networks.
+ * - `uninstall` also removes Docker's networks, and turns forwarding off where the router turned it on.
  * - `reset` also removes bridge, containers' interfaces, rules, and the state in the configured directory.
  *
  * It prints a failure as a `Problem`, so that the command can report it as its own.
@@ -21,6 +21,7 @@ import { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { stopProcess } from "../datapath/process-client.ts";
+import { forwardFrom, noInterfaces } from "../features/containers/forwarding-interfaces.ts";
 import { leaveDockerOffline } from "../features/docker/offline-driver.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { resolvedInstance, unrouteDomain } from "../host/resolved.ts";
@@ -48,6 +49,8 @@ async function main(what: string | undefined): Promise<void> {
   await removeFloodFilter();
   if (resolvedInstance() !== undefined)
     await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
+  // A purge of the package deletes the rules that limit this forwarding to the mesh.
+  if (what === "uninstall") await forwardFrom(noInterfaces, paths.forwarding, async () => {});
   if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
   if (what === "reset") {
     await takeDownNetwork(paths);

@@ -6,13 +6,11 @@ import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
 import { isServed } from "../base/unix-socket.ts";
 import { unlinkPodmanPlugin } from "../host/cni-files.ts";
-import { dockerPid } from "../host/docker.ts";
-import { hasDockerPlugin, isEgressBridgeUnisolated, listDockerNetworks } from "../host/docker-network.ts";
-import { egressBridge } from "../host/network-devices.ts";
+import { hasDockerPlugin, listDockerNetworks } from "../host/docker-network.ts";
 import { assertRoot, cliError } from "./error.ts";
 import { note, print } from "./output.ts";
 import { cleanUpMsMax, offline, runningRouter } from "./router-service.ts";
-import { endRunning, killHungRouter } from "./stop.ts";
+import { endRunning, killHungRouter, warnIfEgressBridgeRemains } from "./stop.ts";
 import { storeWithProxy } from "./stored-proxy.ts";
 import { hasIdentity, readSettings, withoutSettings } from "./stored-settings.ts";
 import { isSystemd, ownsMachine, removeUnits, startAtBoot } from "./systemd.ts";
@@ -125,10 +123,7 @@ async function assertDockerIsClean(): Promise<void> {
       "RESET_INCOMPLETE",
       `this host left the mesh, but Docker kept these networks: ${left.join(", ")}. Restart Docker, then run weave reset --force`,
     );
-  if (dockerPid() !== undefined && (await isEgressBridgeUnisolated()))
-    note(
-      `weave: warning: other containers, such as Swarm's, can reach each other on ${egressBridge} now, because the router isolated them. Stop them and run docker network rm ${egressBridge}; Docker then creates it with its own isolation`,
-    );
+  await warnIfEgressBridgeRemains();
   if (ownsMachine() && hasDockerPlugin())
     note("weave: warning: Docker does not answer, so its networks remain. Start it, then run weave reset --force");
 }

@@ -6,7 +6,9 @@ import { WeaveClient } from "../api/client.ts";
 import { runPaths } from "../api/paths.ts";
 import type { WeaveError } from "../base/error.ts";
 import { isServed } from "../base/unix-socket.ts";
-import { containersOn, listDockerNetworks } from "../host/docker-network.ts";
+import { dockerPid } from "../host/docker.ts";
+import { containersOn, isEgressBridgeUnisolated, listDockerNetworks } from "../host/docker-network.ts";
+import { egressBridge } from "../host/network-devices.ts";
 import { assertRoot } from "./error.ts";
 import { note, print, reportError } from "./output.ts";
 import { endRouterProcesses, routerPid, supervisorPid } from "./processes.ts";
@@ -44,6 +46,15 @@ async function leaveDocker(): Promise<void> {
     note(`weave: if you install weave again, create them again or run docker network connect ${name} CONTAINER`);
   }
   await offline(["uninstall"]);
+  await warnIfEgressBridgeRemains();
+}
+
+/** The router creates docker_gwbridge without Docker's isolation, and cannot remove that network while other containers use it. */
+export async function warnIfEgressBridgeRemains(): Promise<void> {
+  if (dockerPid() === undefined || !(await isEgressBridgeUnisolated())) return;
+  note(
+    `weave: warning: without weave's rules, other containers, such as Swarm's, can reach each other on ${egressBridge}. Stop them and run docker network rm ${egressBridge}; Docker then creates it with its own isolation`,
+  );
 }
 
 /** Ends router and datapath process. Returns false if no router was running. */

@@ -61,6 +61,7 @@ export class EgressPorts {
   }
 
   async begin(): Promise<void> {
+    await this.swarm.begin();
     this.#kernel.watch(({ interfaces }) => void (interfaces && this.#poll()), pollMs);
     this.#overlay.endpoints.watch(({ put, removed }) => {
       if ([...put, ...removed].some(({ sandbox }) => sandbox !== undefined)) void this.#poll();

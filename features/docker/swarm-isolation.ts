@@ -7,8 +7,12 @@ import { filterForeignBridge } from "../../host/bridged-frames.ts";
 import { isEgressBridgeUnisolated } from "../../host/docker-network.ts";
 import { type Kernel, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { egressBridge } from "../../host/network-devices.ts";
+import { listChains } from "../../host/nftables/listing.ts";
 import { drop, match } from "../../host/nftables/rules.ts";
+import { splitFullName } from "../../host/nftables/transaction.ts";
 import { coalesced } from "../../host/serialize.ts";
+
+const section = sectionOf("inet", "swarm");
 
 export function swarmIsolationTable(isNeeded: boolean): TableSpec {
   const betweenPorts = [
@@ -18,7 +22,7 @@ export function swarmIsolationTable(isNeeded: boolean): TableSpec {
     match("ct status", "!=", "dnat"),
     drop("isolated"),
   ];
-  return { ...sectionOf("inet", "swarm"), chains: stageChains({ forward_isolation: isNeeded ? [betweenPorts] : [] }) };
+  return { ...section, chains: stageChains({ forward_isolation: isNeeded ? [betweenPorts] : [] }) };
 }
 
 export class SwarmIsolation {
@@ -31,6 +35,16 @@ export class SwarmIsolation {
 
   constructor(kernel: Kernel) {
     this.#kernel = kernel;
+  }
+
+  /** Takes over the section of an earlier router. Until a section is declared, its base chain has no early exit. */
+  async begin(): Promise<void> {
+    const isInKernel = (await listChains()).some(({ name }) => splitFullName(name).section === section.section);
+    if (isInKernel) await this.#declare(true);
+  }
+
+  #declare(isNeeded: boolean): Promise<void> {
+    return this.#kernel.set("Swarm's isolation", { tables: [swarmIsolationTable(isNeeded)] });
   }
 
   /** While this is true, call `update` again. */
@@ -52,7 +66,7 @@ export class SwarmIsolation {
       const isUnisolated = await isEgressBridgeUnisolated();
       // Docker does not answer while it starts its containers. Until it does, they are isolated.
       const isNeeded = isUnisolated ?? true;
-      await this.#kernel.set("Swarm's isolation", { tables: [swarmIsolationTable(isNeeded)] });
+      await this.#declare(isNeeded);
       if (isNeeded) await filterForeignBridge(egressBridge);
       if (isUnisolated !== undefined) this.#doneFor = bridge;
       this.problem = undefined;

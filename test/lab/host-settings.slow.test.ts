@@ -67,7 +67,11 @@ test("without Docker, only a gateway of containers, a route and a Kubernetes nod
   await lab.addPod("h1", "web", "00000000-0000-4000-8000-000000000001");
   expect(await changesSince(before)).toEqual(await documented("a route", ["eth0"]));
 
-  await sh("weave stop; weave launch --expect-policy");
+  // The package runs this command before its removal.
+  await sh("weave stop --uninstall");
+  expect(await changesSince(before)).toEqual([]);
+
+  await sh("weave launch --expect-policy");
   const devices = ["all", "default", "lo", "eth0", "vmbr0", "vm1", "vm2"];
   await soon(async () => (await changesSince(before)).toSorted()).toEqual(
     await documented("a Kubernetes node", devices),
@@ -125,6 +129,12 @@ test("foreign containers on Docker's gateway bridge stay apart, also those that 
   expect(await pings("task3", await addressOf("task4"))).toBe(false);
   expect(await changesSince(withDockerAlone)).toEqual([]);
   expect(await machinesTalk()).toBe(true);
+});
+
+test("a router that starts after the foreign containers have ended restores the early exit beside their isolation", async () => {
+  await sh("docker kill task1 task2 task3 task4; weave launch");
+  await soon(() => sh("nft list chain inet weave forward")).toMatch(/iifname != .* accept.*jump swarm\./s);
+  await sh("docker start task1");
 });
 
 test("weave reset removes the gateway bridge that only the router isolates, or says that it could not", async () => {
