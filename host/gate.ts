@@ -4,6 +4,7 @@
  * Where the kernel refuses those programs, `native/classic_gate.h` stands in for all but `exit`.
  */
 import { carryOutAttach } from "./attach-program.ts";
+import { linkSummaries } from "./kernel/watch.ts";
 
 /** The programs at the ingress and the egress of a device, as `native/attach.cc` names them. */
 const roles = {
@@ -32,6 +33,17 @@ export async function gateDevice(name: string, role: keyof typeof roles, netns?:
   for (const [lack, devices] of Object.entries(lacking)) {
     if (answer.split(" ").includes(lack) && netns === undefined) devices.add(name);
     else devices.delete(name);
+  }
+}
+
+/** Forgets the missing programs of devices that have been deleted. @throws HOST_NETLINK_REFUSED */
+export async function forgetDeletedDevices(): Promise<void> {
+  for (const devices of Object.values(lacking)) {
+    if (devices.size === 0) continue;
+    // A device that is added during the listing may be missing from it.
+    const earlier = new Set(devices);
+    const present = new Set(Array.from((await linkSummaries()).values(), ({ name }) => name));
+    for (const name of earlier.difference(present)) devices.delete(name);
   }
 }
 

@@ -4,7 +4,7 @@ import { addressesOn } from "../features/containers/endpoint-row.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { isAllowed } from "../host/allowed-address.ts";
 import type { Attachment } from "../host/attachment.ts";
-import { devicesWithoutChecksumGuard, ungatedDevices } from "../host/gate.ts";
+import { devicesWithoutChecksumGuard, forgetDeletedDevices, ungatedDevices } from "../host/gate.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { isInUserNamespace, privilegeRemedy } from "../host/user-namespace.ts";
 import { rangesOf } from "../ipam-crdt/range.ts";
@@ -27,7 +27,10 @@ export function gateFeature({ endpoints, ipam }: FeatureContext, restorePolicies
   const judged = () => judgedAddresses(endpoints.all(), rangesOf(ipam()));
   return {
     name: "gate",
-    begin: () => kernel.keepGate({ restore: restorePolicies, judged }),
+    begin() {
+      kernel.watch(({ interfaces }) => (interfaces ? forgetDeletedDevices() : undefined));
+      return kernel.keepGate({ restore: restorePolicies, judged });
+    },
     warnings() {
       const ports = endpoints.all().flatMap(({ isUngated, hostInterface }) => (isUngated ? hostInterface : []));
       const devices = [...ungatedDevices(), ...ports];

@@ -70,6 +70,11 @@ test("status names the protections that are impossible, and doctor the settings"
   expect(await lxc.sh("ps -o uid= -C weave-datapath")).toBe("65527");
 });
 
+test("the warning forgets the ports of a removed container", async () => {
+  // Only `near` remains, with its port on the mesh and its egress interface.
+  await soon(() => lxc.sh("weave status --json")).toMatch(/the checksum guard cannot run on [^\s,]+, [^\s,]+\. /);
+});
+
 test("a policy holds, also after a flush while the router is stopped", async () => {
   const near = await lab.known("h1", "near");
   const host = await lxc.sh("weave expose");
