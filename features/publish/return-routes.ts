@@ -1,10 +1,12 @@
 /** Keeps the return routes (return-route-rules.ts) in this host's containers. They follow from approvals, so a publishing host cannot add one. */
+import { isDeepStrictEqual } from "node:util";
 import { formatCidr, formatIpv4, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { familyOf, type IpFamily } from "../../base/ip.ts";
+import { familyOf } from "../../base/ip.ts";
 import { interfacesIn, visitNamespaces } from "../../host/attached-interface.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { Reconciler } from "../../host/kernel/reconciler.ts";
+import { listAddresses } from "../../host/netlink/address.ts";
 import { outsideAddresses, ownNetworks } from "../../host/route.ts";
 import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
@@ -40,6 +42,15 @@ function notesOf(routes: readonly ReturnRoute[]): Pick<EndpointRow, "returnRoute
   return { returnRoutes, returnRoutesTag: recordTag(JSON.stringify(routes)) };
 }
 
+function hasRoutes(row: EndpointRow, routes: readonly ReturnRoute[]): boolean {
+  const { returnRoutes, returnRoutesTag } = notesOf(routes);
+  return row.returnRoutesTag === returnRoutesTag && isDeepStrictEqual(row.returnRoutes, returnRoutes);
+}
+
+function withoutIpv6(routes: readonly ReturnRoute[]): readonly ReturnRoute[] {
+  return routes.filter(({ address }) => familyOf(address) === "IPv4");
+}
+
 /** Returns a warning for each container that lacks its rules. */
 export async function keepReturnRoutes(deps: PublishDeps, approvals: readonly Approval[], health: GatewayHealth) {
   const { table, self, directory, domain } = deps;
@@ -66,20 +77,24 @@ export async function keepReturnRoutes(deps: PublishDeps, approvals: readonly Ap
       const [own, nextHop] = [ipv4.address, ipv4.nextHop].map((one) => ipv6Beside(ipv6Prefix, one));
       return own && nextHop && addressesOn(row).includes(own) ? [ipv4, routeOf(own, nextHop)] : [ipv4];
     });
-  const isCurrent = (row: EndpointRow) => {
-    const { returnRoutes, returnRoutesTag } = notesOf(routesOf(row));
-    return row.returnRoutesTag === returnRoutesTag && row.returnRoutes?.join() === returnRoutes?.join();
-  };
-  const outdated = () => table.all().filter((row) => !row.waits && !row.isNew && !isCurrent(row));
+  const outdated = () => table.all().filter((row) => !row.waits && !row.isNew && !hasRoutes(row, routesOf(row)));
   const failures = new Map<string, string>();
   await visitNamespaces(outdated, async (netns) => {
     if (outdated().length === 0 || !(await interfacesIn(netns, outdated())).some(({ isUp }) => isUp)) return;
     // An interface that is down takes no route. Docker moves it into the container before it brings it up.
     const found = (await interfacesIn(netns, table.all())).filter(({ isUp }) => isUp);
-    const write = async (families: readonly IpFamily[]) => {
-      const parts = found.map(({ attachment: row, ...link }) => {
-        return { row, link, routes: routesOf(row).filter(({ address }) => families.includes(familyOf(address))) };
+    const lackingIpv6 = new Set<string>();
+    for (const { attachment, name } of found) {
+      if ((await listAddresses(name, netns)).some(({ address }) => familyOf(address) === "IPv6")) continue;
+      lackingIpv6.add(name);
+      failures.set(attachment.hostInterface, `${name} has no IPv6 address. Switch IPv6 on, and restart the container`);
+    }
+    const partsFor = (isIpv4Only: boolean) =>
+      found.map(({ attachment: row, ...link }) => {
+        const routes = isIpv4Only || lackingIpv6.has(link.name) ? withoutIpv6(routesOf(row)) : routesOf(row);
+        return { row, link, routes };
       });
+    const write = async (parts: ReturnType<typeof partsFor>) => {
       const inside = parts.flatMap(({ link, routes }) => routes.map((route) => ({ ...route, ...link })));
       await new Reconciler(netns).set("return routes", returnRoutesState(inside));
       for (const { row, routes } of parts) table.change(row.hostInterface, notesOf(routes));
@@ -87,14 +102,17 @@ export async function keepReturnRoutes(deps: PublishDeps, approvals: readonly Ap
     const report = ({ message }: Error) => {
       for (const { attachment: row } of found) failures.set(row.hostInterface, message);
     };
-    await write(["IPv4", "IPv6"]).catch(async (error: Error) => {
+    const wanted = partsFor(false);
+    if (wanted.every(({ row, routes }) => hasRoutes(row, routes))) return;
+    await write(wanted).catch(async (error: Error) => {
       report(error);
-      // A container can switch IPv6 off. That must not cost it its IPv4 clients.
-      await write(["IPv4"]).catch(report);
+      // A failure in IPv6 must not cost the container its IPv4 clients.
+      await write(partsFor(true)).catch(report);
     });
   });
-  return outdated().map(({ name, hostInterface }) => {
-    const reason = failures.get(hostInterface) ?? "its interface is down or missing. Restart the container";
-    return `${name} cannot answer through the host that publishes its ports: ${reason}`;
+  return outdated().map((row) => {
+    const clients = hasRoutes(row, withoutIpv6(routesOf(row))) ? " IPv6 clients" : "";
+    const reason = failures.get(row.hostInterface) ?? "its interface is down or missing. Restart the container";
+    return `${row.name} cannot answer${clients} through the host that publishes its ports: ${reason}`;
   });
 }

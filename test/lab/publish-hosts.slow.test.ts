@@ -145,6 +145,7 @@ describe("IPv6", () => {
     await add("off 8083:80");
     await soon(() => get(8083)).toBe(`off ${client}`);
     expect(await listed()).toContain("off cannot answer IPv6 through this host");
+    await soon(() => says(home, "weave status")).toMatch(/cannot answer IPv6 clients .* has no IPv6 address/);
     await sh(vps, "weave publish rm 8083");
     await sh(home, `weave detach ${pod.path}`);
   });
@@ -255,7 +256,7 @@ describe("a container that leaves through the publishing host", () => {
     const pod = await attach(second, "--name=direct", "direct");
     await sh(pod, `ip route add ${server} via ${await lab.hostAddress(vps)}`);
     const both = `(${curl(`${server}:25`)}); echo; ${curl(`${server}:9001`)}`;
-    expect(await sh(pod, both)).toBe(`mail ${server}\nbridged ${server}`);
+    await soon(() => sh(pod, both)).toBe(`mail ${server}\nbridged ${server}`);
     await sh(vps, "weave route rm default");
     await soon(() => sh(pod, both)).toMatch(/^\d+\s+\d+$/);
     expect(await sh(vps, "bridge -d link show dev weave-tap")).toMatch(/hairpin off.*isolated on/s);
