@@ -5,7 +5,7 @@ import { changesToAllow, changesToWithdraw } from "./firewall-rules.ts";
 const [entering, leaving] = ["-o weave+ -j ACCEPT", "-i weave+ -j WEAVE-FORWARD"];
 const hairpin = "-i docker_gwbridge -o docker_gwbridge -m conntrack --ctstate DNAT -j ACCEPT";
 const own = ["-o docker0 -j RETURN", "-o docker_gwbridge -j RETURN", "-o br-+ -j RETURN", "-j ACCEPT"];
-const dns = ["udp", "tcp"].map((name) => `-d 169.254.67.83/32 -p ${name} -m ${name} --dport 293:294 -j ACCEPT`);
+const dns = ["udp", "tcp"].map((name) => `-d 169.254.67.83/32 -p ${name} -m ${name} --dport 293:295 -j ACCEPT`);
 const [user, docker, ufw] = ["-j DOCKER-USER", "-j DOCKER-FORWARD", "-j ufw-after-forward"];
 const [ofBridge, shortcut] = ["-o docker0 -j DOCKER", "-i weave -o weave -j ACCEPT"];
 const ban = "-s 203.0.113.7/32 -j DROP";

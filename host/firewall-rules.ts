@@ -3,7 +3,7 @@
  * default verdict of the chain FORWARD, so each rule of the administrator, Docker or ufw comes first. Pure.
  */
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
-import { excessPort, socketPort } from "./dns-ports.ts";
+import { socketPort, uncountedPort } from "./dns-ports.ts";
 import { egressBridge } from "./network-devices.ts";
 
 /** The rules of each chain, in their order and as `iptables -S` prints them after the chain's name. */
@@ -19,7 +19,8 @@ export const chainsOfNeighbours: readonly string[] = [dockerUser, "ufw-after-for
 const exceptions = [`-o ${overlayBridge}+ -j ACCEPT`, `-i ${overlayBridge}+ -j ${ownChain}`];
 /** spoof-rules.ts lets only containers' DNS reach this address. */
 const dnsRules = ["udp", "tcp"].map(
-  (protocol) => `-d ${linkLocalAddress}/32 -p ${protocol} -m ${protocol} --dport ${socketPort}:${excessPort} -j ACCEPT`,
+  (protocol) =>
+    `-d ${linkLocalAddress}/32 -p ${protocol} -m ${protocol} --dport ${socketPort}:${uncountedPort} -j ACCEPT`,
 );
 /**
  * Docker drops all packets between the containers on its gateway bridge. Without its proxy (`--userland-proxy=false`), these include

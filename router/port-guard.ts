@@ -10,7 +10,7 @@ import { ignoreError } from "../base/ignored-errors.ts";
 import { familyOf, isLoopback } from "../base/ip.ts";
 import type { FeatureContext } from "../features/feature.ts";
 import { linkLocalAddress } from "../host/bridge.ts";
-import { dnsPort, excessPort, socketPort } from "../host/dns-ports.ts";
+import { dnsPort, serverPorts } from "../host/dns-ports.ts";
 import { sectionOf, stageChains, type TableSpec } from "../host/kernel/state.ts";
 import { vxlanPortOf } from "../host/network-devices.ts";
 import { accept, drop, match, type Rule } from "../host/nftables/rules.ts";
@@ -83,7 +83,7 @@ function sourcesOf(host: string): readonly Rule[] {
 const dnsResponseOfUser: Rule = [
   match("ip saddr", "==", linkLocalAddress),
   match("meta l4proto", "==", ["tcp", "udp"]),
-  match("th sport", "==", [dnsPort, socketPort, excessPort]),
+  match("th sport", "==", [dnsPort, ...serverPorts]),
   match("meta skuid", "!=", 0),
   drop("forged_source"),
 ];

@@ -7,7 +7,7 @@
  */
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { linkLocalAddress, linkLocalRoute } from "../../host/bridge.ts";
-import { dnsPort, excessPort, excessZone, socketPort } from "../../host/dns-ports.ts";
+import { dnsPort, excessPort, excessZone, serverPorts, socketPort } from "../../host/dns-ports.ts";
 import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { match, translateTo } from "../../host/nftables/rules.ts";
@@ -67,6 +67,6 @@ export function dnsPortTable(isServing: boolean, hasZones: boolean): TableSpec {
 export function forgetUntranslatedQueries(): Promise<void> {
   return forgetByDestination(
     ({ address, port, serverPort }) =>
-      address === linkLocalAddress && port === dnsPort && serverPort !== socketPort && serverPort !== excessPort,
+      address === linkLocalAddress && port === dnsPort && !serverPorts.includes(serverPort ?? dnsPort),
   );
 }

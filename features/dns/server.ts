@@ -9,7 +9,7 @@ import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { type Random, seededRandom, shuffled } from "../../base/random.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { dnsPort, excessPort, socketPort } from "../../host/dns-ports.ts";
+import { dnsPort, serverPorts } from "../../host/dns-ports.ts";
 import type { NetnsIdentity } from "../../host/netns.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
@@ -185,7 +185,7 @@ export class DnsServer {
   }
 
   #bind(address: string): void {
-    const [port = dnsPort, ...morePorts] = address === linkLocalAddress ? [socketPort, excessPort] : [];
+    const [port = dnsPort, ...morePorts] = address === linkLocalAddress ? serverPorts : [];
     const descriptor = this.#held.listen("tcp", address, port);
     const tcp = createServer({ allowHalfOpen: true }, (connection) => this.#serve(connection));
     // An accept that fails (no descriptors left) concerns that attempt only.

@@ -10,7 +10,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { excessPort } from "../../host/dns-ports.ts";
+import { uncountedPort } from "../../host/dns-ports.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { chainsFrom, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
@@ -91,8 +91,7 @@ export function dockerDnsRules({ domain, bridges, servers, cgroup }: DockerDns, 
   ];
   const chains = [
     ...(hasZones ? zoning : []),
-    // The rules do not count the shares of these clients, so a flood of theirs must not fill the main socket.
-    ...chainsFrom({ redirected: nameRules(domain, translateTo(linkLocalAddress, excessPort)) }),
+    ...chainsFrom({ redirected: nameRules(domain, translateTo(linkLocalAddress, uncountedPort)) }),
     ...stageChains({ dnat_dns: ofContainers("redirected"), output_dnat_dns: ofDockerd("redirected") }),
   ];
   return { ...table, chains };

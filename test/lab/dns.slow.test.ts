@@ -15,7 +15,8 @@ import { type LabProgram, until } from "./mesh-lab.ts";
 const lab = containerLab({ hosts: 3, ipv6: true });
 const { sh, says } = lab;
 const here = (name: string) => fileURLToPath(new URL(name, import.meta.url));
-const dig = (words: string, from: Member = "h1c1") => sh(from, `dig +short +tries=1 +time=4 @${server} ${words}`);
+const dig = (words: string, from: Member = "h1c1", to: string = server) =>
+  sh(from, `dig +short +tries=1 +time=4 @${to} ${words}`);
 const whole = (words: string) => sh("h1c1", `dig +tries=1 +time=8 @${server} ${words}`);
 const status = async (words: string) => /status: (\w+)/.exec(await whole(words))?.[1];
 const names = () => lab.client("h1").call("GET /v1/names");
@@ -251,12 +252,12 @@ test("what the mesh does not know others are asked for, and a server that asks u
 });
 
 /** A stopped server stands for one that is slower than a flood, whatever the speed of this machine. */
-async function expectNoLossInStall(client: Member): Promise<void> {
+async function expectNoLossInStall(client: Member, to?: string): Promise<void> {
   const [pid] = (await lab.pidsOf("h1")) as [number];
   process.kill(pid, "SIGSTOP");
   const resumed = sleep(600).then(() => process.kill(pid, "SIGCONT"));
   await sleep(200);
-  const [answers] = await Promise.all([dig(`+time=5 ${"h2c1.weave.internal ".repeat(20)}`, client), resumed]);
+  const [answers] = await Promise.all([dig(`+time=5 ${"h2c1.weave.internal ".repeat(20)}`, client, to), resumed]);
   expect(answers.split("\n")).toEqual(Array(20).fill(lab.address("h2c1")));
 }
 
@@ -315,6 +316,21 @@ test("a container that floods the server with datagrams leaves its neighbour a r
   const neighbour = await lab.attach("h1");
   await running("h1c1", "python3", "-uc", floodingClient, server);
   await expectNoLossInStall(neighbour);
+});
+
+test("such a flood also leaves a response to a client whose queries are redirected", async () => {
+  const laptop = await lab.newPod();
+  await sh(
+    "h1",
+    `ip link add lan up type veth peer name eth0 netns ${laptop.path}; ip address add 192.168.7.1/24 dev lan`,
+  );
+  await sh(laptop, "ip address add 192.168.7.2/24 dev eth0; ip link set eth0 up; ip route add default via 192.168.7.1");
+  await sh("h1", "weave expose --from lan");
+  onTestFinished(async () => void (await sh("h1", "weave hide; ip link delete lan")));
+  const host = await lab.hostAddress("h1");
+  await soon(() => dig("h2c1.weave.internal", laptop, host)).toBe(lab.address("h2c1"));
+  await running("h1c1", "python3", "-uc", floodingClient, server);
+  await expectNoLossInStall(laptop, host);
 });
 
 test("a container that asks more than its share gets every response, and a datagram from port 0 does not end the server", async () => {

@@ -9,7 +9,7 @@
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { excessPort, socketPort } from "../../host/dns-ports.ts";
+import { serverPorts, socketPort } from "../../host/dns-ports.ts";
 import { run } from "../../host/run.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { type ContainerLab, containerLab, soon } from "./container-lab.ts";
@@ -100,7 +100,7 @@ const isOfOwnContainer = (arrival: Arrival) => ["web", "shop"].includes(arrival.
 const isToGroups = ({ dialled }: Arrival) => dialled.every((address) => /^(224\.|255\.|ff02:)/.test(address));
 const isWithinNetwork = ({ sender, receiver }: Arrival) =>
   ["member web", "confined shop"].includes([sender, receiver].toSorted().join(" "));
-const isDns = ({ receiver, port }: Arrival) => receiver === "host" && [socketPort, excessPort].includes(port);
+const isDns = ({ receiver, port }: Arrival) => receiver === "host" && serverPorts.includes(port);
 const isToWeavesPort = ({ receiver, port }: Arrival) => receiver === "host" && port === 6783;
 
 /** What each step opens. docs/reference/threats.md has the same list. */

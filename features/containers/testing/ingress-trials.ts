@@ -1,6 +1,6 @@
 /** Trials for the guard of a host with an address on the mesh (ingress-rules.ts). */
 import { linkLocalAddress, sleeveMark } from "../../../host/bridge.ts";
-import { excessPort, socketPort } from "../../../host/dns-ports.ts";
+import { socketPort, uncountedPort } from "../../../host/dns-ports.ts";
 import {
   hostMac,
   type Layout,
@@ -523,7 +523,7 @@ const exposedHost: readonly Trial[] = [
   ...trials(
     "an origin asks the DNS server",
     query,
-    `host to ${linkLocalAddress} port ${excessPort}`,
+    `host to ${linkLocalAddress} port ${uncountedPort}`,
     [{ protocol: "tcp" }, `host to ${linkLocalAddress} port ${socketPort}`],
     [{ port: 54 }, "host"],
     [{ target: v4.hostInLan }, "host"],

@@ -1,6 +1,6 @@
 /** Trials for the rules that redirect the DNS queries of Docker's containers (docker-dns.ts). */
 import { linkLocalAddress } from "../../../host/bridge.ts";
-import { excessPort } from "../../../host/dns-ports.ts";
+import { uncountedPort } from "../../../host/dns-ports.ts";
 import { type Layout, type Packet, type SetUp, setUpOf, trials } from "../../../host/testing/packet-bench.ts";
 import { dockerDnsRules } from "../docker-dns.ts";
 
@@ -20,7 +20,7 @@ function queryFor(name: string): string {
   return Buffer.concat([Buffer.alloc(12), ...labels, Buffer.alloc(70)]).toString("hex");
 }
 
-const redirected = `host to ${linkLocalAddress} port ${excessPort}`;
+const redirected = `host to ${linkLocalAddress} port ${uncountedPort}`;
 const query: Packet = { from: "docker0", source: "172.17.0.2", target: server, port: 53, payload: queryFor("web") };
 const passesWith = (...changes: readonly Partial<Packet>[]) => changes.map((change) => [change, "eth0"] as const);
 
