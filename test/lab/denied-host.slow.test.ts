@@ -102,5 +102,5 @@ test("the rule follows the host's name", async () => {
   expect(await sh("h1", `weave host rename ${denied} former 2>&1`)).toContain(warning);
   expect(await sh("h1", `weave host rename ${other} ${denied}; weave status 2>&1`)).not.toContain(warning);
   await soon(() => openOf(senders[denied])).toEqual(listed);
-  expect(await openOf(senders[other])).toEqual([]);
+  await soon(() => openOf(senders[other])).toEqual([]);
 });

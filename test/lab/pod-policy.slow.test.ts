@@ -188,7 +188,7 @@ test("a router that lost its copy of the objects leaves the earlier rules in for
   expect(await heard(neighbour().namespace)).toBe(0);
 });
 
-test("nothing passes while nftables ignores bridged frames. The router repairs that, or says that it cannot", async () => {
+test("policies hold without the sysctl of br_netfilter. The router restores its bridge's option, or says that it cannot", async () => {
   await ground.handIn(objects([], closed));
   expect(await heard(neighbour().namespace, () => sh("h1", "sysctl -w net.bridge.bridge-nf-call-iptables=0"))).toBe(0);
   await sh("h1", "ip link set weave type bridge nf_call_iptables 0");
