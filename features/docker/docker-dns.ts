@@ -8,7 +8,8 @@
  */
 
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { parseIpv4 } from "../../base/address.ts";
+import { formatIpv4, parseIpv4 } from "../../base/address.ts";
+import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { uncountedPort } from "../../host/dns-ports.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
@@ -32,6 +33,8 @@ export interface DockerDns {
   readonly bridges: readonly string[];
   /** The host's, in IPv4 and without loopback addresses. Empty: Docker chooses public ones. */
   readonly servers: readonly string[];
+  /** The IPv4 addresses of this host's containers that use routes. Their queries may arrive by the mesh's bridge. */
+  readonly routedClients: readonly string[];
   /** Id of dockerd's control group; undefined: it has none of its own. */
   readonly cgroup: number | undefined;
 }
@@ -49,14 +52,17 @@ const labelLengths = Array.from({ length: 63 }, (_, at) => at + 1);
 const cgroupLevels = [1, 2, 3, 4, 5, 6, 7, 8];
 
 /** Reads a few small files. `pid`: of dockerd. */
-export async function readDockerDns(domain: string, pid: number): Promise<DockerDns> {
+export async function readDockerDns(domain: string, pid: number, rows: readonly Attachment[]): Promise<DockerDns> {
   const names = Array.from((await linkSummaries()).values(), ({ name }) => name);
   const created = names.filter((name) => /^br-[0-9a-f]{12}$/.test(name)).toSorted();
   const servers = [resolvConf, resolvedConf]
     .flatMap(serversIn)
     .filter((server) => parseIpv4(server) !== undefined && !server.startsWith("127."));
   const bridges = ["docker0", "docker_gwbridge", ...created];
-  return { domain, bridges, servers: [...new Set(servers)], cgroup: ownCgroupOf(pid) };
+  const routedClients = rows
+    .filter(({ usesRoutes }) => usesRoutes)
+    .flatMap(({ addresses }) => addresses.map(({ address }) => formatIpv4(address)));
+  return { domain, bridges, servers: [...new Set(servers)], routedClients, cgroup: ownCgroupOf(pid) };
 }
 
 /** A group that contains the router would also match the router's own queries, and those of other programs. */
@@ -74,15 +80,18 @@ export function redirectDockerDns(dns: DockerDns, hasZones = true): Promise<void
   return kernelOf().set("Docker's DNS", { tables: [dockerDnsRules(dns, hasZones)] });
 }
 
-export function dockerDnsRules({ domain, bridges, servers, cgroup }: DockerDns, hasZones: boolean): TableSpec {
+export function dockerDnsRules(
+  { domain, bridges, servers, routedClients, cgroup }: DockerDns,
+  hasZones: boolean,
+): TableSpec {
   const isDns = [match("th dport", "==", 53), match("meta l4proto", "==", "udp"), match("meta nfproto", "==", "ipv4")];
   // A container with `--dns` keeps its server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
-  // A container with the route `default` asks through the mesh's bridge, which also carries queries between containers.
-  const inputBridges = servers.length === 0 ? bridges : [...bridges, overlayBridge];
-  const ofContainers = (next: string) => [
-    [...isDns, match("iifname", "==", inputBridges), ...toHostsServers, goto(next)],
-  ];
+  const origins: Rule[] = [[match("iifname", "==", bridges)]];
+  // The mesh's bridge also carries queries between containers, and those of other hosts, which must not reach the host's name servers.
+  if (servers.length > 0 && routedClients.length > 0)
+    origins.push([match("iifname", "==", overlayBridge), match("ip saddr", "==", routedClients)]);
+  const ofContainers = (next: string) => origins.map((origin) => [...isDns, ...origin, ...toHostsServers, goto(next)]);
   const ofDockerd = (next: string) =>
     cgroup === undefined ? [] : cgroupLevels.map((level) => [...isDns, fromCgroup(cgroup, level), goto(next)]);
   const zoning = [

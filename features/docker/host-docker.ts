@@ -408,7 +408,7 @@ export class HostDocker {
     return this.#serialize(async () => {
       const [domain, pid] = [this.#domain, dockerPid()];
       if (this.#isClosed || this.#usedAt === undefined || domain === undefined || pid === undefined) return;
-      const wanted = await readDockerDns(domain, pid);
+      const wanted = await readDockerDns(domain, pid, this.overlay.endpoints.all());
       if (JSON.stringify(wanted) === this.#redirected) return;
       await redirectDockerDns(wanted).catch((error: Error) => {
         report(error);

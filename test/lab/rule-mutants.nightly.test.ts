@@ -248,7 +248,7 @@ const subjects: readonly Subject[] = [
     setUps: dockerDnsSetUps,
     harmless: {
       "another part of the rules is only for IPv4": [
-        /\[meta nfproto ipv4\] iifname \S+ ip daddr /,
+        /\[meta nfproto ipv4\] iifname \S+ ip [sd]addr /,
         /^dnat_dns: .*\[meta nfproto ipv4\] /,
       ],
       "only dockerd's own queries reach these rules, and the bench has no control group (decision 0151)": [

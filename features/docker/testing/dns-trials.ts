@@ -5,6 +5,7 @@ import { type Layout, type Packet, type SetUp, setUpOf, trials } from "../../../
 import { dockerDnsRules } from "../docker-dns.ts";
 
 const [server, otherServer] = ["192.168.5.53", "192.168.5.54"];
+const routedClient = "10.32.0.2";
 const layout: Layout = {
   links: { eth0: { machines: [server, otherServer, "fd05::53"] }, docker0: {}, weave: {}, eth1: {} },
   addresses: { eth0: ["192.168.5.1/24", "fd05::1/64", `${linkLocalAddress}/32`] },
@@ -29,8 +30,19 @@ const all = [
     "a query for the mesh",
     query,
     redirected,
-    [{ from: "weave" }, redirected],
     ...passesWith({ from: "eth1" }, { from: "host" }, { target: otherServer }, { port: 54 }, { protocol: "tcp" }),
+  ),
+  ...trials(
+    "the query of a container with a route",
+    { ...query, from: "weave", source: routedClient },
+    redirected,
+    ...passesWith(
+      { source: "10.32.0.9" },
+      { from: "eth1" },
+      { target: otherServer },
+      { port: 54 },
+      { protocol: "tcp" },
+    ),
   ),
   ...[1, 2, 62, 63]
     .map((length) => "a".repeat(length))
@@ -48,7 +60,7 @@ const all = [
 
 /** No process is in this control group. */
 const cgroup = 0x7fff_ffff;
-const dns = { domain: "weave.local", bridges: ["docker0"], servers: [server], cgroup };
+const dns = { domain: "weave.local", bridges: ["docker0"], servers: [server], routedClients: [routedClient], cgroup };
 const [table, withoutServers] = [dockerDnsRules(dns, true), dockerDnsRules({ ...dns, servers: [] }, true)];
 
 /** The long chains repeat the same rules for each length of a label, or each level of a control group. Only their last two have mutants. */
@@ -61,7 +73,7 @@ const repeated = new Set(
 const toAnyServer = [
   ...trials(
     "a query for any server",
-    { ...query, target: otherServer },
+    { ...query, source: routedClient, target: otherServer },
     redirected,
     ...passesWith({ from: "weave" }, { from: "eth1" }, { port: 54 }, { protocol: "tcp" }),
   ),
