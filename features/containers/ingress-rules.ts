@@ -264,7 +264,8 @@ function leavingRules(guard: IngressGuard): readonly Rule[] {
   const fromRange = guard.ranges.filter((range) => protocolOf(range) === "ip").map(isFrom);
   return [
     [isRelated, jump("errors")],
-    [isReply, isTranslated, accept],
+    // A client in the mesh needs one of the later rules for each packet, so `weave hide` ends its connections.
+    [match("ct direction", "==", "reply"), isTranslated, accept],
     ...masqueradedReplyRules(guard),
     ...guard.hidden.map((address) => [...wasTo(address), notExposed]),
     ...gatewayClientRules(guard, [isOwnContainer]),

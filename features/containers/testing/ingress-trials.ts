@@ -250,6 +250,7 @@ function trackingTrials(own: Addresses): readonly Trial[] {
   };
   const toHost: Packet = { ...toAll, target: own.hostInLan };
   const crossing = (packet: Packet): Packet => ({ ...packet, from: tap, nextHop: pod });
+  const toDocker: Packet = { from: tap, source: own.remote, target: own.hostInLan, port: ports.toDatabase };
   return [
     // The bridge of `tap8` is closed in every set-up. Frames that cross another bridge make the flow look established.
     ...[toAll, toHost].flatMap((packet) => {
@@ -295,6 +296,15 @@ function trackingTrials(own: Addresses): readonly Trial[] {
       },
       `eth0 from ${own.hostInLan}`,
       ...dropped("from", tap),
+    ),
+    // The host's own packet stands for a connection that began while the host was exposed.
+    ...trials(
+      "a member continues its connection to a port that Docker publishes",
+      {
+        ...toDocker,
+        after: [{ ...toDocker, from: "host" }, replyTo({ ...toDocker, target: own.database }, "docker0")],
+      },
+      "dropped",
     ),
     ...trials("the reply to a planted connection", { ...replyTo(planted, tap), after: [planted] }, "dropped"),
     ...trials(
