@@ -80,6 +80,7 @@ export function flowRules(switched: readonly Version[] | undefined): readonly Ta
   const services = versions.map((version) =>
     filledByPackets(`services${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
   );
+  const frameShortcuts = switched?.includes(4) ? switchedShortcuts : [];
   return flowTables.map((table) => {
     const isBridge = table.family === "bridge";
     const counted = (isBridge ? (switched ?? []) : versions).map((version) => [
@@ -89,7 +90,7 @@ export function flowRules(switched: readonly Version[] | undefined): readonly Ta
     const stages = switched === undefined || counted.length === 0 ? [] : isBridge ? frameStages : packetStages;
     const chains = [
       ...versions.flatMap((version) => countingChains(version, !isBridge)),
-      { name: "counted", rules: [...(isBridge ? [] : trackedShortcuts), ...counted] },
+      { name: "counted", rules: [...(isBridge ? frameShortcuts : trackedShortcuts), ...counted] },
       ...(isBridge ? [] : [ownPacketsChain]),
       ...stages,
     ];
@@ -99,6 +100,7 @@ export function flowRules(switched: readonly Version[] | undefined): readonly Ta
 
 const isVersion = (version: Version) => match("meta protocol", "==", version === 4 ? "ip" : "ip6");
 const count = goto("counted");
+const countIpv4 = (kind: Kind): Rule => [update(`${kind}4`, keysOf(4)[kind], counter), accept];
 const isUnicast = match("meta pkttype", "==", "host");
 
 /**
@@ -108,9 +110,18 @@ const isUnicast = match("meta pkttype", "==", "host");
 const trackedShortcuts: readonly Rule[] = trackedKinds.map(([kind, isOfKind]) => [
   ...isOfKind,
   match("meta l4proto", "==", protocolsWithPorts),
-  update(`${kind}4`, keysOf(4)[kind], counter),
-  accept,
+  ...countIpv4(kind),
 ]);
+
+const isFromServer = [match("th sport", "<", clientPorts), match("th dport", ">=", clientPorts)];
+const isToServer = [match("th sport", ">=", clientPorts), match("th dport", "<", clientPorts)];
+
+/** As `trackedShortcuts`, for frames whose ports show which end is the server. */
+const switchedShortcuts: readonly Rule[] = [
+  [...isFromServer, match("meta l4proto", "==", protocolsWithPorts), ...countIpv4("returned")],
+  [match("meta l4proto", "==", "udp"), ...isToServer, ...countIpv4("sent")],
+  [match("tcp flags", "!=", "syn"), ...isToServer, ...countIpv4("sent")],
+];
 
 /** The ports of containers, of other hosts, and of LANs. The frames of other bridges are not ours to count. */
 const frameStages = stageChains({
@@ -175,8 +186,8 @@ function countingChains(version: Version, isTracked: boolean): readonly ChainSpe
   const tracked = trackedKinds.map(([kind, isOfKind]) => [...isOfKind, goto(name(kind))]);
   const ports = [
     ...(isTracked ? tracked : []),
-    [match("th sport", "<", clientPorts), match("th dport", ">=", clientPorts), goto(name("returned"))],
-    [match("th sport", ">=", clientPorts), match("th dport", "<", clientPorts), goto(name("to_server"))],
+    [...isFromServer, goto(name("returned"))],
+    [...isToServer, goto(name("to_server"))],
     [match([source, "meta l4proto", "th sport"], "==", set(name("services"))), goto(name("returned"))],
     [update(name("services"), [destination, "meta l4proto", "th dport"])],
     [goto(name("to_server"))],
