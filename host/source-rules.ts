@@ -80,6 +80,8 @@ const pathErrors = {
   IPv4: isPathError,
   IPv6: match("icmpv6 type", "==", ["destination-unreachable", "packet-too-big", "time-exceeded"]),
 };
+/** The masks cover the offset, and in `fragments` also the flag "more fragments". */
+const fragments = { IPv4: match("ip frag-off", "==", 0x3fff), IPv6: match("frag frag-off", "==", 0xfff9) };
 const laterFragments = { IPv4: match("ip frag-off", "==", 0x1fff), IPv6: match("frag frag-off", "==", 0xfff8) };
 
 type SetName = AddressList | "published_containers" | "published_ports";
@@ -116,7 +118,7 @@ function publishedSets(sources: Sources | undefined, family: IpFamily): readonly
 const frameChains: Readonly<Record<string, readonly Rule[]>> = {
   /** Frames from other hosts and from LAN ports. */
   sources: [
-    [isForHost, addToMark(forHostMark), leave],
+    [isForHost, addToMark(forHostMark), goto("for_host")],
     ...inBothFamilies((family) => [isIn("saddr", "mesh", family), leave]),
     // Every link has these, and no host forwards to them.
     [match("ip6 saddr", "==", linkLocalIpv6), leave],
@@ -134,6 +136,16 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
     // Between the devices of two LANs. Without tracking, the host neither remembers nor translates these packets.
     [notrack],
   ],
+  /**
+   * The family `inet` sees a packet only after its reassembly, which ignores the interface. So a forged fragment could become a part of
+   * a datagram in one of the host's other networks.
+   */
+  for_host: [
+    ...inBothFamilies((family) => [isIn("saddr", "mesh", family), leave]),
+    ...inBothFamilies((family) => [isIn("daddr", "mesh", family), leave]),
+    ...inBothFamilies((family) => [isIn("saddr", "elsewhere", family), fragments[family], forged]),
+    ...inBothFamilies((family) => [isIn("daddr", "elsewhere", family), fragments[family], forged]),
+  ],
   /** A LAN port may lead to a network that the host is on too, or to one with the same addresses. Its devices still reach each other. */
   from_elsewhere: [...inBothFamilies((family) => [isIn("daddr", "receivers", family), forged]), [notrack]],
   from_internet: [
@@ -147,6 +159,16 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
     [forged],
   ],
 };
+
+/**
+ * For frames that the bridge passes to a container. `from_elsewhere` lets broadcasts and multicast pass for the sake of LAN ports. But a
+ * container would send its reply by its egress interface, to the real machine with the forged address.
+ */
+export const containerCopyRules: readonly Rule[] = inBothFamilies((family) => [
+  match("iifname", "==", "weave-*"),
+  isIn("saddr", "elsewhere", family),
+  forged,
+]);
 
 /** For the family `bridge`. `sources` undefined: as they are. */
 export function sourceFrames(sources: Sources | undefined): Part {

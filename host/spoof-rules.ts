@@ -36,7 +36,7 @@ import {
   update,
 } from "./nftables/rules.ts";
 import type { Selector } from "./nftables/selectors.ts";
-import { hostCopyRule, type Sources, sourceFrames, sourcePackets } from "./source-rules.ts";
+import { containerCopyRules, hostCopyRule, type Sources, sourceFrames, sourcePackets } from "./source-rules.ts";
 
 export const spoofTable = sectionOf("bridge", "spoofing");
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
@@ -229,6 +229,7 @@ const chains = {
   /** By a container. Policies judge a packet's address, so another MAC must not lead it to another receiver. */
   received: [
     [isAt("ip daddr", "==", addresses4), accept],
+    ...containerCopyRules,
     // Its own flooded frames, which a port with hairpin gets back.
     [
       match("iifname", "!=", overlayPorts),

@@ -72,11 +72,17 @@ def transport_of(packet):
 
 
 def ip_packets(packet):
-    """One packet, or its two fragments."""
+    """One packet, or its two fragments, or one of them."""
+    if "fragment" in packet:
+        first, last = ip_packets_with({**packet, "isFragmented": True}, packet["identification"])
+        return [first if packet["fragment"] == "first" else last]
+    return ip_packets_with(packet, next(identifications))
+
+
+def ip_packets_with(packet, identification):
     data, protocol, addresses = transport_of(packet), protocol_of(packet), packed(packet["source"]) + packed(packet["target"])
     if ":" in packet["source"]:
-        return ipv6_packets(packet, protocol, addresses, data)
-    identification = next(identifications)
+        return ipv6_packets(packet, protocol, addresses, data, identification)
 
     def ipv4(offset_and_flags, part):
         header = struct.pack("!BBHHHBB", 0x45, 0, 20 + len(part), identification, offset_and_flags, 64, protocol)
@@ -85,14 +91,13 @@ def ip_packets(packet):
     return [ipv4(0x2000, data[:8]), ipv4(1, data[8:])] if packet.get("isFragmented") else [ipv4(0, data)]
 
 
-def ipv6_packets(packet, protocol, addresses, data):
+def ipv6_packets(packet, protocol, addresses, data, identification):
     if packet.get("isAuthenticated"):
         protocol, data = AUTHENTICATION, struct.pack("!BB10x", protocol, 1) + data
     if packet.get("hasHopByHop"):
         protocol, data = HOP_BY_HOP, struct.pack("!B7x", protocol) + data
     parts = [data]
     if packet.get("isFragmented"):
-        identification = next(identifications)
         parts = [struct.pack("!BxHI", protocol, offset, identification) + part for offset, part in [(1, data[:8]), (8, data[8:])]]
         protocol = FRAGMENT
     return [struct.pack("!IHBB", 0x60000000, len(part), protocol, 255) + addresses + part for part in parts]
@@ -208,7 +213,9 @@ def fate_of(trial, shows_tracking):
     if tracked_connections() > 0:
         conntrack.send(struct.pack("=IHHII4x", 20, CONNTRACK_DELETE, 1, 0, 0))
     macs["new"] = next(new_macs)
+    identification = next(identifications)
     for packet in trial["packets"]:
+        packet["identification"] = identification
         before = tracked_connections()
         found = arrivals(packet, send(packet))
     is_tracked = shows_tracking and tracked_connections() > before

@@ -41,6 +41,8 @@ export interface Packet {
   readonly subject?: string;
   /** It is sent as two fragments. */
   readonly isFragmented?: boolean;
+  /** Only this one of its two fragments is sent. Such fragments of one trial have the same identification. */
+  readonly fragment?: "first" | "last";
   /** Extension headers of IPv6. The bench sees a packet with these, or IPv6 fragments, only where a bridge has passed it on. */
   readonly hasHopByHop?: boolean;
   readonly isAuthenticated?: boolean;

@@ -4,10 +4,10 @@ import { parseAddressWithPrefix } from "../../base/address.ts";
 import { priorityFor, sleeveMark } from "../bridge.ts";
 import { kernelOf } from "../kernel/reconciler.ts";
 import type { Rule } from "../nftables/rules.ts";
-import { hostCopyRule, type Sources, sourceFrames, sourcePackets } from "../source-rules.ts";
+import { containerCopyRules, hostCopyRule, type Sources, sourceFrames, sourcePackets } from "../source-rules.ts";
 import { allowPort, guardSources } from "../spoof.ts";
 import { spoofTables } from "../spoof-rules.ts";
-import { type Layout, type Packet, packetBench, replyTo, type SetUp, trials } from "./packet-bench.ts";
+import { everyOf, type Layout, type Packet, packetBench, replyTo, type SetUp, trials } from "./packet-bench.ts";
 
 const [tap, web, lan] = ["weave-tap", "vethweplweb", "lan0"];
 /** A separate network, in which the host has no address. */
@@ -15,6 +15,11 @@ const [tap7, worker, lan7] = ["weave-tap0007", "vethweplworker", "lan7"];
 
 /** Packets from this port pass only with the priority that keeps the frames of a LAN port off the fast path. */
 const needsSleeve = 1004;
+
+/** A subnet outside the range in which the host has an address on the mesh. */
+const beyond = { host: "192.168.8.1", peer: "192.168.8.9", host6: "fd08::1", peer6: "fd08::9" };
+/** Addresses of the host's other networks, to which it has a route by the mesh. */
+const [twin, twin6] = ["172.17.0.99", "fd17::99"];
 
 const layout: Layout = {
   links: {
@@ -31,13 +36,14 @@ const layout: Layout = {
     eth0: { machines: ["192.168.5.254", "fd05::fe"] },
   },
   addresses: {
-    weave: ["10.32.255.1/16", "fd00::1/96", "239.1.1.1/32 autojoin"],
+    weave: ["10.32.255.1/16", "fd00::1/96", "239.1.1.1/32 autojoin", `${beyond.host}/24`, `${beyond.host6}/64`],
     docker0: ["172.17.0.1/16", "fd17::1/64"],
     eth0: ["192.168.5.2/24", "fd05::2/64"],
   },
   // Docker's translations, a container that uses the route `default`, a LAN port, and a program that routes by the mark.
   // The host sends its IGMP reports by a timer. If they were tracked, another trial's packet would seem to be.
   script: `ip route add default via 192.168.5.254; ip route add default via fd05::fe; ip route add 10.33.0.0/16 dev weave-rt-ipip
+    ip route add ${twin} via 10.32.0.9; ip route add ${twin6} via fd00::9
     ip rule add from 10.32.0.2 iif weave table 9; ip route add default via 10.32.0.9 table 9
     ip rule add pref 1 fwmark 2/2 prohibit; sysctl -qw net.ipv4.conf.weave.send_redirects=0 net.ipv4.conf.all.send_redirects=0
     nft 'table ip docker {
@@ -171,6 +177,45 @@ function trialsForHost() {
       { from: "weave-rt-ipip", source: "10.33.0.9", target: "192.168.5.254" },
       "eth0, tracked",
       ...forgeries.map(dropped),
+    ),
+  ];
+}
+
+/** A member supplies the first fragment, and with it the ports, of a datagram that does not come from the mesh. */
+function trialsOfFragments() {
+  const completes = (name: string, datagram: Packet, fate: string) => {
+    const first: Packet = { ...datagram, fragment: "first" };
+    const last: Packet = { ...datagram, fragment: "last" };
+    return trials(name, { ...last, after: [first] }, fate, [{ after: [{ ...first, from: tap }] }, "dropped"]);
+  };
+  const passes = (name: string, source: string, target: string) => {
+    const first: Packet = { from: tap, source, target, fragment: "first" };
+    return trials(name, { ...first, fragment: "last", after: [first] }, "host, tracked");
+  };
+  return [
+    ...completes(
+      "a datagram from the internet",
+      { from: "eth0", source: "203.0.113.9", target: "192.168.5.2" },
+      "host, tracked",
+    ),
+    ...completes("the same in IPv6", { from: "eth0", source: "2001:db8::9", target: "fd17::1" }, "host, tracked"),
+    ...completes(
+      "a datagram from Docker's network",
+      { from: "vethdb", source: "172.17.0.2", target: beyond.host },
+      "host, tracked",
+    ),
+    ...completes("the same in IPv6", { from: "vethdb", source: "fd17::2", target: beyond.host6 }, "host, tracked"),
+    ...passes("a member's fragments", "10.32.0.9", "192.168.5.2"),
+    ...passes("a member's fragments of IPv6", "fd00::9", "fd17::1"),
+    ...passes("fragments in a subnet outside the range", beyond.peer, beyond.host),
+    ...passes("the same in IPv6", beyond.peer6, beyond.host6),
+    ...passes("fragments from a network that is also behind a route", twin, "10.32.255.1"),
+    ...passes("the same in IPv6", twin6, "fd00::1"),
+    ...[
+      { source: twin, target: "192.168.5.2" },
+      { source: twin6, target: "fd17::1" },
+    ].flatMap((ends) =>
+      trials("a whole packet is judged by its return route", { from: tap, ...ends }, "host, tracked"),
     ),
   ];
 }
@@ -364,8 +409,18 @@ function trialsForAll(filtersBridges: boolean) {
       toAll,
       `host, ${ports}, tracked`,
       [{ source: "192.168.7.1" }, tracked(ports)],
-      [{ source: "172.17.0.2" }, ports],
+      [{ source: "172.17.0.2" }, lan],
       [{ from: tap7 }, tracked(`${lan7}, ${worker}`)],
+    ),
+    ...[
+      { ...toAll, source: "172.17.0.2" },
+      { ...toAll6, source: "fd17::2" },
+    ].flatMap((frame) =>
+      trials(
+        "a device in a network of the host calls all by a LAN port",
+        { ...frame, from: lan },
+        everyOf(web, tap, "weave-vxlan"),
+      ),
     ),
     ...trials(
       "a tunnel's frame for all",
@@ -378,7 +433,7 @@ function trialsForAll(filtersBridges: boolean) {
       `host, ${ports}, tracked`,
       [{ source: "fe80::9" }, `host, ${ports}, tracked`],
       [{ source: "fd07::1" }, tracked(ports)],
-      [{ source: "fd17::2" }, ports],
+      [{ source: "fd17::2" }, lan],
     ),
     ...trials(
       "a listener's report before it has an address",
@@ -397,6 +452,7 @@ function trialsForAll(filtersBridges: boolean) {
 
 const allTrials = (filtersBridges: boolean) => [
   ...trialsForHost(),
+  ...trialsOfFragments(),
   ...trialsAcrossBridge(filtersBridges),
   ...trialsForAll(filtersBridges),
 ];
@@ -404,6 +460,7 @@ const allTrials = (filtersBridges: boolean) => [
 const parts = [sourceFrames(undefined), sourcePackets(undefined)];
 const ownRules = [
   hostCopyRule,
+  ...containerCopyRules,
   ...parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]),
 ];
 export const isSourceRule = (rule: Rule): boolean => ownRules.some((own) => isDeepStrictEqual(own, rule));
