@@ -314,6 +314,32 @@ const dnsShareRules: readonly Rule[] = [
   [match("iifname", "!=", anyBridge), beyondShare],
 ].map((isBeyond) => [match("udp dport", "==", dnsPort), ...isBeyond, assign("ct original zone", excessZone)]);
 
+const isSwitched = match("meta pkttype", "==", "other");
+/** In the hooks of IP this is all unicast, because br_netfilter presents switched frames as if they were for the host. */
+const isForHost = match("meta pkttype", "==", "host");
+const isIpv4Packet = match("meta nfproto", "==", "ipv4");
+
+/** Unicast between containers. */
+const commonFrames = {
+  frame_source: [
+    [fromPort, isSwitched, isIpv4],
+    [fromOverlay, isSwitched, isIpv4],
+  ],
+};
+
+/** Unicast between containers, which br_netfilter shows to the hooks of IP, and that of Docker's containers to the internet. */
+function commonPackets({ ours }: EgressPorts): NonNullable<TableSpec["commonPackets"]> {
+  const fromMesh = match("iifname", "==", overlayBridge);
+  const fromEgress = ours.length === 0 ? [] : [match("iifname", "==", egressBridge)];
+  return {
+    source_check: [fromMesh, ...fromEgress].map((origin) => [origin, isForHost, isIpv4Packet]),
+    forward_isolation: [
+      [fromMesh, match("oifname", "==", overlayBridge), isForHost],
+      ...fromEgress.map((origin) => [origin, isForHost]),
+    ],
+  };
+}
+
 /** `elementsOf`: the elements of each set of identities. `sources` undefined: as they are. */
 export function spoofTables(
   elementsOf: (set: keyof typeof identitySets) => readonly Element[],
@@ -341,11 +367,13 @@ export function spoofTables(
       ...portTable,
       sets: [dnsClients, ...(countsDnsShares ? [dnsShares] : []), ...packets.sets, ...packetSources.sets],
       chains: [...packetStages, ...chainsFrom(packetRules), ...packets.chains, ...packetSources.chains],
+      commonPackets: commonPackets(egressPorts),
     },
     {
       ...spoofTable,
       sets: [...identities, storms, ...Object.values(refusedMaps), ...frames.sets, ...frameSources.sets],
       chains: [...frameStages, ...chainsFrom(frameRules), ...frames.chains, ...frameSources.chains],
+      commonPackets: commonFrames,
     },
   ];
 }

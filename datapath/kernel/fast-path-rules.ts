@@ -10,7 +10,7 @@ import type { Endpoint } from "../../base/address.ts";
 import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
 import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
 import { type ChainSpec, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import { defaultNetwork, separateBridgePrefix, tapOf } from "../../host/network-devices.ts";
+import { anyBridge, defaultNetwork, egressBridge, separateBridgePrefix, tapOf } from "../../host/network-devices.ts";
 import {
   accept,
   addToMark,
@@ -75,7 +75,7 @@ const flipEtherType = 0x88b6;
 const steeredPriority = 0x6783_0000;
 
 /** The port comes first, because it is cheaper to test than the protocol. */
-const isUdpTo = (port: number): Rule => [match("th dport", "==", port), match("meta l4proto", "==", "udp")];
+const isUdpTo = (port: number) => [match("th dport", "==", port), match("meta l4proto", "==", "udp")];
 
 /** After source NAT: a forwarded packet has an address of the host. Those of our own tunnels seem to arrive by their devices. */
 export const isMasqueraded: Rule = [
@@ -123,7 +123,23 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
     { ...otherControlPorts.ip, elements: elementsOf("IPv4") },
     { ...otherControlPorts.ip6, elements: elementsOf("IPv6") },
   ];
-  return { ...hostPortsTable, sets, chains: [{ name: "leaving", rules: leaving }, ...stageChains(rules)] };
+  const chains = [{ name: "leaving", rules: leaving }, ...stageChains(rules)];
+  return { ...hostPortsTable, sets, chains, commonPackets: underlayDatagrams(controlPort, vxlanPort) };
+}
+
+/** The datagrams of VXLAN and of the sleeve, on an underlay of IPv4. */
+function underlayDatagrams(controlPort: number, vxlanPort: number): NonNullable<TableSpec["commonPackets"]> {
+  const isIpv4 = match("meta nfproto", "==", "ipv4");
+  const outsideBridges = (field: "iifname" | "oifname") => [
+    match(field, "!=", anyBridge),
+    match(field, "!=", egressBridge),
+  ];
+  const isFromSleeve = [match("th sport", "==", controlPort), match("meta l4proto", "==", "udp")];
+  return {
+    input_tunnels: [vxlanPort, controlPort].map((port) => [...isUdpTo(port), isIpv4, ...outsideBridges("iifname")]),
+    output_tunnels: [isUdpTo(vxlanPort), isFromSleeve].map((kind) => [...kind, isIpv4]),
+    after_snat: [[match("th dport", "==", vxlanPort), match("meta iif", "==", 0), ...outsideBridges("oifname")]],
+  };
 }
 
 /**

@@ -41,26 +41,6 @@ export function earlyExits(family: SharedFamily, entries: readonly (readonly Rul
   ];
 }
 
-/** Whether the chain does nothing for any packet that passes `facts`. Each fact gives the exact name of an interface. */
-export function ignores(rules: readonly Rule[], facts: readonly Match[]): boolean {
-  for (const rule of rules) {
-    const firstEffect = rule.findIndex((statement) => !isMatch(statement));
-    const outcomes = rule.slice(0, firstEffect).map((condition) => outcomeOf(condition as Match, facts));
-    if (outcomes.includes(false)) continue;
-    if (!endsChain(rule[firstEffect])) return false;
-    if (!outcomes.includes(undefined)) return true;
-  }
-  return true;
-}
-
-/** Undefined if the facts do not decide the match. */
-function outcomeOf({ match: field, operator, operand }: Match, facts: readonly Match[]): boolean | undefined {
-  const value = facts.find((fact) => fact.match === field)?.operand;
-  if (typeof value !== "string" || typeof operand !== "string" || !["==", "!="].includes(operator)) return undefined;
-  const isEqual = operand.endsWith("*") ? value.startsWith(operand.slice(0, -1)) : value === operand;
-  return isEqual === (operator === "==");
-}
-
 function exitWith(version: Rule, tests: readonly Match[] | undefined): readonly Rule[] {
   if (tests === undefined) return [];
   // Weave's own packets fail a test of their interface, and should do so before they pay for the others. Neighbouring tests of one

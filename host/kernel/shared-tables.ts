@@ -14,13 +14,14 @@ import { type ListedChain, listAllCounters, listChains, listSets } from "../nfta
 import { accept, dropCounter, isLoopback, jump, type Rule, type Statement } from "../nftables/rules.ts";
 import { fullNameIn, hooks, splitFullName, type Table, Transaction } from "../nftables/transaction.ts";
 import { oneAtATime } from "../serialize.ts";
-import { earlyExits, ignores } from "./early-exit.ts";
+import { earlyExits } from "./early-exit.ts";
+import { type Sections, shortcutFor } from "./shortcut.ts";
 import { type BaseChain, baseChains, type SharedFamily } from "./stages.ts";
 import { type ChainSpec, sharedTableName, type TableSpec } from "./state.ts";
 import { addTableChanges, type Names, succeeds } from "./table-changes.ts";
 
-/** The rules of each entry in the kernel, by its full name. Undefined: this process has not written the entry. */
-type Entries = ReadonlyMap<string, readonly Rule[] | undefined>;
+/** The section of each entry in the kernel, by the entry's full name. Undefined: this process has not written the entry. */
+type Entries = ReadonlyMap<string, TableSpec | undefined>;
 
 const sharedTables = new Map<string, SharedTable>();
 
@@ -126,15 +127,17 @@ class SharedTable {
     };
   }
 
-  /** Another program may have deleted a section that this process wrote. An early exit must not refer to its sets then. */
+  /** Another program may have deleted a section that this process wrote. A base chain must not refer to its sets and chains then. */
   #entriesIn(found: Found): Entries {
-    const hasItsSets = (rules: readonly Rule[]) =>
-      rules.flat().every((statement) => isAbsentOrIn(setNameIn(statement), found.sets));
+    const chains = regularChainsIn(found);
+    const isComplete = (section: TableSpec) =>
+      section.chains.every(({ name }) => chains.includes(fullNameIn(section, name))) &&
+      (section.sets ?? []).every(({ name }) => found.sets.includes(fullNameIn(section, name)));
     return new Map(
-      regularChainsIn(found).flatMap((name) => {
+      chains.flatMap((name) => {
         if (!isEntry(this.#table, splitFullName(name).name)) return [];
-        const rules = this.#entries.get(name);
-        return [[name, rules !== undefined && hasItsSets(rules) ? rules : undefined] as const];
+        const section = this.#entries.get(name);
+        return [[name, section !== undefined && isComplete(section) ? section : undefined] as const];
       }),
     );
   }
@@ -173,8 +176,6 @@ function regularChainsIn({ chains }: Found): readonly string[] {
   return chains.flatMap(({ name, base }) => (base === undefined && splitFullName(name).section ? name : []));
 }
 
-const isAbsentOrIn = (name: string | undefined, names: readonly string[]) => name === undefined || names.includes(name);
-
 function addRemoval(to: Transaction, { chains, sets, counters }: SectionNames): void {
   for (const { name } of chains) to.flushChain(name);
   for (const set of sets) to.deleteSet(set);
@@ -192,25 +193,52 @@ function countersOf({ counters = [], chains }: TableSpec): ReadonlySet<string> {
 const isEntry = ({ family }: Table, chain: string) =>
   baseChains.some((base) => base.family === family && base.stages.some((stage) => stage === chain));
 
-/** The named set in which a statement looks a packet up. */
-function setNameIn(statement: Statement): string | undefined {
-  const operand = "match" in statement ? statement.operand : undefined;
-  return typeof operand === "object" && "set" in operand ? operand.set : undefined;
-}
-
 function withSection(entries: Entries, section: TableSpec): Entries {
-  const withFullName = (statement: Statement): Statement => {
-    const set = setNameIn(statement);
-    return set === undefined ? statement : { ...statement, operand: { set: fullNameIn(section, set) } };
-  };
   const own = section.chains
     .filter(({ name }) => isEntry(section, name))
-    .map(({ name, rules }) => [fullNameIn(section, name), rules.map((rule) => rule.map(withFullName))] as const);
+    .map(({ name }) => [fullNameIn(section, name), section] as const);
   return new Map([...[...entries].filter(([name]) => splitFullName(name).section !== section.section), ...own]);
 }
 
-/** Empty if the base chain is not needed. Within a stage the sections follow the order of their names. */
-function rulesOf({ family, hook, stages, skipsLoopback, commonCase }: BaseChain, entries: Entries): readonly Rule[] {
+/** The statement as a base chain needs it: with the full name of its set, or of the chain that it leads to. */
+function withFullName(section: Table, statement: Statement): Statement {
+  if ("verdict" in statement && statement.chain !== undefined)
+    return { ...statement, chain: fullNameIn(section, statement.chain) };
+  if ("change" in statement) return { ...statement, set: fullNameIn(section, statement.set) };
+  if ("match" in statement && typeof statement.operand === "object" && "set" in statement.operand)
+    return { ...statement, operand: { set: fullNameIn(section, statement.operand.set) } };
+  return statement;
+}
+
+function byFullNames(sections: readonly TableSpec[]): Sections {
+  const locate = (fullName: string) => {
+    const { section, name } = splitFullName(fullName);
+    return { owner: sections.find((candidate) => candidate.section === section) as TableSpec, name };
+  };
+  return {
+    rulesOf(fullName) {
+      const { owner, name } = locate(fullName);
+      const rules = owner.chains.find((chain) => chain.name === name)?.rules ?? [];
+      return rules.map((rule) => rule.map((statement) => withFullName(owner, statement)));
+    },
+    countsLookups(fullName) {
+      const { owner, name } = locate(fullName);
+      return owner.sets?.find((set) => set.name === name)?.hasCounters === true;
+    },
+  };
+}
+
+/** Each change of a section compares the base chains with those before it. */
+const derivedRules = new WeakMap<Entries, Map<BaseChain, readonly Rule[]>>();
+
+/** Empty if the base chain is not needed. */
+function rulesOf(chain: BaseChain, entries: Entries): readonly Rule[] {
+  const known = getOrCreate(derivedRules, entries, () => new Map<BaseChain, readonly Rule[]>());
+  return getOrCreate(known, chain, () => deriveRules(chain, entries));
+}
+
+/** Within a stage the sections follow the order of their names. */
+function deriveRules({ family, hook, stages, skipsLoopback }: BaseChain, entries: Entries): readonly Rule[] {
   const sorted = [...entries.keys()].toSorted();
   const names = stages.flatMap((stage) => sorted.filter((name) => splitFullName(name).name === stage));
   if (names.length === 0) return [];
@@ -218,13 +246,19 @@ function rulesOf({ family, hook, stages, skipsLoopback, commonCase }: BaseChain,
     ? [[isLoopback(hook.hook === "prerouting" ? "meta iif" : "meta oif"), accept]]
     : [];
   const jumps = names.map((name): Rule => [jump(name)]);
-  const sections = names.map((name) => entries.get(name));
-  if (!sections.every((rules) => rules !== undefined)) return [...loopbackExit, ...jumps];
-  if (commonCase !== undefined) {
-    const needed = sections.findLastIndex((rules) => !ignores(rules, commonCase)) + 1;
-    if (needed < sections.length) jumps.splice(needed, 0, [...commonCase, accept]);
-  }
-  return [...loopbackExit, ...earlyExits(family, sections), ...jumps];
+  if (names.some((name) => entries.get(name) === undefined)) return [...loopbackExit, ...jumps];
+
+  const declared = [...new Set(sorted.flatMap((name) => entries.get(name) ?? []))];
+  const sections = byFullNames(declared);
+  const exits = earlyExits(
+    family,
+    names.map((name) => sections.rulesOf(name)),
+  );
+  const shortcuts = stages
+    .flatMap((stage) => declared.flatMap(({ commonPackets }) => commonPackets?.[stage] ?? []))
+    .map((packet) => shortcutFor(packet, names, sections))
+    .filter((rule) => rule !== undefined);
+  return [...loopbackExit, ...exits, ...shortcuts, ...jumps];
 }
 
 /** `isPresent`: the kernel has the chain, and the transaction has emptied it. */

@@ -5,7 +5,6 @@
  * Every packet of the host pays for each base chain at the hooks that it passes. So all features share these base chains, and a base chain
  * exists only while a feature has rules in one of its stages (decision 0152).
  */
-import { type Match, match } from "../nftables/rules.ts";
 import type { Hook } from "../nftables/transaction.ts";
 
 export type SharedFamily = "bridge" | "inet";
@@ -21,8 +20,6 @@ export interface BaseChain {
   readonly stages: readonly Stage[];
   /** Packets on the loopback interface leave by the first rule. The stages of the hook `output` have seen them. */
   readonly skipsLoopback?: true;
-  /** Matches the most common of weave's own packets. They leave after the last section that may concern them. */
-  readonly commonCase?: readonly Match[];
 }
 
 const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
@@ -83,8 +80,6 @@ const chains = [
     name: "forward",
     hook: filter("forward", -20),
     stages: ["forward_source", "forward_accounting", "forward_isolation", "forward_access"],
-    // br_netfilter shows this hook each frame between two containers of the default network.
-    commonCase: [match("iifname", "==", "weave"), match("oifname", "==", "weave")],
   },
   // Before connection tracking (-200).
   {

@@ -4,7 +4,7 @@ import type { Address } from "../netlink/address.ts";
 import type { MacEntry } from "../netlink/neighbour.ts";
 import type { Route } from "../netlink/route.ts";
 import type { RoutingRule } from "../netlink/routing-rule.ts";
-import type { Element, NamedSet, Rule } from "../nftables/rules.ts";
+import type { Element, Match, NamedSet, Rule } from "../nftables/rules.ts";
 import type { Hook, Table } from "../nftables/transaction.ts";
 import type { SharedFamily, Stage } from "./stages.ts";
 import type { KernelChanges } from "./watch.ts";
@@ -82,6 +82,11 @@ export interface TableSpec extends Table {
   /** They keep their values when the table is written again. */
   readonly counters?: readonly string[];
   readonly chains: readonly ChainSpec[];
+  /**
+   * Only in a section. For a stage, the kinds of packets that pass it most often, each as a list of matches. The stage's base chain gets
+   * a shortcut for each kind (shortcut.ts). This changes only the speed.
+   */
+  readonly commonPackets?: Readonly<Partial<Record<Stage, readonly (readonly Match[])[]>>>;
   /** The whole table is written again when this changes: to renew elements with a timeout, or to hook a device that is new. */
   readonly revision?: number | string;
 }

@@ -97,6 +97,17 @@ describe("the number of base chains", () => {
     await expectBaseChains(withDocker);
   });
 
+  test("the most common of weave's own packets have a shortcut at each hook", async () => {
+    // A shortcut begins with an equality, and an early exit with an inequality.
+    const shortcutsIn = async (chain: string) =>
+      (await lab.sh("h1", `nft list chain ${chain}`)).match(
+        /^\s*(iifname "|(th|udp) [sd]port \d).* (accept|goto \S+)$/gm,
+      );
+    for (const hook of ["prerouting", "input", "forward", "output"])
+      expect(await shortcutsIn(`inet weave ${hook}`), hook).toHaveLength(2);
+    await soon(() => shortcutsIn("bridge weave prerouting")).toHaveLength(2);
+  });
+
   test("is the budget with also a policy, a separate network, a route, a published port and a LAN port", async () => {
     await lab.apply(networkPolicy("default/web", selecting("web")));
     await lab.sh(
