@@ -105,8 +105,14 @@ const dhcpClient = 68;
 const dhcpServer = 67;
 const dhcpv6Client = 546;
 /** They change the path MTU and end connections of the host that gets them (RFC 792, RFC 4443). */
-const errors4 = ["destination-unreachable", "source-quench", "redirect", "time-exceeded", "parameter-problem"] as const;
-const errors6 = ["destination-unreachable", "packet-too-big", "time-exceeded", "parameter-problem"] as const;
+export const errors4 = [
+  "destination-unreachable",
+  "source-quench",
+  "redirect",
+  "time-exceeded",
+  "parameter-problem",
+] as const;
+export const errors6 = ["destination-unreachable", "packet-too-big", "time-exceeded", "parameter-problem"] as const;
 
 /** A shortcut for IPv4 unicast with the port's own addresses. The chain `checked` would accept the same frames. */
 const acceptOrdinary = (receiver: "host" | "other"): Rule => [

@@ -28,6 +28,7 @@ import {
   resetTcp,
   set,
 } from "../../host/nftables/rules.ts";
+import { errors4, errors6 } from "../../host/spoof-rules.ts";
 import { uTurnChains } from "./u-turn-rules.ts";
 
 export const ingressTable = sectionOf("inet", "ingress");
@@ -334,6 +335,13 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
     // No later rule drops these (decision 0136). VXLAN has no replies, so it would meet most of them.
     ...guard.ranges.map((range) => [isOutside, ...isNotToMesh(range), accept]),
     [fromMesh, isRelated, jump("errors")],
+    // The kernel also acts on an error that connection tracking relates to nothing, whichever socket or destination it quotes.
+    ...[match("icmp type", "==", errors4), match("icmpv6 type", "==", errors6)].map((isError) => [
+      fromMesh,
+      match("ct state", "==", "invalid"),
+      isError,
+      forged,
+    ]),
     // Only replies to the host's own connections. Broadcasts that the bridge passes on are tracked although the host drops its copy,
     // so a member can make any exchange of broadcasts look established.
     [match("ct direction", "==", "reply"), match("fib daddr type", "==", "local"), accept],

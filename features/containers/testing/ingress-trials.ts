@@ -375,6 +375,7 @@ const hiddenHost: readonly Trial[] = [
 ];
 
 function exposedTrials(own: Addresses): readonly Trial[] {
+  const toLan: Packet = { from: "host", source: own.hostInLan, target: own.stranger };
   const toHost: Packet = { from: tap, source: own.remote, target: own.host };
   return [
     ...commonTrials(own),
@@ -387,6 +388,14 @@ function exposedTrials(own: Addresses): readonly Trial[] {
       ...dropped("from", tap7),
       [{ port: ports.toHost }, own === v4 ? `host to ${own.hostInLan}` : "host"],
     ),
+    ...trials(
+      "a member sends the host an error about a packet to a neighbour",
+      { ...errorAbout(toLan, tap, own.remote), target: own.host, after: [toLan] },
+      "dropped",
+      // Connection tracking relates this echo reply to nothing either.
+      [{ type: own === v4 ? 0 : 129 }, "host"],
+    ),
+    ...trials("an origin sends such an error", { ...errorAbout(toLan, "eth0", own.origin), target: own.host }, "host"),
     ...trials(
       "a container of the separate network calls the host",
       { from: tap7, source: own.remote7, target: own.host7 },
