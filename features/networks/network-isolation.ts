@@ -7,7 +7,7 @@
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { type KernelState, sectionOf, setOf, stageChains } from "../../host/kernel/state.ts";
 import { anyBridge, bridgeOf, clientDevice, defaultNetwork, egressBridge } from "../../host/network-devices.ts";
-import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
+import { accept, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 
 const table = sectionOf("inet", "networks");
 const same: NamedSet = { name: "same", key: ["ifname", "ifname"] };
@@ -36,17 +36,20 @@ export function isolationState(
   const between = (from: string, to: string) => [match("iifname", "==", from), match("oifname", "==", to)];
   const rules: readonly Rule[] = [
     // With br_netfilter, bridged frames pass this hook too.
-    [match(["iifname", "oifname"], "==", set(same.name)), accept],
+    [match("iifname", "==", anyBridge), match(["iifname", "oifname"], "==", set(same.name)), accept],
     [...between(overlayBridge, clientDevice), accept],
     [...between(clientDevice, overlayBridge), accept],
     ...allowed.map((connections) => [...between(anyBridge, anyBridge), ...connections, accept]),
     [...between(anyBridge, anyBridge), drop("isolated")],
-    ...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []),
-    [...between(anyBridge, egressBridge), drop("isolated")],
-    [...between(egressBridge, anyBridge), drop("isolated")],
+    [...between(anyBridge, egressBridge), goto("only_published")],
+    [...between(egressBridge, anyBridge), goto("only_published")],
   ];
+  const onlyPublished = [...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []), [drop("isolated")]];
   const pairs = networks.map((network) => [bridgeOf(network), bridgeOf(network)]);
   // After the redirection of Docker's queries (docker-dns.ts).
-  const chains = stageChains({ forward_isolation: rules, after_dnat: [forgedQueries] });
+  const chains = [
+    { name: "only_published", rules: onlyPublished },
+    ...stageChains({ forward_isolation: rules, after_dnat: [forgedQueries] }),
+  ];
   return { protection: "the rules that separate networks", tables: [{ ...table, sets: [setOf(same, pairs)], chains }] };
 }

@@ -94,3 +94,10 @@ test("a look-up that counts is kept and comes last, so that each packet counts o
   expect(shortcutIn({ first, second })).toEqual([fromMesh, match("th dport", "!=", 53), isPeer, accept]);
   expect(shortcutIn({ first, second: [[match("ip daddr", "==", set("counting2")), leave]] })).toBeUndefined();
 });
+
+test("published ports do not lengthen the shortcut of another port, and none is too long for the kernel", () => {
+  const first = Array.from({ length: 200 }, (_, port) => [match("th dport", "==", { from: port, to: port }), refuse]);
+  const toPort = (port: number) => [match("th dport", "==", port)];
+  expect(shortcutIn({ first }, toPort(200))).toEqual([...toPort(200), accept]);
+  for (const packet of [toPort(0), toPort(199), [fromMesh]]) expect(shortcutIn({ first }, packet)).toBeUndefined();
+});

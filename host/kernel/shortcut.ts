@@ -17,6 +17,9 @@ export interface Sections {
   countsLookups(set: string): boolean;
 }
 
+/** The kernel refuses a rule with more than 128 expressions (NFT_RULE_MAXEXPRS), and a match takes up to six. */
+const matchesMax = 20;
+
 /** A way through the rules on which none drops or changes the packet. */
 interface Path {
   /** Every packet that passes these matches takes the path. */
@@ -28,7 +31,7 @@ interface Path {
 /**
  * @param packet the matches that describe the packets. The most selective one comes first, because other packets pay for it
  * @param entries the chains that the base chain jumps to, in their order
- * @returns undefined if a section drops or changes these packets
+ * @returns undefined if one rule cannot do the work, for example because a section drops or changes these packets
  */
 export function shortcutFor(
   packet: readonly Match[],
@@ -37,7 +40,7 @@ export function shortcutFor(
 ): Rule | undefined {
   let path: Path | undefined = { condition: packet };
   for (const entry of entries) path &&= follow(sections.rulesOf(entry), path, sections);
-  if (path === undefined) return undefined;
+  if (path === undefined || path.condition.length > matchesMax) return undefined;
   const deferred = path.counting === undefined ? [] : statementsFrom(path.counting, sections);
   const lookedUp = path.condition.map(setOf);
   if (deferred.some((statement) => "change" in statement && lookedUp.includes(statement.set))) return undefined;
@@ -129,8 +132,12 @@ function outcomeOf(test: Match, known: readonly Match[]): boolean | undefined {
 function equalityGiven(fact: Match, operand: Match["operand"]): boolean | undefined {
   if (fact.operator !== "==" && fact.operator !== "!=") return undefined;
   if (isDeepStrictEqual(fact.operand, operand)) return fact.operator === "==";
-  if (!exactFields.includes(fact.match) || typeof operand === "object" || typeof fact.operand === "object")
-    return undefined;
+  if (!exactFields.includes(fact.match) || typeof fact.operand === "object") return undefined;
+  if (typeof operand === "object" && "from" in operand && fact.operator === "==") {
+    const { from, to } = operand;
+    if (typeof from === "number" && typeof to === "number" && typeof fact.operand === "number")
+      return from <= fact.operand && fact.operand <= to;
+  }
   if (typeof operand !== typeof fact.operand) return undefined;
   const [known, asked] = [String(fact.operand), String(operand)];
   if (fact.operator === "!=") return covers(known, asked) ? false : undefined;

@@ -97,7 +97,7 @@ describe("the number of base chains", () => {
     await expectBaseChains(withDocker);
   });
 
-  test("the most common of weave's own packets have a shortcut at each hook", async () => {
+  test("the most common of weave's own packets have shortcuts", async () => {
     // A shortcut begins with an equality, and an early exit with an inequality.
     const shortcutsIn = async (chain: string) =>
       (await lab.sh("h1", `nft list chain ${chain}`)).match(
@@ -105,6 +105,7 @@ describe("the number of base chains", () => {
       );
     for (const hook of ["prerouting", "input", "forward", "output"])
       expect(await shortcutsIn(`inet weave ${hook}`), hook).toHaveLength(2);
+    expect(await shortcutsIn("inet weave postrouting")).toHaveLength(1);
     await soon(() => shortcutsIn("bridge weave prerouting")).toHaveLength(2);
   });
 
