@@ -50,9 +50,10 @@ async function main(what: string | undefined): Promise<void> {
   if (resolvedInstance() !== undefined)
     await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
   // A purge of the package deletes the rules that limit this forwarding to the mesh.
-  if (what === "uninstall") await forwardFrom(noInterfaces, paths.forwarding, async () => {});
-  if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
+  if (what === "uninstall")
+    await forwardFrom(noInterfaces, paths.forwarding, async () => {}).finally(() => leaveDockerOffline(paths.socket));
   if (what === "reset") {
+    await leaveDockerOffline(paths.socket);
     await takeDownNetwork(paths);
     await clearRunDirectory(paths);
     if (existsSync(stateDirectory())) removeState(stateDirectory());

@@ -134,7 +134,7 @@ test("foreign containers on Docker's gateway bridge stay apart, also those that 
 test("a router that starts after the foreign containers have ended restores the early exit beside their isolation", async () => {
   await sh("docker kill task1 task2 task3 task4; weave launch");
   await soon(() => sh("nft list chain inet weave forward")).toMatch(/iifname != .* accept.*jump swarm\./s);
-  await sh("docker start task1");
+  await sh("docker start task1; weave stop");
 });
 
 test("weave reset removes the gateway bridge that only the router isolates, or says that it could not", async () => {

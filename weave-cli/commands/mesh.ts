@@ -121,7 +121,12 @@ export function addCommands(program: Command): void {
       "The bridge and the containers' interfaces stay for the next launch, but containers cannot reach other hosts of the mesh. With systemd the router starts again at boot, unless you run: systemctl disable weave",
     examples: [["stop", ""]],
   })
-    .addOption(new Option("--uninstall", "for the scripts of packages: also remove Docker's networks").hideHelp())
+    .addOption(
+      new Option(
+        "--uninstall",
+        "for the scripts of packages: also remove Docker's networks, and stop forwarding",
+      ).hideHelp(),
+    )
     .action(lazily(async () => (await import("../stop.ts")).stop));
 
   command(program, {
