@@ -95,7 +95,7 @@ export function featuresOf(
     isNode,
     hasServices: config.isNode,
   });
-  routes.accepted.changed = () => hostAddress.acceptanceChanged();
+  routes.accepted.changed = (network) => hostAddress.acceptanceChanged(network);
   routes.accepted.assertRemovable = (network) => exposure.assertIndependentOf(network);
   names.server.resolvers = () => routes.resolvers();
   policy.services = () => routes.services();

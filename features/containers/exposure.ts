@@ -28,7 +28,7 @@ import { closeWithoutAddress } from "../../host/bridge.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
 import { ipv4NameServers } from "../../host/resolved.ts";
-import { ownNetworks, routesOverlapping } from "../../host/route.ts";
+import { ownNetworks, routeCovering, routesOverlapping } from "../../host/route.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
@@ -44,7 +44,12 @@ import { assertOutsideOthers, requestIn } from "./placement.ts";
 interface ExposureDeps extends BridgeAddressesDeps {
   readonly hostAddress: Pick<
     HostAddress,
-    "takeDespiteUnderlay" | "assertRangeAccepted" | "assertOutsideOwnRoutes" | "reconcile" | "releaseIfUnused"
+    | "takeDespiteUnderlay"
+    | "assertRangeAccepted"
+    | "assertRangeOutsideOwnRoutes"
+    | "routeAroundRange"
+    | "reconcile"
+    | "releaseIfUnused"
   >;
 }
 
@@ -139,10 +144,11 @@ export class Exposure {
     return hidden.map(({ cidr }) => cidr);
   }
 
-  /** Call it before root's acceptance of the network ends. @throws EXPOSE_REFUSED if an address here would keep its route to the public range */
-  assertIndependentOf(accepted: Cidr): void {
+  /** Call it before root's acceptance of the network ends. @throws EXPOSE_REFUSED if an address here would keep its route to the range */
+  async assertIndependentOf(accepted: Cidr): Promise<void> {
     const { range } = this.#deps.settings();
-    if (isPrivateNetwork(range) || !covers(rangeOf(accepted), rangeOf(range))) return;
+    if (!covers(rangeOf(accepted), rangeOf(range))) return;
+    if (isPrivateNetwork(range) && (await this.#deps.hostAddress.routeAroundRange()) === undefined) return;
     const held = this.#bridges.held().filter(({ cidr }) => cidrContains(range, cidr.address));
     const obstacle = held.find(isGateway) ?? held[0];
     if (obstacle === undefined) return;
@@ -227,14 +233,19 @@ export class Exposure {
     if (this.#deps.ingress.isNode) return;
     if (this.#heldIn(network.number).some((held) => covers(rangeOf(subnetOf(held)), rangeOf(subnet)))) return;
     const command = network.number === defaultNetwork ? "weave expose" : `weave expose --network ${network.name}`;
-    await this.#deps.hostAddress.assertOutsideOwnRoutes(subnet, command);
-    const isRangeRouted = hostAddressIn(this.#deps.ipam()) !== undefined;
-    const server = isRangeRouted ? undefined : await nameServerDrawnBy(subnet);
-    if (server === undefined) return;
-    throw apiError(
-      "EXPOSE_REFUSED",
-      `this host cannot be the gateway of ${formatCidr(subnet)}: the queries for its name server ${formatIpv4(server)} would go to the mesh. ${command} takes an address anyway`,
-    );
+    const refusal = (traffic: string) =>
+      apiError(
+        "EXPOSE_REFUSED",
+        `this host cannot be the gateway of ${formatCidr(subnet)}: ${traffic} would go to the mesh. ${command} takes an address anyway`,
+      );
+    const route = await routeCovering(subnet);
+    if (route !== undefined && route.to.prefixLength > this.#deps.settings().range.prefixLength)
+      throw refusal(`a part of its traffic to ${formatCidr(route.to)} on ${route.device}`);
+    // With the host's own address, the whole range has a route already.
+    if (hostAddressIn(this.#deps.ipam()) !== undefined) return;
+    await this.#deps.hostAddress.assertRangeOutsideOwnRoutes();
+    const server = await nameServerDrawnBy(subnet);
+    if (server !== undefined) throw refusal(`the queries for its name server ${formatIpv4(server)}`);
   }
 
   async #take(owner: AddressOwner, requested: AddressRequest, signal?: AbortSignal): Promise<Cidr> {

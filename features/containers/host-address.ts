@@ -28,6 +28,7 @@ import type { Task } from "../../host/periodic.ts";
 import { ipv4NameServers } from "../../host/resolved.ts";
 import { routeCovering } from "../../host/route.ts";
 import { coalesced } from "../../host/serialize.ts";
+import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -91,9 +92,12 @@ export class HostAddress {
   }
 
   /** Root has accepted a network or taken that back, so the host may have to take or give up its address at once. */
-  async acceptanceChanged(): Promise<void> {
+  async acceptanceChanged(network: Cidr): Promise<void> {
+    const { range } = this.#deps.settings();
     this.#failure = undefined;
-    await this.releaseIfUnused();
+    const isTakenBack = covers(rangeOf(network), rangeOf(range)) && !this.#deps.isAccepted(range);
+    if (isTakenBack && (await this.routeAroundRange()) !== undefined) await this.#release();
+    else await this.releaseIfUnused();
     // A new address may have to come from another host.
     void this.reconcile();
   }
@@ -163,6 +167,10 @@ export class HostAddress {
   async releaseIfUnused(): Promise<void> {
     if (this.#held() === undefined || this.#takers > 0) return;
     if (this.#isWanted() && (this.#isRangeAccepted() || isHostExposed(this.#deps.store))) return;
+    await this.#release();
+  }
+
+  async #release(): Promise<void> {
     await this.#deps.request({ kind: "release", owner: hostOwner, address: undefined });
     await this.#declare();
   }
@@ -199,21 +207,23 @@ export class HostAddress {
     );
   }
 
+  /** The host's own route that contains the range, unless this host was launched with that range. Clouds route all of 10.0.0.0/8. */
+  async routeAroundRange(): ReturnType<typeof routeCovering> {
+    const { range } = this.#deps.settings();
+    return isSameCidr(range, this.#deps.configuredRange) ? undefined : routeCovering(range);
+  }
+
   /**
-   * An admin may have chosen the range or a subnet inside the host's LAN or VPN, where its longer prefix would win (decision 0160).
-   * @param override the command by which root takes the address anyway
+   * The founder may have chosen a range inside the host's LAN or VPN, where its longer prefix would win (decision 0160).
    * @throws EXPOSE_REFUSED
    */
-  async assertOutsideOwnRoutes(subnet: Cidr, override: string): Promise<void> {
+  async assertRangeOutsideOwnRoutes(): Promise<void> {
     const { range } = this.#deps.settings();
-    const route = await routeCovering(subnet);
+    const route = this.#deps.isAccepted(range) ? undefined : await this.routeAroundRange();
     if (route === undefined) return;
-    // Clouds and VPNs route all of 10.0.0.0/8, which contains the default range.
-    const isRangeAgreed = isSameCidr(range, this.#deps.configuredRange) || this.#held() !== undefined;
-    if (isRangeAgreed && route.to.prefixLength <= range.prefixLength) return;
     throw apiError(
       "EXPOSE_REFUSED",
-      `this host reaches ${formatCidr(route.to)} by ${route.device}, and its traffic to ${formatCidr(subnet)} would go to the mesh instead. ${override} takes an address anyway`,
+      `this host reaches ${formatCidr(route.to)} by ${route.device}, and its traffic to ${formatCidr(range)} would go to the mesh instead. To agree, run weave route accept ${formatCidr(range)}`,
     );
   }
 
@@ -225,7 +235,7 @@ export class HostAddress {
       (text) => parseIpv4(text) ?? [],
     );
     const inside = [...used, ...ipv4NameServers()].find((address) => cidrContains(range, address));
-    if (inside === undefined) return this.assertOutsideOwnRoutes(range, "weave expose");
+    if (inside === undefined) return this.assertRangeOutsideOwnRoutes();
     throw apiError(
       "EXPOSE_REFUSED",
       `the mesh's range ${formatCidr(range)} contains ${formatIpv4(inside)}, which this host uses outside the mesh. weave expose takes an address anyway`,

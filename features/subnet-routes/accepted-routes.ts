@@ -41,9 +41,9 @@ function isCovered(route: Cidr, accepted: readonly Cidr[]): boolean {
 
 export class AcceptedRoutes {
   /** Called after each change. */
-  changed = async (): Promise<void> => {};
+  changed = async (_network: Cidr): Promise<void> => {};
   /** Throws if the host would go on sending the network's traffic to the mesh. */
-  assertRemovable = (_network: Cidr): void => {};
+  assertRemovable = async (_network: Cidr): Promise<void> => {};
   readonly #store: FeatureContext["store"];
 
   constructor(store: FeatureContext["store"]) {
@@ -66,7 +66,7 @@ export class AcceptedRoutes {
     }
     if (this.#store.get(keyOf(network)) !== undefined) return false;
     this.#store.write([{ key: keyOf(network), value: present }]);
-    await this.changed();
+    await this.changed(network);
     return true;
   }
 
@@ -84,9 +84,9 @@ export class AcceptedRoutes {
     }
     const within = this.all().filter((accepted) => isCovered(accepted, [network]));
     if (within.length === 0) return false;
-    for (const accepted of within) this.assertRemovable(accepted);
+    for (const accepted of within) await this.assertRemovable(accepted);
     this.#store.write(within.map((accepted) => ({ key: keyOf(accepted), value: undefined })));
-    await this.changed();
+    await this.changed(network);
     return true;
   }
 }

@@ -187,7 +187,7 @@ test("neither a route nor a gateway draws a name server in the mesh's range, unt
   expect(await addWithGateway(member)).toBe("added");
 });
 
-test("neither the range nor a network's subnet draws a part of the host's VPN or LAN, until root exposes the host", async () => {
+test("neither the range nor a network's subnet draws a part of the host's VPN or LAN, until root agrees", async () => {
   const [behindVpn, inLan] = ["172.20.9.9", "172.20.1.200"];
   const routeTo = (address: string) => sh(member, `ip route get ${address}`);
   const outside = `via ${underlayOf(friend)}`;
@@ -199,10 +199,15 @@ test("neither the range nor a network's subnet draws a part of the host's VPN or
   await eventually(() => weave(member, "status")).toMatch(/no address on the mesh.* reaches 172\.16\.0\.0\/12/);
   expect(await addWithGateway(member)).toContain("reaches 172.16.0.0/12");
   expect(await routeTo(behindVpn)).toContain(outside);
-  await weave(member, "expose");
-  expect(await routeTo(behindVpn)).toContain("dev weave");
+  await weave(member, "route", "accept", "172.20.0.0/16");
+  await eventually(() => routeTo(behindVpn)).toContain("dev weave");
+  await weave(member, "route", "accept", "--undo", "172.20.0.0/16");
+  expect(await routeTo(behindVpn)).toContain(outside);
+  await weave(member, "route", "accept", "172.20.0.0/16");
 
-  expect(await addWithGateway(member, "inside")).toMatch(/reaches 172\.20\.1\.0\/24.* weave expose --network inside/);
+  expect(await addWithGateway(member, "inside")).toMatch(
+    /traffic to 172\.20\.1\.0\/24.* weave expose --network inside/,
+  );
   expect(await routeTo(inLan)).toContain(outside);
   await weave(member, "expose", "--network=inside");
   expect(await addWithGateway(member, "inside")).toBe("added");
