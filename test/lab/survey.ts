@@ -113,8 +113,11 @@ const openings: Readonly<Record<Step, Readonly<Record<string, Permission>>>> = {
   join: {},
   container: {
     "the containers of one network reach each other": (arrival) => isWithinNetwork(arrival) && !isForged(arrival),
-    "a member can forge the source of a broadcast to containers": (arrival) =>
-      isWithinNetwork(arrival) && isToGroups(arrival) && ["member", "confined"].includes(arrival.sender),
+    "a member can forge the source of a broadcast to containers, but not one of the host's networks": (arrival) =>
+      !["as the LAN", "as the host", "as the database"].includes(arrival.source) &&
+      isWithinNetwork(arrival) &&
+      isToGroups(arrival) &&
+      ["member", "confined"].includes(arrival.sender),
     "the host's containers reach the internet, the LAN, the DNS server and weave's port": (arrival) =>
       isOfOwnContainer(arrival) &&
       (["internet", "lan"].includes(arrival.receiver) || isDns(arrival) || isToWeavesPort(arrival)),
