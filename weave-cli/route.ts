@@ -88,7 +88,8 @@ export async function accept(network: string, { json = false, undo = false }: Ou
   const answer = await new WeaveClient().call(undo ? "DELETE /v1/routes/accepted" : "PUT /v1/routes/accepted", {
     network,
   });
-  print({ json }, answer, () => `this host ${undo ? "does not accept" : "accepts"} the routes within ${network}`);
+  const takenBack = `no acceptance within ${network} remains. Routes that need none stay in use; weave route ls shows them`;
+  print({ json }, answer, () => (undo ? takenBack : `this host accepts the routes within ${network}`));
 }
 
 /** Reads `printer=192.168.5.50`. @throws API_REQUEST_INVALID */
