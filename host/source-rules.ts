@@ -138,11 +138,12 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
   ],
   /**
    * The family `inet` sees a packet only after its reassembly, which ignores the interface. So a forged fragment could become a part of
-   * a datagram in one of the host's other networks.
+   * a datagram in one of the host's other networks, or make the host send an ICMP error there when the reassembly times out.
    */
   for_host: [
     ...inBothFamilies((family) => [isIn("saddr", "mesh", family), leave]),
-    ...inBothFamilies((family) => [isIn("daddr", "mesh", family), leave]),
+    // A route may lead to a network with the same addresses as one of the host's.
+    [isIn("daddr", "mesh", "IPv4"), isIn("saddr", "routed", "IPv4"), leave],
     ...inBothFamilies((family) => [isIn("saddr", "elsewhere", family), fragments[family], forged]),
     ...inBothFamilies((family) => [isIn("daddr", "elsewhere", family), fragments[family], forged]),
   ],
@@ -176,6 +177,7 @@ export function sourceFrames(sources: Sources | undefined): Part {
   return {
     sets: [
       ...lists.flatMap((list) => ipFamilies.map((family) => addressSet(sources, list, family))),
+      addressSet(sources, "routed", "IPv4"),
       ...ipFamilies.flatMap((family) => publishedSets(sources, family)),
     ],
     chains: chainsFrom(frameChains),

@@ -20,6 +20,8 @@ const needsSleeve = 1004;
 const beyond = { host: "192.168.8.1", peer: "192.168.8.9", host6: "fd08::1", peer6: "fd08::9" };
 /** Addresses of the host's other networks, to which it has a route by the mesh. */
 const [twin, twin6] = ["172.17.0.99", "fd17::99"];
+/** It is behind a route of the mesh too, but the host reaches it by Docker's bridge. */
+const routedLocally = "172.17.0.98";
 
 const layout: Layout = {
   links: {
@@ -70,7 +72,7 @@ const sources: Sources = {
     between("fd17::", "fd17::ffff"),
   ],
   internet: [between("203.0.113.0", "203.0.113.255"), between("2001:db8::", "2001:db8::ffff")],
-  routed: [between("203.0.113.0", "203.0.113.127")],
+  routed: [between(routedLocally, twin), between("203.0.113.0", "203.0.113.127")],
   published: ["10.32.0.2", "fd00::2"].map((address) => ({ address, protocol: "udp", ports: { from: 80, to: 81 } })),
 };
 
@@ -201,16 +203,20 @@ function trialsOfFragments() {
     ...completes("the same in IPv6", { from: "eth0", source: "2001:db8::9", target: "fd17::1" }, "host, tracked"),
     ...completes(
       "a datagram from Docker's network",
-      { from: "vethdb", source: "172.17.0.2", target: beyond.host },
+      { from: "vethdb", source: "172.17.0.2", target: "10.32.255.1" },
       "host, tracked",
     ),
-    ...completes("the same in IPv6", { from: "vethdb", source: "fd17::2", target: beyond.host6 }, "host, tracked"),
+    ...completes("the same in IPv6", { from: "vethdb", source: "fd17::2", target: "fd00::1" }, "host, tracked"),
     ...passes("a member's fragments", "10.32.0.9", "192.168.5.2"),
     ...passes("a member's fragments of IPv6", "fd00::9", "fd17::1"),
     ...passes("fragments in a subnet outside the range", beyond.peer, beyond.host),
     ...passes("the same in IPv6", beyond.peer6, beyond.host6),
     ...passes("fragments from a network that is also behind a route", twin, "10.32.255.1"),
-    ...passes("the same in IPv6", twin6, "fd00::1"),
+    ...completes(
+      "such a network's datagram outside the mesh",
+      { from: "vethdb", source: routedLocally, target: "172.17.0.1" },
+      "host, tracked",
+    ),
     ...[
       { source: twin, target: "192.168.5.2" },
       { source: twin6, target: "fd17::1" },
