@@ -35,6 +35,8 @@ export interface Sources {
   readonly receivers: readonly Interval[];
   /** The host's own addresses and networks outside the mesh. */
   readonly elsewhere: readonly Interval[];
+  /** The host's own addresses on other interfaces, also those that lie in the range or in a container's LAN. */
+  readonly own: readonly Interval[];
   /** The public addresses that are not behind an approved route. */
   readonly internet: readonly Interval[];
   /** The IPv4 addresses behind announced routes. Their replies come to the host's own address on the mesh. */
@@ -119,6 +121,8 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
   /** Frames from other hosts and from LAN ports. */
   sources: [
     [isForHost, addToMark(forHostMark), goto("for_host")],
+    // Every stateful firewall would take this for the host's own connection, and accept the "replies".
+    ...inBothFamilies((family) => [isIn("saddr", "own", family), isIn("daddr", "mesh", family), forged]),
     ...inBothFamilies((family) => [isIn("saddr", "mesh", family), leave]),
     // Every link has these, and no host forwards to them.
     [match("ip6 saddr", "==", linkLocalIpv6), leave],
@@ -173,7 +177,7 @@ export const containerCopyRules: readonly Rule[] = inBothFamilies((family) => [
 
 /** For the family `bridge`. `sources` undefined: as they are. */
 export function sourceFrames(sources: Sources | undefined): Part {
-  const lists = ["mesh", "receivers", "elsewhere", "internet"] as const;
+  const lists = ["mesh", "receivers", "elsewhere", "own", "internet"] as const;
   return {
     sets: [
       ...lists.flatMap((list) => ipFamilies.map((family) => addressSet(sources, list, family))),

@@ -6,7 +6,8 @@
  * (routed-rules.ts).
  */
 
-import { familyOf, type IpFamily, ipFamilies, parseNetwork } from "../../base/ip.ts";
+import { familyOf, type IpFamily, ipFamilies, linkLocalIpv6, parseNetwork } from "../../base/ip.ts";
+import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { namePrefix } from "../../host/attachment.ts";
 import { linkLocalAddress, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
 import { dnsPort, uncountedQueryRules } from "../../host/dns-ports.ts";
@@ -182,7 +183,8 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
  * datapath process admits such a source from a host for which an admin has approved it.
  */
 function ownSourceRules(guard: IngressGuard): readonly Rule[] {
-  return Array.from(ownAddressesOf(guard), ([protocol, addresses]) => [
+  const own = [...ownAddressesOf(guard).values(), linkLocalOfMac(guard.mac)].flat();
+  return Array.from(Map.groupBy(own, protocolOf), ([protocol, addresses]) => [
     match("iifname", "==", "weave-*"),
     match(`${protocol} saddr`, "==", addresses),
     forged,
@@ -344,7 +346,13 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
     ]),
     // Only replies to the host's own connections. Broadcasts that the bridge passes on are tracked although the host drops its copy,
     // so a member can make any exchange of broadcasts look established.
-    [match("ct direction", "==", "reply"), match("fib daddr type", "==", "local"), accept],
+    // Connection tracking ignores the link of a link-local address, so a request from one may have been forged on any link.
+    ...[isIpv4, isNot("daddr", linkLocalIpv6)].map((isUnambiguous) => [
+      match("ct direction", "==", "reply"),
+      isUnambiguous,
+      match("fib daddr type", "==", "local"),
+      accept,
+    ]),
     [match("iifname", "==", "lo"), accept],
     // spoof-rules.ts has dropped all but DNS.
     [isTo(linkLocalAddress), accept],

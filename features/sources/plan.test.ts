@@ -24,7 +24,7 @@ const lan = "192.168.5.0/24";
 
 /** The names of the lists that have the address. */
 function listsWith(address: string, change: Partial<SourcesInput> = {}): string {
-  const { published: _, ...lists } = planSources({ ...base, ...change });
+  const { published: _, own: _own, ...lists } = planSources({ ...base, ...change });
   const numberOf = (text: unknown) => ipValue(parseIp(String(text)) as Ip);
   const has = ({ from, to }: { from: unknown; to: unknown }) =>
     familyOf(String(from)) === familyOf(address) &&
@@ -55,6 +55,12 @@ test.each([
   ["2001:db8::9", "internet"],
 ])("without routes and special containers, %s is in: %s", (address, lists) => {
   expect(listsWith(address)).toBe(lists);
+});
+
+test("the host's own addresses are listed also inside the range, and in a container's LAN", () => {
+  const host = { addresses: ["10.36.0.130/32", "192.168.5.2/32"], networks: ["10.36.0.128/28", lan] };
+  const { own } = planSources({ ...base, host, ...container({ allowed: ["192.168.5.77"] }) });
+  expect(own).toEqual(["10.36.0.130", "192.168.5.2"].map((address) => ({ from: address, to: address })));
 });
 
 test("an address in one of the host's networks admits that network's devices, and no others", () => {

@@ -75,6 +75,7 @@ export function planSources(input: SourcesInput): Sources {
     mesh: intervalsOf(mesh),
     receivers: intervalsOf([...mesh, ...attached, ...broadcasts]),
     elsewhere: intervalsOf(differenceOf(own, mesh)),
+    own: intervalsOf(rangesIn(host.addresses)),
     internet: intervalsOf(differenceOf(internet, behind(approved))),
     routed: intervalsOf(differenceOf(behindRoutes, unusedNetworks)),
     published: containers.flatMap((row) => ipFamilies.flatMap((family) => publishedBy(row, family))),

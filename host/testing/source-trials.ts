@@ -71,6 +71,7 @@ const sources: Sources = {
     between("192.168.5.0", "192.168.5.255"),
     between("fd17::", "fd17::ffff"),
   ],
+  own: ["10.36.0.130", "fd00::130", "192.168.7.130", "fd07::130"].map((address) => between(address)),
   internet: [between("203.0.113.0", "203.0.113.255"), between("2001:db8::", "2001:db8::ffff")],
   routed: [between(routedLocally, twin), between("203.0.113.0", "203.0.113.127")],
   published: ["10.32.0.2", "fd00::2"].map((address) => ({ address, protocol: "udp", ports: { from: 80, to: 81 } })),
@@ -267,6 +268,22 @@ function trialsAcrossBridge(filtersBridges: boolean) {
       { ...toDevice, target: "10.32.255.1", port: 8080 },
       lan,
     ),
+    ...trials(
+      "a frame has the host's address in a LAN inside the range",
+      { ...toWeb, source: "10.36.0.130" },
+      "dropped",
+    ),
+    ...trials("the same in IPv6", { ...toWeb6, source: "fd00::130" }, "dropped"),
+    ...trials(
+      "the host calls a container through their common LAN",
+      { ...toWeb, source: "192.168.7.130", target: "192.168.7.9" },
+      tracked(web),
+      [{ target: toWeb.target }, "dropped"],
+    ),
+    ...trials("the same in IPv6", { ...toWeb, source: "fd07::130", target: "fd07::9" }, tracked(web), [
+      { target: toWeb6.target },
+      "dropped",
+    ]),
     ...trials("a frame comes from a group", { ...toWeb, source: "224.0.0.1" }, "dropped", dropped("255.255.255.255")),
     ...trials("a frame comes from a group of IPv6", { ...toWeb6, source: "ff02::1" }, "dropped"),
     ...trials(

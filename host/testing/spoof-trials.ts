@@ -63,7 +63,7 @@ async function benchWith(filtersBridges: boolean) {
     await Promise.all([
       allow(web, ["10.32.0.2/16", `${unroutable}/24`], "fd00::2", []),
       allow(vm, ["10.32.0.4/16"], "fd00::4", ["192.168.7.0/24", "169.254.0.0/16", "fd07::/64"]),
-      guardSources({ mesh, receivers: mesh, elsewhere: [], internet: [], routed: [], published: [] }, path),
+      guardSources({ mesh, receivers: mesh, elsewhere: [], own: [], internet: [], routed: [], published: [] }, path),
     ]);
     await kernelOf(path).gate.open();
     return bench;

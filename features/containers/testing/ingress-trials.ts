@@ -1,4 +1,5 @@
 /** Trials for the guard of a host with an address on the mesh (ingress-rules.ts). */
+import { linkLocalOfMac } from "../../../base/ipv6.ts";
 import { linkLocalAddress, sleeveMark } from "../../../host/bridge.ts";
 import { socketPort, uncountedPort } from "../../../host/dns-ports.ts";
 import {
@@ -174,7 +175,7 @@ function translatedTrials(own: Addresses): readonly Trial[] {
 
 /** One of the host's addresses of each family, as the source of a bridged frame. */
 function ownSourceTrials({ hidden, exposed, gateways }: IngressGuard): readonly Trial[] {
-  const all = [...hidden, ...[...exposed, ...gateways].map(({ address }) => address)];
+  const all = [...hidden, ...[...exposed, ...gateways].map(({ address }) => address), linkLocalOfMac(hostMac)];
   return [v4, v6].flatMap((own) => {
     const source = all.find((address) => address.includes(":") === (own === v6));
     if (source === undefined) return [];
@@ -325,7 +326,21 @@ function trackingTrials(own: Addresses): readonly Trial[] {
   ];
 }
 
+/** A member forges a request from the link-local address of the host's bridge, and then "replies". */
+function linkLocalTrials(): readonly Trial[] {
+  const request: Packet = { from: tap, nextHop: pod, source: linkLocalOfMac(hostMac), target: "fe80::9" };
+  return [
+    ...trials("a frame has the bridge's link-local address", request, "dropped", [{ source: "fe80::8" }, pod]),
+    ...trials(
+      "the reply to such a frame on another link",
+      { ...replyTo(request, tap), after: [{ ...request, from: "lan1", nextHop: "lan2" }] },
+      "dropped",
+    ),
+  ];
+}
+
 const hiddenHost: readonly Trial[] = [
+  ...linkLocalTrials(),
   ...[v4, v6].flatMap(commonTrials),
   ...[v4, v6].flatMap((own) =>
     trials(
