@@ -11,8 +11,15 @@ const prefixLengthMin = 8;
 const networks = (...texts: readonly string[]) => texts.map((text) => parseCidr(text) as Cidr);
 /** RFC 6890: this network, loopback, link-local (with the metadata service of clouds), multicast and reserved. */
 const reserved = networks("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3");
-/** `default` does not lead to these: the above, private networks, and the address of Azure's platform services. */
-export const notPublic: readonly Cidr[] = [...reserved, ...privateNetworks, ...networks("168.63.129.16/32")];
+/**
+ * `default` does not lead to these: the above, private networks, the address of Azure's platform services, and the IETF's
+ * protocol assignments, where Oracle's cloud has had its metadata service.
+ */
+export const notPublic: readonly Cidr[] = [
+  ...reserved,
+  ...privateNetworks,
+  ...networks("168.63.129.16/32", "192.0.0.0/24"),
+];
 
 export const isDefault = ({ prefixLength }: Cidr): boolean => prefixLength === 0;
 export const overlap = (a: Cidr, b: Cidr): boolean => overlaps(rangeOf(a), rangeOf(b));

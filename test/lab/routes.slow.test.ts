@@ -12,7 +12,7 @@ const internet = "203.0.113.7";
 /** The gateways reach these, and `default` must not: the addresses beside the site, the ends of private networks, clouds' services. */
 const notPublic =
   `192.168.4.255 192.168.6.0 10.0.0.1 10.255.255.254 172.16.0.0 172.31.255.255 100.64.0.0 100.127.255.255
-  169.254.169.254 168.63.129.16`.split(/\s+/);
+  169.254.169.254 168.63.129.16 192.0.0.192`.split(/\s+/);
 const barelyPublic = ["11.0.0.0", "172.15.255.255", "172.32.0.0", "100.128.0.0", "192.169.0.0"];
 
 const lab = containerLab({ hosts: 3, containers: 2 });
