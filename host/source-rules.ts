@@ -121,8 +121,7 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
   /** Frames from other hosts and from LAN ports. */
   sources: [
     [isForHost, addToMark(forHostMark), goto("for_host")],
-    // Every stateful firewall would take this for the host's own connection, and accept the "replies".
-    ...inBothFamilies((family) => [isIn("saddr", "own", family), isIn("daddr", "mesh", family), forged]),
+    ...inBothFamilies((family) => [isIn("saddr", "own", family), jump("from_own")]),
     ...inBothFamilies((family) => [isIn("saddr", "mesh", family), leave]),
     // Every link has these, and no host forwards to them.
     [match("ip6 saddr", "==", linkLocalIpv6), leave],
@@ -150,6 +149,16 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
     [isIn("daddr", "mesh", "IPv4"), isIn("saddr", "routed", "IPv4"), leave],
     ...inBothFamilies((family) => [isIn("saddr", "elsewhere", family), fragments[family], forged]),
     ...inBothFamilies((family) => [isIn("daddr", "elsewhere", family), fragments[family], forged]),
+    ...inBothFamilies((family) => [isIn("daddr", "own", family), fragments[family], forged]),
+  ],
+  /**
+   * Every stateful firewall would take a tracked frame for the host's own connection, and accept the "replies". The host's real frames
+   * come this way only through a LAN port, for a device or for a container's address in that LAN.
+   */
+  from_own: [
+    ...inBothFamilies((family) => [isIn("daddr", "mesh", family), forged]),
+    ...inBothFamilies((family) => [isIn("daddr", "receivers", family), leave]),
+    [notrack],
   ],
   /** A LAN port may lead to a network that the host is on too, or to one with the same addresses. Its devices still reach each other. */
   from_elsewhere: [...inBothFamilies((family) => [isIn("daddr", "receivers", family), forged]), [notrack]],
@@ -169,11 +178,14 @@ const frameChains: Readonly<Record<string, readonly Rule[]>> = {
  * For frames that the bridge passes to a container. `from_elsewhere` lets broadcasts and multicast pass for the sake of LAN ports. But a
  * container would send its reply by its egress interface, to the real machine with the forged address.
  */
-export const containerCopyRules: readonly Rule[] = inBothFamilies((family) => [
-  match("iifname", "==", "weave-*"),
-  isIn("saddr", "elsewhere", family),
-  forged,
-]);
+export const containerCopyRules: readonly Rule[] = ipFamilies.flatMap((family) => {
+  const fromOtherHost = match("iifname", "==", "weave-*");
+  const toGroup = match(`${headerOf[family]} daddr`, "==", groupsOf[family]);
+  return [
+    [fromOtherHost, isIn("saddr", "elsewhere", family), forged],
+    [fromOtherHost, toGroup, isIn("saddr", "own", family), forged],
+  ];
+});
 
 /** For the family `bridge`. `sources` undefined: as they are. */
 export function sourceFrames(sources: Sources | undefined): Part {

@@ -40,7 +40,7 @@ const layout: Layout = {
   addresses: {
     weave: ["10.32.255.1/16", "fd00::1/96", "239.1.1.1/32 autojoin", `${beyond.host}/24`, `${beyond.host6}/64`],
     docker0: ["172.17.0.1/16", "fd17::1/64"],
-    eth0: ["192.168.5.2/24", "fd05::2/64"],
+    eth0: ["192.168.5.2/24", "fd05::2/64", "192.168.7.130/32", "fd07::130/128"],
   },
   // Docker's translations, a container that uses the route `default`, a LAN port, and a program that routes by the mark.
   // The host sends its IGMP reports by a timer. If they were tracked, another trial's packet would seem to be.
@@ -208,6 +208,12 @@ function trialsOfFragments() {
       "host, tracked",
     ),
     ...completes("the same in IPv6", { from: "vethdb", source: "fd17::2", target: "fd00::1" }, "host, tracked"),
+    ...[
+      { source: "203.0.113.9", target: "192.168.7.130" },
+      { source: "2001:db8::9", target: "fd07::130" },
+    ].flatMap((ends) =>
+      completes("a datagram for the host in a container's LAN", { from: "eth0", ...ends }, "host, tracked"),
+    ),
     ...passes("a member's fragments", "10.32.0.9", "192.168.5.2"),
     ...passes("a member's fragments of IPv6", "fd00::9", "fd17::1"),
     ...passes("fragments in a subnet outside the range", beyond.peer, beyond.host),
@@ -221,6 +227,8 @@ function trialsOfFragments() {
     ...[
       { source: twin, target: "192.168.5.2" },
       { source: twin6, target: "fd17::1" },
+      { source: twin, target: "192.168.7.130" },
+      { source: twin6, target: "fd07::130" },
     ].flatMap((ends) =>
       trials("a whole packet is judged by its return route", { from: tap, ...ends }, "host, tracked"),
     ),
@@ -284,6 +292,8 @@ function trialsAcrossBridge(filtersBridges: boolean) {
       { target: toWeb6.target },
       "dropped",
     ]),
+    ...trials("a frame for a device has the host's address in the range", { ...toDevice, source: "10.36.0.130" }, lan),
+    ...trials("the same in IPv6", { ...toDevice6, source: "fd00::130" }, lan),
     ...trials("a frame comes from a group", { ...toWeb, source: "224.0.0.1" }, "dropped", dropped("255.255.255.255")),
     ...trials("a frame comes from a group of IPv6", { ...toWeb6, source: "ff02::1" }, "dropped"),
     ...trials(
@@ -433,11 +443,14 @@ function trialsForAll(filtersBridges: boolean) {
       `host, ${ports}, tracked`,
       [{ source: "192.168.7.1" }, tracked(ports)],
       [{ source: "172.17.0.2" }, lan],
+      [{ source: "192.168.7.130" }, lan],
       [{ from: tap7 }, tracked(`${lan7}, ${worker}`)],
     ),
     ...[
       { ...toAll, source: "172.17.0.2" },
       { ...toAll6, source: "fd17::2" },
+      { ...toAll, source: "192.168.7.130" },
+      { ...toAll6, source: "fd07::130" },
     ].flatMap((frame) =>
       trials(
         "a device in a network of the host calls all by a LAN port",
@@ -456,6 +469,7 @@ function trialsForAll(filtersBridges: boolean) {
       `host, ${ports}, tracked`,
       [{ source: "fe80::9" }, `host, ${ports}, tracked`],
       [{ source: "fd07::1" }, tracked(ports)],
+      [{ source: "fd07::130" }, lan],
       [{ source: "fd17::2" }, lan],
     ),
     ...trials(
