@@ -287,6 +287,7 @@ function trialsAcrossBridge(filtersBridges: boolean) {
       { ...toWeb, source: "192.168.7.130", target: "192.168.7.9" },
       tracked(web),
       [{ target: toWeb.target }, "dropped"],
+      [{ target: "192.168.7.255" }, web],
     ),
     ...trials("the same in IPv6", { ...toWeb, source: "fd07::130", target: "fd07::9" }, tracked(web), [
       { target: toWeb6.target },
@@ -294,6 +295,7 @@ function trialsAcrossBridge(filtersBridges: boolean) {
     ]),
     ...trials("a frame for a device has the host's address in the range", { ...toDevice, source: "10.36.0.130" }, lan),
     ...trials("the same in IPv6", { ...toDevice6, source: "fd00::130" }, lan),
+    ...trials("a device forges IPv6 for a container", { ...toWeb6, from: lan, source: "fd17::2" }, "dropped"),
     ...trials("a frame comes from a group", { ...toWeb, source: "224.0.0.1" }, "dropped", dropped("255.255.255.255")),
     ...trials("a frame comes from a group of IPv6", { ...toWeb6, source: "ff02::1" }, "dropped"),
     ...trials(
