@@ -49,11 +49,13 @@ async function main(what: string | undefined): Promise<void> {
   await removeFloodFilter();
   if (resolvedInstance() !== undefined)
     await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
-  // A purge of the package deletes the rules that limit this forwarding to the mesh.
-  if (what === "uninstall")
-    await forwardFrom(noInterfaces, paths.forwarding, async () => {}).finally(() => leaveDockerOffline(paths.socket));
+  try {
+    // A purge of the package deletes the rules that limit this forwarding to the mesh.
+    if (what === "uninstall") await forwardFrom(noInterfaces, paths.forwarding, async () => {});
+  } finally {
+    if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
+  }
   if (what === "reset") {
-    await leaveDockerOffline(paths.socket);
     await takeDownNetwork(paths);
     await clearRunDirectory(paths);
     if (existsSync(stateDirectory())) removeState(stateDirectory());

@@ -138,7 +138,7 @@ function equalityGiven(fact: Match, operand: Match["operand"]): boolean | undefi
     if (typeof from === "number" && typeof to === "number" && typeof fact.operand === "number")
       return from <= fact.operand && fact.operand <= to;
   }
-  if (typeof operand !== typeof fact.operand) return undefined;
+  if (typeof operand === "object" || typeof operand !== typeof fact.operand) return undefined;
   const [known, asked] = [String(fact.operand), String(operand)];
   if (fact.operator === "!=") return covers(known, asked) ? false : undefined;
   if (covers(asked, known)) return true;
