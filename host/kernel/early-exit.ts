@@ -67,7 +67,8 @@ function testsToSkip(
     for (const test of ofChain) tests.set(JSON.stringify(test), test);
   }
   const all = [...tests.values()];
-  return withPortsInOneSet(all.filter((test) => !all.some((wider) => wider !== test && implies(wider, test))));
+  const needed = all.filter((test) => !all.some((wider) => wider !== test && implies(wider, test)));
+  return withRangesInOneSet(withPortsInOneSet(needed));
 }
 
 /** One look-up in a set costs about as much as this many comparisons. */
@@ -84,6 +85,23 @@ function withPortsInOneSet(tests: readonly Match[]): readonly Match[] {
   const ports = new Set(tests.flatMap((test) => portOf(test) ?? []));
   if (ports.size <= comparisonsMax) return tests;
   return [...tests.filter((test) => portOf(test) === undefined), match("th dport", "!=", [...ports])];
+}
+
+/** The kernel refuses a rule with a test for each of 64 ranges of ports, and a set whose intervals overlap. */
+function withRangesInOneSet(tests: readonly Match[]): readonly Match[] {
+  const rangeOf = ({ match: field, operator, operand }: Match) =>
+    field === "th dport" && operator === "!=" && typeof operand === "object" && "from" in operand
+      ? { from: Number(operand.from), to: Number(operand.to) }
+      : undefined;
+  const ranges = tests.flatMap((test) => rangeOf(test) ?? []);
+  if (ranges.length <= comparisonsMax) return tests;
+  const merged: typeof ranges = [];
+  for (const range of ranges.toSorted((a, b) => a.from - b.from)) {
+    const last = merged.at(-1);
+    if (last !== undefined && range.from <= last.to + 1) last.to = Math.max(last.to, range.to);
+    else merged.push(range);
+  }
+  return [...tests.filter((test) => rangeOf(test) === undefined), match("th dport", "!=", merged)];
 }
 
 function testsToSkipChain(rules: readonly Rule[], version: Version | undefined): readonly Match[] | undefined {

@@ -182,3 +182,16 @@ test("nft prints an exit that loads a name once for several tests, and can load 
   await host.run("sh", "-ec", 'saved=$(nft list ruleset); nft flush ruleset; echo "$saved" | nft -f -');
   expect(await listing(host)).toBe(written);
 });
+
+test("the early exit holds a hundred ranges of ports, also overlapping ones", async () => {
+  await using host = await loopbackHost();
+  const ranges = [
+    { from: 2, to: 5 },
+    { from: 3, to: 4 },
+    ...Array.from({ length: 100 }, (_, at) => ({ from: 100 + 10 * at, to: 105 + 10 * at })),
+  ];
+  const rules = ranges.map((range) => [match("th dport", "==", range), drop("local_only")]);
+  const section = { ...sectionOf("inet", "ranges"), chains: stageChains({ output_access: rules }) };
+  await writeTable(section, undefined, host.path);
+  expect(await blockedPorts(host)).toEqual([2, 3, 4, 5]);
+});
