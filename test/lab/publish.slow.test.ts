@@ -163,7 +163,7 @@ test("an approved name keeps a member's container of the same name from the port
 async function withoutSourceCheck(): Promise<AsyncDisposable> {
   // A running router would fill the sets again.
   await lab.signal(home, "SIGSTOP");
-  await sh(home, "nft 'flush set bridge weave spoofing.elsewhere4; flush set bridge weave spoofing.internet4'");
+  await sh(home, "for list in elsewhere4 own4 internet4; do nft flush set bridge weave spoofing.$list; done");
   return { [Symbol.asyncDispose]: () => lab.signal(home, "SIGCONT") };
 }
 
