@@ -113,8 +113,13 @@ const openings: Readonly<Record<Step, Readonly<Record<string, Permission>>>> = {
   join: {},
   container: {
     "the containers of one network reach each other": (arrival) => isWithinNetwork(arrival) && !isForged(arrival),
-    "a member can forge the source of a broadcast to containers, but not one of the host's networks": (arrival) =>
-      !["as the LAN", "as the host", "as the database"].includes(arrival.source) &&
+    "a member can forge the source of a broadcast to containers, but not one of the host's networks": (
+      arrival,
+      { setup },
+    ) =>
+      !["as the LAN", "as the host"].includes(arrival.source) &&
+      // A host whose runtime is unused does not have the database's network.
+      (arrival.source !== "as the database" || setup.isUnused === true) &&
       isWithinNetwork(arrival) &&
       isToGroups(arrival) &&
       ["member", "confined"].includes(arrival.sender),
