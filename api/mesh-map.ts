@@ -3,7 +3,7 @@
  * Hosts are identified by their `id`.
  */
 import * as v from "valibot";
-import { about, integer, type Json } from "./schema.ts";
+import { about, integer, type Json, labels } from "./schema.ts";
 
 const texts = v.array(v.string());
 
@@ -86,18 +86,44 @@ export const MapLinkView = v.object({
 });
 
 export type FlowEndView = Json<typeof FlowEndView>;
-const FlowEndView = v.object({
-  address: v.string(),
-  name: about(v.nullable(v.string()), "The name of the container or host that had the address when the flow began."),
-  host: v.nullable(v.string()),
+export const FlowEndView = v.object({
+  type: about(
+    v.picklist(["container", "host", "route", "name", "internet"]),
+    "container: also a pod; route: an address in a routed network or behind a LAN port, or another private address without a name; name: an outside address that the client got for a DNS name, or a name that it was refused; internet: a public address without a name, or all visitors of a published port.",
+  ),
+  address: about(
+    v.nullable(v.string()),
+    "The latest one, if the end had several. Null: the visitors of a published port, or a refused name.",
+  ),
+  name: about(v.nullable(v.string()), "The name of the container or host when the flow began, or the DNS name."),
+  host: about(v.nullable(v.string()), "The id of the host, or of the container's host."),
   ended: v.optional(about(v.boolean(), "That container no longer has the address.")),
+  namespace: v.optional(
+    about(
+      v.string(),
+      "This and the following fields describe a container as policies saw it when the flow began. They are absent if policies could not select it, and on the map.",
+    ),
+  ),
+  labels: v.optional(about(labels, "With `weave.host` or `weave.cluster`.")),
+  resolvers: v.optional(about(texts, "The container's DNS servers, which policies always let it query.")),
+  cluster: v.optional(about(v.string(), "The cluster of a pod.")),
+  namespaceLabels: v.optional(about(labels, "The labels of a pod's namespace.")),
+  ports: v.optional(
+    about(
+      v.array(v.object({ name: v.string(), protocol: v.picklist(["TCP", "UDP", "SCTP"]), port: integer })),
+      "The named ports of a pod.",
+    ),
+  ),
 });
 
 export type FlowView = Json<typeof FlowView>;
 export const FlowView = v.object({
   from: about(FlowEndView, "The end that started the flow, as far as the router knows."),
   to: FlowEndView,
-  protocol: about(v.string(), "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number."),
+  protocol: about(
+    v.string(),
+    "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label `weave.egress` refused.",
+  ),
   port: about(v.nullable(integer), "Of `to`."),
   bytesOut: about(integer, "From `from` to `to`."),
   bytesIn: integer,
@@ -110,6 +136,10 @@ export const FlowView = v.object({
     "What the policies decided when the flow began; unjudged: no policy applied.",
   ),
   policies: about(v.array(v.string()), "The policies that allowed or denied it, as in `weave policy ls`."),
+  answered: about(
+    v.boolean(),
+    "The server accepted a TCP connection, or sent a packet of another protocol back. False: only attempts, as in a port scan, or datagrams in one direction.",
+  ),
 });
 
 export const FlowsRequest = v.object({
@@ -127,8 +157,37 @@ export const FlowsView = v.object({
   ),
 });
 
+export type RecordedFlowView = Json<typeof RecordedFlowView>;
+const RecordedFlowView = v.omit(FlowView, ["bytesOut", "bytesIn", "packetsOut", "packetsIn"]);
+
+export type FlowRecordView = Json<typeof FlowRecordView>;
+const FlowRecordView = v.object({
+  id: about(v.string(), "The host's."),
+  name: v.string(),
+  state: about(
+    v.picklist(["answered", "silent", "off", "refused"]),
+    "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an admin may read another host's flows. In these cases the other fields are empty.",
+  ),
+  watchedMs: about(
+    integer,
+    "For how long the host has counted flows in the last week, without the times in which its router did not run.",
+  ),
+  incomplete: about(texts, "Why connections of that time may be missing, a sentence for each reason. Empty: none is."),
+  flows: about(
+    v.array(RecordedFlowView),
+    "The distinct connections of the host's containers. A connection between two hosts is in the records of both.",
+  ),
+});
+
+export const FlowRecordsRequest = v.object({
+  hosts: about(v.optional(v.picklist(["self", "all"], "self or all")), "Whose records. Default: self."),
+});
+
+export type FlowRecordsView = Json<typeof FlowRecordsView>;
+export const FlowRecordsView = v.object({ hosts: about(v.array(FlowRecordView), "This host first.") });
+
 export type MapFlowView = Json<typeof MapFlowView>;
-const MapFlowView = v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs"]);
+const MapFlowView = v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs", "answered"]);
 
 export type MapView = Json<typeof MapView>;
 export const MapView = v.object({

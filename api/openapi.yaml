@@ -821,6 +821,22 @@ paths:
         default:
           description: Failure, FLOWS_NOT_COUNTED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/flows/week:
+    get:
+      summary: List the distinct connections of the last week, as this host or all hosts have recorded them
+      parameters:
+        - name: hosts
+          in: query
+          required: false
+          description: "Whose records. Default: self."
+          schema: {enum: [self, all], type: string}
+      responses:
+        "200":
+          description: Success
+          content: {application/json: {schema: {$ref: "#/components/schemas/FlowRecordsView"}}}
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/multicast:
     get:
       summary: List multicast groups with their listeners and rates
@@ -2559,31 +2575,216 @@ components:
         probesLost: {type: integer}
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
       required: [bytesIn, bytesOut, probes, probesLost, rttMicros]
+    FlowEndView:
+      type: object
+      properties:
+        type:
+          enum: [container, host, route, name, internet]
+          type: string
+          description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+            address without a name; name: an outside address that the client got for a DNS name, or a name that it was
+            refused; internet: a public address without a name, or all visitors of a published port."
+        address:
+          anyOf: [{type: string}, {type: "null"}]
+          description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+        name:
+          anyOf: [{type: string}, {type: "null"}]
+          description: The name of the container or host when the flow began, or the DNS name.
+        host:
+          anyOf: [{type: string}, {type: "null"}]
+          description: The id of the host, or of the container's host.
+        ended: {type: boolean, description: That container no longer has the address.}
+        namespace:
+          type: string
+          description: This and the following fields describe a container as policies saw it when the flow began. They are absent
+            if policies could not select it, and on the map.
+        labels:
+          type: object
+          additionalProperties: {type: string}
+          description: With `weave.host` or `weave.cluster`.
+        resolvers:
+          type: array
+          items: {type: string}
+          description: The container's DNS servers, which policies always let it query.
+        cluster: {type: string, description: The cluster of a pod.}
+        namespaceLabels:
+          type: object
+          additionalProperties: {type: string}
+          description: The labels of a pod's namespace.
+        ports:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              protocol: {enum: [TCP, UDP, SCTP], type: string}
+              port: {type: integer}
+            required: [name, protocol, port]
+          description: The named ports of a pod.
+      required: [type, address, name, host]
+    FlowRecordsRequest:
+      type: object
+      properties: {hosts: {enum: [self, all], type: string, description: "Whose records. Default: self."}}
+      required: []
+    FlowRecordsView:
+      type: object
+      properties:
+        hosts:
+          type: array
+          items:
+            type: object
+            properties:
+              id: {type: string, description: The host's.}
+              name: {type: string}
+              state:
+                enum: [answered, silent, off, refused]
+                type: string
+                description: "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an
+                  admin may read another host's flows. In these cases the other fields are empty."
+              watchedMs:
+                type: integer
+                description: For how long the host has counted flows in the last week, without the times in which its router did not
+                  run.
+              incomplete:
+                type: array
+                items: {type: string}
+                description: "Why connections of that time may be missing, a sentence for each reason. Empty: none is."
+              flows:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    from:
+                      type: object
+                      properties:
+                        type:
+                          enum: [container, host, route, name, internet]
+                          type: string
+                          description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                            address without a name; name: an outside address that the client got for a DNS name, or a
+                            name that it was refused; internet: a public address without a name, or all visitors of a
+                            published port."
+                        address:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+                        name:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: The name of the container or host when the flow began, or the DNS name.
+                        host:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: The id of the host, or of the container's host.
+                        ended: {type: boolean, description: That container no longer has the address.}
+                        namespace:
+                          type: string
+                          description: This and the following fields describe a container as policies saw it when the flow began. They are absent
+                            if policies could not select it, and on the map.
+                        labels:
+                          type: object
+                          additionalProperties: {type: string}
+                          description: With `weave.host` or `weave.cluster`.
+                        resolvers:
+                          type: array
+                          items: {type: string}
+                          description: The container's DNS servers, which policies always let it query.
+                        cluster: {type: string, description: The cluster of a pod.}
+                        namespaceLabels:
+                          type: object
+                          additionalProperties: {type: string}
+                          description: The labels of a pod's namespace.
+                        ports:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              name: {type: string}
+                              protocol: {enum: [TCP, UDP, SCTP], type: string}
+                              port: {type: integer}
+                            required: [name, protocol, port]
+                          description: The named ports of a pod.
+                      required: [type, address, name, host]
+                      description: The end that started the flow, as far as the router knows.
+                    to: {$ref: "#/components/schemas/FlowEndView"}
+                    protocol:
+                      type: string
+                      description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
+                        `weave.egress` refused."
+                    port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
+                    firstMs: {type: number, description: "Since the first packet, rounded to a minute."}
+                    lastMs: {type: number}
+                    verdict:
+                      enum: [allowed, denied, unjudged]
+                      type: string
+                      description: "What the policies decided when the flow began; unjudged: no policy applied."
+                    policies:
+                      type: array
+                      items: {type: string}
+                      description: The policies that allowed or denied it, as in `weave policy ls`.
+                    answered:
+                      type: boolean
+                      description: "The server accepted a TCP connection, or sent a packet of another protocol back. False: only attempts, as
+                        in a port scan, or datagrams in one direction."
+                  required: [from, to, protocol, port, firstMs, lastMs, verdict, policies, answered]
+                description: The distinct connections of the host's containers. A connection between two hosts is in the records of
+                  both.
+            required: [id, name, state, watchedMs, incomplete, flows]
+          description: This host first.
+      required: [hosts]
     FlowView:
       type: object
       properties:
         from:
           type: object
           properties:
-            address: {type: string}
+            type:
+              enum: [container, host, route, name, internet]
+              type: string
+              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                address without a name; name: an outside address that the client got for a DNS name, or a name that it
+                was refused; internet: a public address without a name, or all visitors of a published port."
+            address:
+              anyOf: [{type: string}, {type: "null"}]
+              description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
             name:
               anyOf: [{type: string}, {type: "null"}]
-              description: The name of the container or host that had the address when the flow began.
-            host: {anyOf: [{type: string}, {type: "null"}]}
+              description: The name of the container or host when the flow began, or the DNS name.
+            host:
+              anyOf: [{type: string}, {type: "null"}]
+              description: The id of the host, or of the container's host.
             ended: {type: boolean, description: That container no longer has the address.}
-          required: [address, name, host]
+            namespace:
+              type: string
+              description: This and the following fields describe a container as policies saw it when the flow began. They are absent
+                if policies could not select it, and on the map.
+            labels:
+              type: object
+              additionalProperties: {type: string}
+              description: With `weave.host` or `weave.cluster`.
+            resolvers:
+              type: array
+              items: {type: string}
+              description: The container's DNS servers, which policies always let it query.
+            cluster: {type: string, description: The cluster of a pod.}
+            namespaceLabels:
+              type: object
+              additionalProperties: {type: string}
+              description: The labels of a pod's namespace.
+            ports:
+              type: array
+              items:
+                type: object
+                properties:
+                  name: {type: string}
+                  protocol: {enum: [TCP, UDP, SCTP], type: string}
+                  port: {type: integer}
+                required: [name, protocol, port]
+              description: The named ports of a pod.
+          required: [type, address, name, host]
           description: The end that started the flow, as far as the router knows.
-        to:
-          type: object
-          properties:
-            address: {type: string}
-            name:
-              anyOf: [{type: string}, {type: "null"}]
-              description: The name of the container or host that had the address when the flow began.
-            host: {anyOf: [{type: string}, {type: "null"}]}
-            ended: {type: boolean, description: That container no longer has the address.}
-          required: [address, name, host]
-        protocol: {type: string, description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number."}
+        to: {$ref: "#/components/schemas/FlowEndView"}
+        protocol:
+          type: string
+          description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
+            `weave.egress` refused."
         port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
         bytesOut: {type: integer, description: From `from` to `to`.}
         bytesIn: {type: integer}
@@ -2599,7 +2800,26 @@ components:
           type: array
           items: {type: string}
           description: The policies that allowed or denied it, as in `weave policy ls`.
-      required: [from, to, protocol, port, bytesOut, bytesIn, packetsOut, packetsIn, firstMs, lastMs, verdict, policies]
+        answered:
+          type: boolean
+          description: "The server accepted a TCP connection, or sent a packet of another protocol back. False: only attempts, as
+            in a port scan, or datagrams in one direction."
+      required:
+        [
+          from,
+          to,
+          protocol,
+          port,
+          bytesOut,
+          bytesIn,
+          packetsOut,
+          packetsIn,
+          firstMs,
+          lastMs,
+          verdict,
+          policies,
+          answered
+        ]
     FlowsRequest:
       type: object
       properties:
@@ -2856,25 +3076,57 @@ components:
               from:
                 type: object
                 properties:
-                  address: {type: string}
+                  type:
+                    enum: [container, host, route, name, internet]
+                    type: string
+                    description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                      address without a name; name: an outside address that the client got for a DNS name, or a name
+                      that it was refused; internet: a public address without a name, or all visitors of a published
+                      port."
+                  address:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
                   name:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The name of the container or host that had the address when the flow began.
-                  host: {anyOf: [{type: string}, {type: "null"}]}
+                    description: The name of the container or host when the flow began, or the DNS name.
+                  host:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The id of the host, or of the container's host.
                   ended: {type: boolean, description: That container no longer has the address.}
-                required: [address, name, host]
+                  namespace:
+                    type: string
+                    description: This and the following fields describe a container as policies saw it when the flow began. They are absent
+                      if policies could not select it, and on the map.
+                  labels:
+                    type: object
+                    additionalProperties: {type: string}
+                    description: With `weave.host` or `weave.cluster`.
+                  resolvers:
+                    type: array
+                    items: {type: string}
+                    description: The container's DNS servers, which policies always let it query.
+                  cluster: {type: string, description: The cluster of a pod.}
+                  namespaceLabels:
+                    type: object
+                    additionalProperties: {type: string}
+                    description: The labels of a pod's namespace.
+                  ports:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        protocol: {enum: [TCP, UDP, SCTP], type: string}
+                        port: {type: integer}
+                      required: [name, protocol, port]
+                    description: The named ports of a pod.
+                required: [type, address, name, host]
                 description: The end that started the flow, as far as the router knows.
-              to:
-                type: object
-                properties:
-                  address: {type: string}
-                  name:
-                    anyOf: [{type: string}, {type: "null"}]
-                    description: The name of the container or host that had the address when the flow began.
-                  host: {anyOf: [{type: string}, {type: "null"}]}
-                  ended: {type: boolean, description: That container no longer has the address.}
-                required: [address, name, host]
-              protocol: {type: string, description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number."}
+              to: {$ref: "#/components/schemas/FlowEndView"}
+              protocol:
+                type: string
+                description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
+                  `weave.egress` refused."
               port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
               bytesOut: {type: integer, description: From `from` to `to`.}
               bytesIn: {type: integer}

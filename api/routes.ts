@@ -41,7 +41,15 @@ import {
   RenameRequest,
   VouchRequest,
 } from "./members.ts";
-import { EventView, FlowsRequest, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
+import {
+  EventView,
+  FlowRecordsRequest,
+  FlowRecordsView,
+  FlowsRequest,
+  FlowsView,
+  MapLinkView,
+  MapView,
+} from "./mesh-map.ts";
 import { MulticastView } from "./multicast.ts";
 import { namesRoutes } from "./name-routes.ts";
 import { networkRoutes } from "./networks.ts";
@@ -293,6 +301,11 @@ export const routes = {
     request: FlowsRequest,
     answer: FlowsView,
     errors: ["FLOWS_NOT_COUNTED"],
+  },
+  "GET /v1/flows/week": {
+    summary: "List the distinct connections of the last week, as this host or all hosts have recorded them",
+    request: FlowRecordsRequest,
+    answer: FlowRecordsView,
   },
   "GET /v1/multicast": {
     summary: "List multicast groups with their listeners and rates",

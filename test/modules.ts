@@ -159,7 +159,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/flows": {
     job: "counts which addresses communicate",
-    imports: ["features/containers", "features/policy"],
+    imports: ["features/containers", "features/policy", "features/policy/objects"],
   },
   "features/port-mapping": {
     job: "asks the home router to forward the port",

@@ -18,8 +18,8 @@ const [admin, relay, host] = [1, 2, 3].map(() => identityOf(crypto, random.bytes
   Identity,
 ];
 const ends = {
-  from: { address: "10.32.0.1", name: "web", host: "aa" },
-  to: { address: "10.32.0.2", name: null, host: null },
+  from: { type: "container" as const, address: "10.32.0.1", name: "web", host: "aa" },
+  to: { type: "route" as const, address: "10.32.0.2", name: null, host: null },
   protocol: "tcp",
   port: 5432,
 };

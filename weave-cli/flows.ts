@@ -59,7 +59,7 @@ function verdictText({ verdict, policies }: FlowView): string {
 }
 
 function endText({ address, name }: FlowEndView): string {
-  return name ?? address;
+  return name ?? address ?? "visitors";
 }
 
 function serviceText({ protocol, port }: FlowView): string {

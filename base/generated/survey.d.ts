@@ -176,9 +176,10 @@ export namespace weave_survey {
     class FlowEnd {
         constructor(properties?: weave_survey.FlowEnd.$Properties);
         $unknowns?: Uint8Array[];
-        address: string;
+        address?: (string|null);
         name?: (string|null);
         host?: (string|null);
+        type: string;
         static encode(message: weave_survey.FlowEnd.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.FlowEnd & weave_survey.FlowEnd.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -189,6 +190,7 @@ export namespace weave_survey {
             address?: (string|null);
             name?: (string|null);
             host?: (string|null);
+            type?: (string|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.FlowEnd.$Properties;

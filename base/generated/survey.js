@@ -830,11 +830,18 @@ export const weave_survey = $root.weave_survey = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        FlowEnd.prototype.address = "";
+        FlowEnd.prototype.address = null;
         FlowEnd.prototype.name = null;
         FlowEnd.prototype.host = null;
+        FlowEnd.prototype.type = "";
 
         let $oneOfFields;
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(FlowEnd.prototype, "_address", {
+            get: $util.oneOfGetter($oneOfFields = ["address"]),
+            set: $util.oneOfSetter($oneOfFields)
+        });
 
         // Virtual OneOf for proto3 optional field
         $Object.defineProperty(FlowEnd.prototype, "_name", {
@@ -855,12 +862,14 @@ export const weave_survey = $root.weave_survey = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== "")
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address"))
                 writer.uint32(10).string(message.address);
             if (message.name != null && $Object.hasOwnProperty.call(message, "name"))
                 writer.uint32(18).string(message.name);
             if (message.host != null && $Object.hasOwnProperty.call(message, "host"))
                 writer.uint32(26).string(message.host);
+            if (message.type != null && $Object.hasOwnProperty.call(message, "type") && message.type !== "")
+                writer.uint32(34).string(message.type);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -897,10 +906,8 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 1: {
                         if (wireType !== 2)
                             break;
-                        if ((value = reader.stringVerify()).length)
-                            message.address = value;
-                        else
-                            delete message.address;
+                        message.address = reader.stringVerify();
+                        message._address = "address";
                         continue;
                     }
                 case 2: {
@@ -915,6 +922,15 @@ export const weave_survey = $root.weave_survey = (() => {
                             break;
                         message.host = reader.stringVerify();
                         message._host = "host";
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.type = value;
+                        else
+                            delete message.type;
                         continue;
                     }
                 }

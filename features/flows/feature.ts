@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
-import type { FlowsView } from "../../api/mesh-map.ts";
+import type { FlowRecordsView, FlowsView } from "../../api/mesh-map.ts";
 import { cached } from "../../base/cached.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
@@ -13,6 +13,7 @@ import { countAttachedPackets } from "../../host/attachment.ts";
 import { areBridgedFramesFiltered } from "../../host/bridged-frames.ts";
 import type { Task } from "../../host/periodic.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
 import { unjudged } from "../policy/verdict.ts";
@@ -48,6 +49,7 @@ export class HostFlows {
   ];
   readonly handlers = {
     "GET /v1/flows": ({ ends }: { readonly ends?: readonly string[] | undefined }) => this.busiest(shownMax, ends),
+    "GET /v1/flows/week": ({ hosts = "self" }: { readonly hosts?: "self" | "all" | undefined }) => this.week(hosts),
   };
   readonly #deps: Deps;
   readonly #isCounting: boolean;
@@ -96,6 +98,18 @@ export class HostFlows {
   enforced(judge: Judge): void {
     this.#judges = [...(this.#problem === "" ? this.#judges : []), { since: performance.now(), judge }];
     void this.#readForChange();
+  }
+
+  /** The label `weave.egress` refused a container's DNS query for this name. */
+  refusedName(_row: EndpointRow, _name: string): void {}
+
+  /** The distinct connections that this host, or `all` hosts, have recorded. */
+  async week(_hosts: "self" | "all"): Promise<FlowRecordsView> {
+    const { mac: id, host, self } = this.#deps;
+    const empty = { id, name: host(self)?.name ?? id, watchedMs: 0, incomplete: [], flows: [] };
+    if (this.#problem !== "") return { hosts: [{ ...empty, state: "off" }] };
+    const { flows, countedMs } = await this.busiest(Number.POSITIVE_INFINITY);
+    return { hosts: [{ ...empty, state: "answered", watchedMs: Math.min(countedMs, 3_600_000), flows }] };
   }
 
   async begin(): Promise<void> {

@@ -21,6 +21,7 @@ const pastWith = (name: string, verdict: "allowed" | "denied", policy: string): 
   holder: (address) => ({
     id: address.endsWith(".1") ? name : "db",
     name: address.endsWith(".1") ? name : "db",
+    type: "container",
     host: "aa",
   }),
   decision: () => ({ verdict, policies: [policy] }),

@@ -15,9 +15,9 @@ export function serviceOf({ protocol, port }: FlowKey): Service | undefined {
 }
 
 export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
-  const endOf = (address: string, { id, name, host }: Holder): FlowEndView => {
+  const endOf = (address: string, { id, ...holder }: Holder): FlowEndView => {
     const hasEnded = id !== undefined && id !== holders.now(address)?.id;
-    return { address, name, host, ...(hasEnded && { ended: true }) };
+    return { ...holder, address, ...(hasEnded && { ended: true }) };
   };
   return {
     from: endOf(flow.client, flow.from),
@@ -32,6 +32,7 @@ export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
     lastMs: Math.round(Math.max(0, now - flow.lastAt)),
     verdict: flow.verdict,
     policies: flow.policies,
+    answered: flow.in.packets > 0,
   };
 }
 

@@ -1,5 +1,7 @@
 /** Which container or host has an address, and which had it at an earlier time. Times are those of `performance.now`. */
+import type { FlowEndView } from "../../api/mesh-map.ts";
 import { formatIpv4 } from "../../base/address.ts";
+import { isPrivate } from "../../base/ip.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
@@ -7,13 +9,13 @@ import { isClosed } from "../../host/attachment.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
+import { isContainer } from "../policy/mesh-objects.ts";
+import { withOwner } from "../policy/objects/owner-labels.ts";
 
-export interface Holder {
+/** An end of a flow, without its address. */
+export interface Holder extends Omit<FlowEndView, "address" | "ended"> {
   /** Undefined: the address is not known as a container's or a host's. */
   readonly id: string | undefined;
-  readonly name: string | null;
-  /** The host's id. */
-  readonly host: string | null;
 }
 
 export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam" | "host" | "clusterOf"> {
@@ -63,7 +65,8 @@ export class Holders {
     const { ipv6Prefix, ownerOf } = this.#deps.ipam();
     const ipv4 = parseAsIpv4(ipv6Prefix, address);
     const owner = ipv4 === undefined ? undefined : ownerOf(ipv4);
-    return { id: undefined, name: null, host: (owner && this.#deps.host(owner)?.id) ?? null };
+    const type = owner !== undefined || isPrivate(address) ? "route" : "internet";
+    return { id: undefined, type, name: null, host: (owner && this.#deps.host(owner)?.id) ?? null };
   }
 
   now(address: string): Holder | undefined {
@@ -78,7 +81,16 @@ export class Holders {
   #readLocal(): Map<string, Holder> {
     const rows = this.#deps.endpoints.all().filter((row) => !isClosed(row) || row.description);
     const entriesOf = (row: EndpointRow) => {
-      const holder = { id: idOf(row), name: row.name, host: this.#deps.mac };
+      const { namespace = "default", labels = {} } = row.labelled ?? {};
+      const hostName = this.#deps.host(this.#deps.self)?.name ?? "";
+      const holder: Holder = {
+        id: idOf(row),
+        type: "container",
+        name: row.name,
+        host: this.#deps.mac,
+        namespace,
+        labels: withOwner(labels, { hostName }),
+      };
       return [...addressesOn(row), ...(row.egressInterface?.addresses ?? [])].map(
         (address) => [address, holder] as const,
       );
@@ -86,8 +98,19 @@ export class Holders {
     return new Map(rows.flatMap((row) => getOrCreate(this.#entriesByRow, row, () => entriesOf(row))));
   }
 
-  #holderOf({ kind, id, name = id, hostId, hostName, cluster }: DirectoryEntry): Holder {
+  #holderOf(entry: DirectoryEntry): Holder {
+    const { kind, id, name = id, hostId, hostName, cluster } = entry;
+    if (kind === "host") return { id, type: "host", name: hostName, host: hostId };
     const isNear = cluster === undefined || cluster === this.#deps.clusterOf(this.#deps.self);
-    return { id, name: kind === "host" ? hostName : isNear ? name : `${name}@${cluster}`, host: hostId };
+    return { id, type: "container", name: isNear ? name : `${name}@${cluster}`, host: hostId, ...policyFactsOf(entry) };
   }
+}
+
+/** As `podOf` gives them to policies. */
+function policyFactsOf(entry: DirectoryEntry): Partial<Holder> {
+  const { asPod, labelled, cluster, resolvers } = entry;
+  if (asPod !== undefined) return { ...asPod, labels: withOwner(asPod.labels, entry), ...(cluster && { cluster }) };
+  if (!isContainer(entry)) return {};
+  const { namespace = "default", labels = {} } = labelled ?? {};
+  return { namespace, labels: withOwner(labels, entry), ...(resolvers && { resolvers }) };
 }

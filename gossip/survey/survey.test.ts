@@ -11,8 +11,8 @@ import type { SurveyInput } from "./survey-types.ts";
 import { decodeMessage, encodeMessage } from "./wire.ts";
 
 const flow = {
-  from: { address: "10.32.0.1", name: "web", host: "aa" },
-  to: { address: "10.32.0.2", name: null, host: null },
+  from: { type: "container", address: "10.32.0.1", name: "web", host: "aa" },
+  to: { type: "route", address: "10.32.0.2", name: null, host: null },
   protocol: "tcp",
   port: 80,
   bytesOut: 1,

@@ -1,7 +1,7 @@
 /** A description survives encoding, within its limits, and no invalid input does harm. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { MapPathView } from "../../api/mesh-map.ts";
+import { FlowEndView, type MapPathView } from "../../api/mesh-map.ts";
 import { fromHex, toHex } from "../../base/bytes.ts";
 import { bounded, cutOffMax, type Description, textLengthMax } from "./description.ts";
 import { decodeDescription, decodeMessage, encodeDescription, encodeMessage } from "./wire.ts";
@@ -19,7 +19,12 @@ const aPath = fc.record<MapPathView>({
   interface: fc.option(fc.constantFrom("eth0", "enx001122334455")),
   encrypted: fc.boolean(),
 });
-const anEnd = fc.record({ address: fc.ipV6(), name: fc.option(aText), host: fc.option(aText) });
+const anEnd = fc.record({
+  type: fc.constantFrom(...FlowEndView.entries.type.options),
+  address: fc.option(fc.ipV6()),
+  name: fc.option(aText),
+  host: fc.option(aText),
+});
 const aFlow = fc.record({
   from: anEnd,
   to: anEnd,

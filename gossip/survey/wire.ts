@@ -6,6 +6,7 @@
  *   Description  as `description.ts` bounds it
  */
 import * as v from "valibot";
+import { FlowEndView } from "../../api/mesh-map.ts";
 import { decodeSafely } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
 import { bytesOf, bytesUpTo, caseOf, decodeAs, encodeAs, listOf, numberIn, readCase } from "../../base/wire-fields.ts";
@@ -53,7 +54,12 @@ const text = v.pipe(v.string(), v.maxLength(textLengthMax));
 /** A double can be infinite or NaN, which JSON cannot represent. */
 const quantity = numberIn(0, Number.MAX_VALUE);
 const byteCount = v.pipe(quantity, v.transform(Math.round));
-const flowEnd = v.object({ address: text, name: v.nullable(text), host: v.nullable(text) });
+const flowEnd = v.object({
+  type: v.fallback(FlowEndView.entries.type, "route"),
+  address: v.nullable(text),
+  name: v.nullable(text),
+  host: v.nullable(text),
+});
 const flow = v.object({
   from: flowEnd,
   to: flowEnd,

@@ -45,7 +45,12 @@ const facts = {
 };
 
 test("the map has all hosts, what they said and how old that is, with containers", () => {
-  const endOf = (address: string) => ({ address, name: null, host: idOf(address === "10.32.0.9" ? "2" : "3") });
+  const endOf = (address: string) => ({
+    type: "container" as const,
+    address,
+    name: null,
+    host: idOf(address === "10.32.0.9" ? "2" : "3"),
+  });
   const flow = {
     from: endOf("10.32.0.8"),
     policies: [],

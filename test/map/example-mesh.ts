@@ -79,7 +79,7 @@ function containerOf(host: number, at: number): MapContainerView {
 function flowOf(...ends: readonly [from: [host: number, at: number], to: [host: number, at: number]]): MapFlowView {
   const endOf = ([host, at]: [number, number]) => {
     const { name, addresses } = containerOf(host, at);
-    return { name, address: addresses[0] ?? "", host: idOf(host) };
+    return { type: "container" as const, name, address: addresses[0] ?? "", host: idOf(host) };
   };
   const bytes = { bytesOut: 180, bytesIn: 10 ** (4 + (ends[1][0] % 5)), lastMs: 2_000 };
   const verdict = { verdict: "allowed", policies: ["shop/web"] } as const;

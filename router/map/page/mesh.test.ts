@@ -42,14 +42,14 @@ test("a flow stays with the container that began it, also if another one has its
   const containers = ["db", "new"].map((name, at) => ({ id: `${at}`, name, addresses: [`10.32.0.${at}`], names: [] }));
   const to = { name: "db", address: "10.32.0.0", host: "a" };
   const flow = (from: FlowEndView, verdict: string) => ({ from, to, verdict, bytesIn: 1, bytesOut: 1 }) as MapFlowView;
-  const old = { name: "old", address: "10.32.0.1", host: "a" };
+  const old = { type: "container", name: "old", address: "10.32.0.1", host: "a" } as const;
   const { links } = mesh(
     [host("a", [], { containers })],
     [
       flow(old, "allowed"),
       flow(old, "unjudged"),
       flow({ ...old, name: "new" }, "denied"),
-      flow({ name: null, address: "192.0.2.1", host: null }, "denied"),
+      flow({ type: "internet", name: null, address: "192.0.2.1", host: null }, "denied"),
     ],
   );
   expect(links.map(({ from, tone, flows }) => [from.card.name, from.name, tone, flows.length])).toEqual([

@@ -76,9 +76,9 @@ function cardOf(host: MapHostView, paths: readonly Path[], allRoutes: readonly R
 
 /** Adds the service to the card if it is new. The name decides, because another container may have the address by now. */
 function serviceAt(card: Card, { address, name: recorded, ended }: FlowEndView): Service {
-  const name = recorded === card.name ? "the host itself" : (recorded ?? address);
+  const name = recorded === card.name ? "the host itself" : (recorded ?? address ?? "visitors");
   const known = card.services.find(({ name: own, container }) =>
-    recorded === null ? own === name || container?.addresses.includes(address) : own === name || container?.id === name,
+    recorded === null ? own === name || container?.addresses.includes(name) : own === name || container?.id === name,
   );
   if (known !== undefined) return known;
   const service = { id: `${card.id}/${name}`, name, card, hasEnded: ended === true };
