@@ -37,6 +37,8 @@ export const apiErrors = {
   POLICY_INVALID: "usage",
   /** A container or a DNS name exceeds a limit of the host's record, so other hosts would not learn all of it. Facts: object. */
   RECORD_ENTRY_REFUSED: "refused",
+  /** No container of this namespace runs or was recorded. Facts: namespace. */
+  POLICY_NAMESPACE_UNKNOWN: "unknown",
   /** The policy belongs to Kubernetes, so only kubectl can delete it. */
   POLICY_OF_KUBERNETES: "refused",
   /** No policy of this name was applied. Facts: namespace, name. */

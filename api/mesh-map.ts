@@ -161,7 +161,7 @@ export type RecordedFlowView = Json<typeof RecordedFlowView>;
 const RecordedFlowView = v.omit(FlowView, ["bytesOut", "bytesIn", "packetsOut", "packetsIn"]);
 
 export type FlowRecordView = Json<typeof FlowRecordView>;
-const FlowRecordView = v.object({
+export const FlowRecordView = v.object({
   id: about(v.string(), "The host's."),
   name: v.string(),
   state: about(

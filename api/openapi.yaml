@@ -1975,6 +1975,213 @@ paths:
         default:
           description: Failure, POLICY_INVALID
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/policy/dry-run:
+    post:
+      summary: List the recorded connections of all hosts that these manifests would refuse. Nothing is applied
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties: {manifests: {type: array, items: {}, description: As for `POST /v1/policy/objects`.}}
+              required: [manifests]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  hosts:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: {type: string, description: The host's.}
+                        name: {type: string}
+                        state:
+                          enum: [answered, silent, off, refused]
+                          type: string
+                          description: "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an
+                            admin may read another host's flows. In these cases the other fields are empty."
+                        watchedMs:
+                          type: integer
+                          description: For how long the host has counted flows in the last week, without the times in which its router did not
+                            run.
+                        incomplete:
+                          type: array
+                          items: {type: string}
+                          description: "Why connections of that time may be missing, a sentence for each reason. Empty: none is."
+                      required: [id, name, state, watchedMs, incomplete]
+                    description: The hosts that were asked for their records, this host first.
+                  policies:
+                    type: array
+                    items: {type: string}
+                    description: The policies in the manifests, as `namespace/name` or `name`.
+                  judged:
+                    type: integer
+                    description: The number of distinct connections of containers in the records, without denied flows and TCP attempts that
+                      were never accepted.
+                  refused:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        from:
+                          type: object
+                          properties:
+                            type:
+                              enum: [container, host, route, name, internet]
+                              type: string
+                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                                address without a name; name: an outside address that the client got for a DNS name, or
+                                a name that it was refused; internet: a public address without a name, or all visitors
+                                of a published port."
+                            address:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+                            name:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The name of the container or host when the flow began, or the DNS name.
+                            ended: {type: boolean, description: That container no longer has the address.}
+                          required: [type, address, name]
+                        to:
+                          type: object
+                          properties:
+                            type:
+                              enum: [container, host, route, name, internet]
+                              type: string
+                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                                address without a name; name: an outside address that the client got for a DNS name, or
+                                a name that it was refused; internet: a public address without a name, or all visitors
+                                of a published port."
+                            address:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+                            name:
+                              anyOf: [{type: string}, {type: "null"}]
+                              description: The name of the container or host when the flow began, or the DNS name.
+                            ended: {type: boolean, description: That container no longer has the address.}
+                          required: [type, address, name]
+                        protocol: {type: string, description: As in a flow.}
+                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                        lastMs: {type: number, description: Since its last packet.}
+                        policies: {type: array, items: {type: string}, description: The policies that refuse it.}
+                        partly:
+                          type: boolean
+                          description: The client stands for all visitors, and only some public addresses are refused.
+                        already: {type: boolean, description: The policies that were in force before refuse it too.}
+                      required: [from, to, protocol, port, lastMs, policies, partly, already]
+                    description: Those that are refused once the manifests are applied.
+                required: [hosts, policies, judged, refused]
+        default:
+          description: Failure, POLICY_INVALID
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/policy/suggestion:
+    get:
+      summary: Suggest policies that permit the recorded connections of all hosts, and no others
+      parameters:
+        - name: namespace
+          in: query
+          required: false
+          description: "Only the services of this namespace get policies. Default: all."
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  hosts:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: {type: string, description: The host's.}
+                        name: {type: string}
+                        state:
+                          enum: [answered, silent, off, refused]
+                          type: string
+                          description: "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an
+                            admin may read another host's flows. In these cases the other fields are empty."
+                        watchedMs:
+                          type: integer
+                          description: For how long the host has counted flows in the last week, without the times in which its router did not
+                            run.
+                        incomplete:
+                          type: array
+                          items: {type: string}
+                          description: "Why connections of that time may be missing, a sentence for each reason. Empty: none is."
+                      required: [id, name, state, watchedMs, incomplete]
+                    description: The hosts that were asked for their records, this host first.
+                  cluster:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: "The policies are for the pods of this cluster, and kubectl applies them. Empty: the cluster has no name.
+                      Null: they are for containers."
+                  services:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        namespace: {type: string}
+                        name: {type: string, description: From its labels.}
+                        hosts:
+                          type: array
+                          items: {type: string}
+                          description: The ids of the hosts on which it runs or ran.
+                        manifests: {type: array, items: {}, description: "Its policies, as objects of Kubernetes."}
+                        blocks:
+                          type: object
+                          propertyNames: {type: string}
+                          additionalProperties: {type: string}
+                          description: For each `cidr` in the manifests, whose addresses these are.
+                        names:
+                          type: array
+                          items: {type: string}
+                          description: The outside DNS names to which it connected.
+                        egressLabel:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: "The value for the label `weave.egress`. Null: it used no name, is a pod, or has a peer that the label
+                            cannot name."
+                        omitted:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              direction: {enum: [ingress, egress], type: string}
+                              peer: {type: string, description: "The other end, for people."}
+                              protocol: {type: string, description: As in a flow.}
+                              port: {anyOf: [{type: integer}, {type: "null"}]}
+                              reason:
+                                enum: [denied, unanswered, no-port, no-label, no-identity, too-many]
+                                type: string
+                                description: "denied: a policy refused it; unanswered: the server never replied; no-port: a rule cannot name the
+                                  protocol; no-label: no selector tells the peer from other containers; no-identity:
+                                  policies do not know the peer's address as a container's; too-many: the policy has no
+                                  room for it."
+                            required: [direction, peer, protocol, port, reason]
+                          description: Recorded flows that the manifests do not permit.
+                      required: [namespace, name, hosts, manifests, blocks, names, egressLabel, omitted]
+                  unlabelled:
+                    type: array
+                    items: {type: string}
+                    description: The running containers that get no policy, because they have no label to select them by.
+                  otherClusters:
+                    type: array
+                    items: {type: string}
+                    description: The clusters whose pods get no policy, because one file is for one policy domain.
+                  otherPolicies:
+                    type: array
+                    items: {type: string}
+                    description: The policies in force that also select these containers, and are not replaced.
+                required: [hosts, cluster, services, unlabelled, otherClusters, otherPolicies]
+        default:
+          description: Failure, POLICY_NAMESPACE_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/objects/{namespace}/{name}:
     delete:
       summary: Delete a policy on all hosts of the mesh
@@ -2622,6 +2829,100 @@ components:
             required: [name, protocol, port]
           description: The named ports of a pod.
       required: [type, address, name, host]
+    FlowRecordView:
+      type: object
+      properties:
+        id: {type: string, description: The host's.}
+        name: {type: string}
+        state:
+          enum: [answered, silent, off, refused]
+          type: string
+          description: "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an
+            admin may read another host's flows. In these cases the other fields are empty."
+        watchedMs:
+          type: integer
+          description: For how long the host has counted flows in the last week, without the times in which its router did not run.
+        incomplete:
+          type: array
+          items: {type: string}
+          description: "Why connections of that time may be missing, a sentence for each reason. Empty: none is."
+        flows:
+          type: array
+          items:
+            type: object
+            properties:
+              from:
+                type: object
+                properties:
+                  type:
+                    enum: [container, host, route, name, internet]
+                    type: string
+                    description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
+                      address without a name; name: an outside address that the client got for a DNS name, or a name
+                      that it was refused; internet: a public address without a name, or all visitors of a published
+                      port."
+                  address:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
+                  name:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The name of the container or host when the flow began, or the DNS name.
+                  host:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The id of the host, or of the container's host.
+                  ended: {type: boolean, description: That container no longer has the address.}
+                  namespace:
+                    type: string
+                    description: This and the following fields describe a container as policies saw it when the flow began. They are absent
+                      if policies could not select it, and on the map.
+                  labels:
+                    type: object
+                    additionalProperties: {type: string}
+                    description: With `weave.host` or `weave.cluster`.
+                  resolvers:
+                    type: array
+                    items: {type: string}
+                    description: The container's DNS servers, which policies always let it query.
+                  cluster: {type: string, description: The cluster of a pod.}
+                  namespaceLabels:
+                    type: object
+                    additionalProperties: {type: string}
+                    description: The labels of a pod's namespace.
+                  ports:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        protocol: {enum: [TCP, UDP, SCTP], type: string}
+                        port: {type: integer}
+                      required: [name, protocol, port]
+                    description: The named ports of a pod.
+                required: [type, address, name, host]
+                description: The end that started the flow, as far as the router knows.
+              to: {$ref: "#/components/schemas/FlowEndView"}
+              protocol:
+                type: string
+                description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
+                  `weave.egress` refused."
+              port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
+              firstMs: {type: number, description: "Since the first packet, rounded to a minute."}
+              lastMs: {type: number}
+              verdict:
+                enum: [allowed, denied, unjudged]
+                type: string
+                description: "What the policies decided when the flow began; unjudged: no policy applied."
+              policies:
+                type: array
+                items: {type: string}
+                description: The policies that allowed or denied it, as in `weave policy ls`.
+              answered:
+                type: boolean
+                description: "The server accepted a TCP connection, or sent a packet of another protocol back. False: only attempts, as
+                  in a port scan, or datagrams in one direction."
+            required: [from, to, protocol, port, firstMs, lastMs, verdict, policies, answered]
+          description: The distinct connections of the host's containers. A connection between two hosts is in the records of both.
+      required: [id, name, state, watchedMs, incomplete, flows]
     FlowRecordsRequest:
       type: object
       properties: {hosts: {enum: [self, all], type: string, description: "Whose records. Default: self."}}
@@ -2631,102 +2932,7 @@ components:
       properties:
         hosts:
           type: array
-          items:
-            type: object
-            properties:
-              id: {type: string, description: The host's.}
-              name: {type: string}
-              state:
-                enum: [answered, silent, off, refused]
-                type: string
-                description: "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an
-                  admin may read another host's flows. In these cases the other fields are empty."
-              watchedMs:
-                type: integer
-                description: For how long the host has counted flows in the last week, without the times in which its router did not
-                  run.
-              incomplete:
-                type: array
-                items: {type: string}
-                description: "Why connections of that time may be missing, a sentence for each reason. Empty: none is."
-              flows:
-                type: array
-                items:
-                  type: object
-                  properties:
-                    from:
-                      type: object
-                      properties:
-                        type:
-                          enum: [container, host, route, name, internet]
-                          type: string
-                          description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                            address without a name; name: an outside address that the client got for a DNS name, or a
-                            name that it was refused; internet: a public address without a name, or all visitors of a
-                            published port."
-                        address:
-                          anyOf: [{type: string}, {type: "null"}]
-                          description: "The latest one, if the end had several. Null: the visitors of a published port, or a refused name."
-                        name:
-                          anyOf: [{type: string}, {type: "null"}]
-                          description: The name of the container or host when the flow began, or the DNS name.
-                        host:
-                          anyOf: [{type: string}, {type: "null"}]
-                          description: The id of the host, or of the container's host.
-                        ended: {type: boolean, description: That container no longer has the address.}
-                        namespace:
-                          type: string
-                          description: This and the following fields describe a container as policies saw it when the flow began. They are absent
-                            if policies could not select it, and on the map.
-                        labels:
-                          type: object
-                          additionalProperties: {type: string}
-                          description: With `weave.host` or `weave.cluster`.
-                        resolvers:
-                          type: array
-                          items: {type: string}
-                          description: The container's DNS servers, which policies always let it query.
-                        cluster: {type: string, description: The cluster of a pod.}
-                        namespaceLabels:
-                          type: object
-                          additionalProperties: {type: string}
-                          description: The labels of a pod's namespace.
-                        ports:
-                          type: array
-                          items:
-                            type: object
-                            properties:
-                              name: {type: string}
-                              protocol: {enum: [TCP, UDP, SCTP], type: string}
-                              port: {type: integer}
-                            required: [name, protocol, port]
-                          description: The named ports of a pod.
-                      required: [type, address, name, host]
-                      description: The end that started the flow, as far as the router knows.
-                    to: {$ref: "#/components/schemas/FlowEndView"}
-                    protocol:
-                      type: string
-                      description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
-                        `weave.egress` refused."
-                    port: {anyOf: [{type: integer}, {type: "null"}], description: Of `to`.}
-                    firstMs: {type: number, description: "Since the first packet, rounded to a minute."}
-                    lastMs: {type: number}
-                    verdict:
-                      enum: [allowed, denied, unjudged]
-                      type: string
-                      description: "What the policies decided when the flow began; unjudged: no policy applied."
-                    policies:
-                      type: array
-                      items: {type: string}
-                      description: The policies that allowed or denied it, as in `weave policy ls`.
-                    answered:
-                      type: boolean
-                      description: "The server accepted a TCP connection, or sent a packet of another protocol back. False: only attempts, as
-                        in a port scan, or datagrams in one direction."
-                  required: [from, to, protocol, port, firstMs, lastMs, verdict, policies, answered]
-                description: The distinct connections of the host's containers. A connection between two hosts is in the records of
-                  both.
-            required: [id, name, state, watchedMs, incomplete, flows]
+          items: {$ref: "#/components/schemas/FlowRecordView"}
           description: This host first.
       required: [hosts]
     FlowView:

@@ -64,6 +64,7 @@ import {
   PolicyVerdictRequest,
   PolicyVerdictView,
 } from "./policy.ts";
+import { PolicyDryRunView, PolicySuggestionRequest, PolicySuggestionView } from "./policy-suggestion.ts";
 import { publishRoutes } from "./publish.ts";
 import { ReportView } from "./report.ts";
 import { about, ChangeView, done, type Json, listOf, type Parsed, withChanged, word } from "./schema.ts";
@@ -404,6 +405,19 @@ export const routes = {
     bodyBytesMax: policyBytesMax,
     answer: withChanged(PolicyAppliedView),
     errors: ["POLICY_INVALID"],
+  },
+  "POST /v1/policy/dry-run": {
+    summary: "List the recorded connections of all hosts that these manifests would refuse. Nothing is applied",
+    request: v.object({ manifests: about(v.array(v.unknown()), "As for `POST /v1/policy/objects`.") }),
+    bodyBytesMax: policyBytesMax,
+    answer: PolicyDryRunView,
+    errors: ["POLICY_INVALID"],
+  },
+  "GET /v1/policy/suggestion": {
+    summary: "Suggest policies that permit the recorded connections of all hosts, and no others",
+    request: PolicySuggestionRequest,
+    answer: PolicySuggestionView,
+    errors: ["POLICY_NAMESPACE_UNKNOWN"],
   },
   "DELETE /v1/policy/objects/{namespace}/{name}": {
     summary: "Delete a policy on all hosts of the mesh",

@@ -15,7 +15,7 @@ export type ImageLabels = (runtime: Container["runtime"], image: string) => Prom
 export const weavePrefix = "weave.";
 const composePrefix = "com.docker.compose.";
 export const composeProject = `${composePrefix}project`;
-const composeService = `${composePrefix}service`;
+export const composeService = `${composePrefix}service`;
 /** Compose 2 sets the last to the id of the image, which the image cannot contain. */
 const composeProofs = ["container-number", "config-hash", "image"].map((name) => composePrefix + name);
 

@@ -36,6 +36,7 @@ import { publishFeature } from "../features/publish/feature.ts";
 import { sourcesFeature } from "../features/sources/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
+import { suggestFeature } from "../features/suggest/feature.ts";
 import { missingProtections } from "../host/protections.ts";
 import { readRefusedSenders } from "../host/spoof.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -137,6 +138,7 @@ export function featuresOf(
     ownTrafficFeature(context),
     lanFeature(context, { networks, directory }),
     flows,
+    suggestFeature({ directory, policy, domain: config.dns.domain, records: () => flows.week("all") }),
     // Claims the addresses that containers have, before anything allocates one.
     containers,
     dnsAddressFeature(context, config.dns, { networks, hostAddress }),

@@ -161,6 +161,10 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "counts which addresses communicate",
     imports: ["features/containers", "features/policy", "features/policy/objects"],
   },
+  "features/suggest": {
+    job: "suggests policies from the recorded flows, and judges these flows for a dry run",
+    imports: ["features/containers", "features/policy", "features/policy/objects", "features/policy/compiler"],
+  },
   "features/port-mapping": {
     job: "asks the home router to forward the port",
     imports: ["features/subnet-routes"],

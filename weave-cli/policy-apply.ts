@@ -10,6 +10,7 @@ import { type PolicyName, policyIdOf } from "../api/policy-types.ts";
 import { WeaveError } from "../base/error.ts";
 import { cliError } from "./error.ts";
 import { note, print } from "./output.ts";
+import { applyAndReport, printDryRun } from "./policy-dry-run.ts";
 
 interface Manifest {
   readonly file: string;
@@ -33,14 +34,18 @@ const asKubectl = {
 } as const;
 
 /** A folder means the manifests in it, and `-` standard input. Nothing is applied unless all can be read. */
-export async function apply(paths: readonly string[], { json = false }: { readonly json?: boolean }): Promise<void> {
+export async function apply(
+  paths: readonly string[],
+  { json = false, dryRun = false }: { readonly json?: boolean; readonly dryRun?: boolean },
+): Promise<void> {
   const manifests = (await Promise.all(paths.map(filesAt))).flat().flatMap(([file, text]) => manifestsIn(file, text));
   if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");
   const client = new WeaveClient();
   const hasPods = (await client.call("GET /v1/members")).members.some(({ cluster }) => cluster !== null);
   try {
     const request = { manifests: manifests.map(({ value }) => value) };
-    print({ json }, await client.call("POST /v1/policy/objects", request), appliedText);
+    if (dryRun) await printDryRun(client, request, json);
+    else await applyAndReport(client, request, json, appliedText);
     if (hasPods && !json) note("These policies do not protect pods. For pods, use kubectl apply");
   } catch (error) {
     const { code, message, facts } = error as WeaveError;

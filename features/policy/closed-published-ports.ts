@@ -5,8 +5,9 @@ import { policiesOn } from "./compiler/subjects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import type { NumberedIp } from "./objects/ip.ts";
 import type { Policy } from "./objects/policy.ts";
+import { portRangesOf } from "./port-ranges.ts";
 import { type HostView, ipsOf, type Publication } from "./published-ports.ts";
-import { isInRange, openingsOf, podAt, relationOf, type Service } from "./verdict.ts";
+import { isInRange, openingsOf, podAt, relationOf } from "./verdict.ts";
 
 export function closedPortWarnings(cluster: Cluster, host: HostView): readonly string[] {
   return [...Map.groupBy(host.publications, ({ target }) => target.text)].flatMap(([address, all]) => {
@@ -24,14 +25,14 @@ export function closedPortWarnings(cluster: Cluster, host: HostView): readonly s
     const rules = Array.from(
       Map.groupBy(closed, (one) => blockFor(cluster, one, host)),
       ([block, those]) => {
-        const ports = rangesOf(those).map(
+        const ports = portRangesOf(those).map(
           ({ protocol, port, last }) =>
             `{ protocol: ${protocol}, port: ${port}${last > port ? `, endPort: ${last}` : ""} }`,
         );
         return `{ from: [{ ipBlock: ${block} }], ports: [${ports.join(", ")}] }`;
       },
     );
-    const names = rangesOf(closed.map(({ protocol, hostPort }) => ({ protocol, port: hostPort }))).map(
+    const names = portRangesOf(closed.map(({ protocol, hostPort }) => ({ protocol, port: hostPort }))).map(
       ({ protocol, port, last }) => `${port}${last > port ? `-${last}` : ""}/${protocol.toLowerCase()}`,
     );
     const ids = policies.map(({ id }) => id).join(" or ");
@@ -70,17 +71,4 @@ function blockFor(cluster: Cluster, publication: Publication, host: HostView): s
   const [all, ...local] = family === "IPv4" ? ["0.0.0.0/0"] : ["::/0", "fe80::/10"];
   const except = [...cluster.podRanges.filter((range) => familyOf(range) === family), ...local];
   return `{ cidr: "${all}", except: [${except.map((range) => `"${range}"`).join(", ")}] }`;
-}
-
-/** Joins consecutive ports. */
-function rangesOf(services: readonly Service[]): readonly (Service & { readonly last: number })[] {
-  const ranges: (Service & { last: number })[] = [];
-  for (const { protocol, port } of services.toSorted(
-    (a, b) => a.protocol.localeCompare(b.protocol) || a.port - b.port,
-  )) {
-    const before = ranges.at(-1);
-    if (before?.protocol === protocol && port <= before.last + 1) before.last = port;
-    else ranges.push({ protocol, port, last: port });
-  }
-  return ranges;
 }

@@ -22,7 +22,11 @@ export function policyFeature(
   });
 }
 
-type PolicyRoute = Extract<keyof Handlers, `${string} /v1/policy${string}`>;
+/** `features/suggest` serves the two that need flows. */
+type PolicyRoute = Exclude<
+  Extract<keyof Handlers, `${string} /v1/policy${string}`>,
+  "GET /v1/policy/suggestion" | "POST /v1/policy/dry-run"
+>;
 
 function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
   return {

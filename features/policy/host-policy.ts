@@ -149,6 +149,11 @@ export class HostPolicy {
     return { ...policyAppliedView(this.#mesh.objects, applied), changed };
   }
 
+  /** The mesh's policies as `apply` would leave them. Nothing changes. @throws POLICY_INVALID */
+  preview(manifests: readonly unknown[]): ReturnType<MeshDomain["shared"]["preview"]> {
+    return this.#mesh.shared.preview(manifests);
+  }
+
   /** False: it was withdrawn before. @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES */
   async withdraw(policy: PolicyName): Promise<boolean> {
     if (await this.#mesh.shared.withdraw(policy)) return this.#meshRules.reconcile().then(() => true);

@@ -18,8 +18,9 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import { wasEverShared } from "../shared-value.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
+import type { Cluster } from "./objects/cluster.ts";
 import { readManifest } from "./objects/manifest.ts";
-import type { Objects } from "./objects/objects.ts";
+import { Objects } from "./objects/objects.ts";
 import { withOwner } from "./objects/owner-labels.ts";
 import { noNamespace } from "./objects/pod.ts";
 import { nameIn, namespaceOf } from "./objects/read-objects.ts";
@@ -128,26 +129,7 @@ export class MeshObjects {
   async apply(
     manifests: readonly unknown[],
   ): Promise<{ readonly applied: readonly PolicyName[]; readonly changed: boolean }> {
-    const read = manifests.map((manifest, at) => {
-      try {
-        return readManifest(manifest);
-      } catch (error) {
-        const object = nameIn(manifest) || `manifest ${at + 1}`;
-        throw apiError("POLICY_INVALID", `${object}: ${(error as Error).message}`, { object, manifest: at });
-      }
-    });
-    const values = read.map((one) =>
-      one.kind === "Namespace"
-        ? sharedValueOf(namespaceLabels.nameOf({ id: one.namespace.name }), one.namespace.labels)
-        : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
-    );
-    const last = new Map(values);
-    const lost = values.findIndex(([name, value]) => !bytesEqual(value, last.get(name) ?? value));
-    if (lost !== -1) {
-      const object = nameIn(manifests[lost]);
-      const text = `${object} is given twice with different contents. Rename or remove one`;
-      throw apiError("POLICY_INVALID", text, { object, manifest: lost });
-    }
+    const { policies, values } = sharedValuesOf(manifests);
     const changed = values.some(([name, value]) => !bytesEqual(value, this.#deps.values.get(name) ?? Uint8Array.of()));
     for (const [at, [name, value]] of values.entries())
       await this.#deps.share(name, value).catch((error: WeaveError) => {
@@ -155,7 +137,18 @@ export class MeshObjects {
         const text = `applied only the first ${at} of ${values.length} objects, and not ${name}: ${error.message}`;
         throw new WeaveError(error.code, text, { object: name, manifest: at });
       });
-    return { applied: read.flatMap((one) => (one.kind === "Namespace" ? [] : [one.policy.metadata])), changed };
+    return { applied: policies, changed };
+  }
+
+  /** Returns a copy of the policies and namespaces, as `apply` would leave them. It has no pods. @throws POLICY_INVALID */
+  preview(manifests: readonly unknown[]): { readonly applied: readonly PolicyName[]; readonly objects: Cluster } {
+    const { policies, values } = sharedValuesOf(manifests);
+    const objects = new Objects("mesh");
+    objects.hosts = this.#objects.hosts;
+    objects.setPodRanges(this.#objects.podRanges);
+    objects.replace({ ...this.#objects.given(), pods: [] });
+    objects.change({ set: objectsIn(values).objects, removed: none });
+    return { applied: policies, objects };
   }
 
   everHad(policy: PolicyName): boolean {
@@ -229,6 +222,34 @@ export function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined
     unprovenAddresses: entries.flatMap(({ outside, floating = [] }) => [...outside, ...floating]),
     ownNetworks: entries.find(({ ownNetworks }) => ownNetworks)?.ownNetworks ?? [],
     resolvers: entries.flatMap(({ resolvers = [] }) => resolvers),
+  };
+}
+
+/** The shared values that hold the manifests, and the policies among them. @throws POLICY_INVALID */
+function sharedValuesOf(manifests: readonly unknown[]) {
+  const read = manifests.map((manifest, at) => {
+    try {
+      return readManifest(manifest);
+    } catch (error) {
+      const object = nameIn(manifest) || `manifest ${at + 1}`;
+      throw apiError("POLICY_INVALID", `${object}: ${(error as Error).message}`, { object, manifest: at });
+    }
+  });
+  const values = read.map((one) =>
+    one.kind === "Namespace"
+      ? sharedValueOf(namespaceLabels.nameOf({ id: one.namespace.name }), one.namespace.labels)
+      : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
+  );
+  const last = new Map(values);
+  const lost = values.findIndex(([name, value]) => !bytesEqual(value, last.get(name) ?? value));
+  if (lost !== -1) {
+    const object = nameIn(manifests[lost]);
+    const text = `${object} is given twice with different contents. Rename or remove one`;
+    throw apiError("POLICY_INVALID", text, { object, manifest: lost });
+  }
+  return {
+    values,
+    policies: read.flatMap((manifest) => (manifest.kind === "Namespace" ? [] : [manifest.policy.metadata])),
   };
 }
 

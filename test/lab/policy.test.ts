@@ -46,7 +46,7 @@ test("only an admin applies a policy, and it holds on all hosts, also after a re
   // Every object of JavaScript has a property of this name.
   await lab.apply(admitting({ from: [{ podSelector: { matchLabels: { constructor: "x" } } }] }));
   await soon(welcome).toBe("other");
-  expect(await applyFile(JSON.stringify(onlyWeb))).toBe("applied shop/db\n");
+  expect(await applyFile(JSON.stringify(onlyWeb))).toMatch(/^applied shop\/db\nthe policies now refuse 2 of 3 /);
   await soon(welcome).toBe("web");
   expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db", pods: [`shop/${db.name}`] }] });
   const poser = await lab.attach("h3", "--namespace shop2 --label app=web");
@@ -120,7 +120,9 @@ test("the guide's policy that forbids web does that", async () => {
 test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-local addresses", async () => {
   const linkLocal = `${linkLocalOfMac(db.mac)}%ethwe`;
   await lab.reaches(web, linkLocal);
-  expect(await applyFromGuide("kind: ClusterNetworkPolicy")).toBe("applied guard\n");
+  expect(await applyFromGuide("kind: ClusterNetworkPolicy")).toMatch(
+    /^applied guard\nthe policies now refuse .* guard\n$/s,
+  );
   await soon(welcome).toBe("other,free");
   expect(await pings(web, linkLocal)).toBe(false);
   // A host is known, and an address that no container has is not.
@@ -165,7 +167,7 @@ test("what Kubernetes refuses is refused with its place, and nothing is applied"
 test("a policy that selects no container says how to label one, and that works", async () => {
   const policy = JSON.stringify(networkPolicy("shop/db", selecting("free")));
   await follow(lab, "h3", await applyFile(policy), { CONTAINER: free.path });
-  await soon(() => applyFile(policy)).toBe("applied shop/db\n");
+  await soon(() => applyFile(policy)).toMatch(/^applied shop\/db\n(?! +!)/);
   expect(await pings(other, free.address)).toBe(false);
 });
 

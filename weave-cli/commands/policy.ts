@@ -9,22 +9,37 @@ export function addCommands(program: Command): void {
     details:
       "Policies are NetworkPolicy and ClusterNetworkPolicy objects of Kubernetes. They work without Kubernetes as well.",
     examples: [
+      ["policy suggest shop >shop.yaml", "write policies from the recorded connections"],
       ["policy ls", ""],
       ["policy explain shop/web shop/db:5432", "check a connection"],
     ],
   }).enablePositionalOptions();
 
   command(policy, {
+    usage: "suggest [namespace]",
+    summary: "Print policies that permit only the recorded connections",
+    details:
+      "Reads the connections that all hosts have recorded in the last week, so run it on an admin host. Prints a policy for each service, which selects its containers by their labels, and the label weave.egress for services that used DNS names. Comments list the flows that stay refused, such as ICMP and unanswered attempts. A Compose project is a namespace. Nothing is applied. Exit status 6: the record of a host is missing or incomplete, so the policies may refuse connections that you need.",
+    examples: [
+      ["policy suggest shop >shop.yaml", "one Compose project"],
+      ["policy suggest", "all namespaces"],
+    ],
+  }).action(lazily(async () => (await import("../policy-suggest.ts")).suggest));
+
+  command(policy, {
     usage: "apply <paths...>",
     summary: "Apply policies from files or folders to the whole mesh",
     details:
-      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl.",
+      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl. The command lists the connections of the last week that the policies refuse. Exit status of --dry-run: 0: none is refused; 1: some are; 6: none is known, but the record of a host is missing or incomplete.",
     examples: [
       ["policy apply policies/", "all manifests in a folder"],
       ["policy apply deny-all.yaml", ""],
+      ["policy apply --dry-run shop.yaml", "see what it would refuse"],
       ["policy apply -", "from standard input"],
     ],
-  }).action(lazily(async () => (await import("../policy-apply.ts")).apply));
+  })
+    .option("--dry-run", "apply nothing, and list the recorded connections that the files would refuse")
+    .action(lazily(async () => (await import("../policy-apply.ts")).apply));
 
   command(policy, {
     usage: "rm <policy>",

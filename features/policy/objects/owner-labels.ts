@@ -5,8 +5,8 @@
 import type { Labels } from "../../../api/policy-types.ts";
 import { type Selector, selects } from "./selector.ts";
 
-const hostLabel = "weave.host";
-const clusterLabel = "weave.cluster";
+export const hostLabel = "weave.host";
+export const clusterLabel = "weave.cluster";
 
 /** Replaces the claims of the labels' author. Without an owner it only removes them. */
 export function withOwner(

@@ -1,0 +1,81 @@
+/** Policies that are suggested from the recorded flows, and dry runs against these flows. */
+import * as v from "valibot";
+import { FlowEndView, FlowRecordView } from "./mesh-map.ts";
+import { about, integer, type Json, word } from "./schema.ts";
+
+const texts = v.array(v.string());
+
+export type WatchingHostView = Json<typeof WatchingHostView>;
+const WatchingHostView = v.omit(FlowRecordView, ["flows"]);
+const hosts = about(v.array(WatchingHostView), "The hosts that were asked for their records, this host first.");
+
+const connection = {
+  protocol: about(v.string(), "As in a flow."),
+  port: v.nullable(integer),
+};
+
+export type OmittedConnectionView = Json<typeof OmittedConnectionView>;
+const OmittedConnectionView = v.object({
+  direction: v.picklist(["ingress", "egress"]),
+  peer: about(v.string(), "The other end, for people."),
+  ...connection,
+  reason: about(
+    v.picklist(["denied", "unanswered", "no-port", "no-label", "no-identity", "too-many"]),
+    "denied: a policy refused it; unanswered: the server never replied; no-port: a rule cannot name the protocol; no-label: no selector tells the peer from other containers; no-identity: policies do not know the peer's address as a container's; too-many: the policy has no room for it.",
+  ),
+});
+
+export type SuggestedServiceView = Json<typeof SuggestedServiceView>;
+const SuggestedServiceView = v.object({
+  namespace: v.string(),
+  name: about(v.string(), "From its labels."),
+  hosts: about(texts, "The ids of the hosts on which it runs or ran."),
+  manifests: about(v.array(v.unknown()), "Its policies, as objects of Kubernetes."),
+  blocks: about(v.record(v.string(), v.string()), "For each `cidr` in the manifests, whose addresses these are."),
+  names: about(texts, "The outside DNS names to which it connected."),
+  egressLabel: about(
+    v.nullable(v.string()),
+    "The value for the label `weave.egress`. Null: it used no name, is a pod, or has a peer that the label cannot name.",
+  ),
+  omitted: about(v.array(OmittedConnectionView), "Recorded flows that the manifests do not permit."),
+});
+
+export const PolicySuggestionRequest = v.object({
+  namespace: v.optional(about(word, "Only the services of this namespace get policies. Default: all.")),
+});
+
+export type PolicySuggestionView = Json<typeof PolicySuggestionView>;
+export const PolicySuggestionView = v.object({
+  hosts,
+  cluster: about(
+    v.nullable(v.string()),
+    "The policies are for the pods of this cluster, and kubectl applies them. Empty: the cluster has no name. Null: they are for containers.",
+  ),
+  services: v.array(SuggestedServiceView),
+  unlabelled: about(texts, "The running containers that get no policy, because they have no label to select them by."),
+  otherClusters: about(texts, "The clusters whose pods get no policy, because one file is for one policy domain."),
+  otherPolicies: about(texts, "The policies in force that also select these containers, and are not replaced."),
+});
+
+export type RefusedConnectionView = Json<typeof RefusedConnectionView>;
+const RefusedEndView = v.pick(FlowEndView, ["type", "address", "name", "ended"]);
+const RefusedConnectionView = v.object({
+  from: RefusedEndView,
+  to: RefusedEndView,
+  ...connection,
+  lastMs: about(v.number(), "Since its last packet."),
+  policies: about(texts, "The policies that refuse it."),
+  partly: about(v.boolean(), "The client stands for all visitors, and only some public addresses are refused."),
+  already: about(v.boolean(), "The policies that were in force before refuse it too."),
+});
+
+export type PolicyDryRunView = Json<typeof PolicyDryRunView>;
+export const PolicyDryRunView = v.object({
+  hosts,
+  policies: about(texts, "The policies in the manifests, as `namespace/name` or `name`."),
+  judged: about(
+    integer,
+    "The number of distinct connections of containers in the records, without denied flows and TCP attempts that were never accepted.",
+  ),
+  refused: about(v.array(RefusedConnectionView), "Those that are refused once the manifests are applied."),
+});

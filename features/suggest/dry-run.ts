@@ -1,0 +1,115 @@
+/**
+ * Judges recorded connections by policies that are not in force yet. Each end has its recorded labels, so a container that has ended
+ * counts like its successor. The verdicts are those of `policy/verdict.ts`. Pure.
+ */
+import type { RefusedConnectionView } from "../../api/policy-suggestion.ts";
+import { type IpFamily, ipFromValue } from "../../base/ip.ts";
+import { getOrCreate } from "../../base/maps.ts";
+import type { Cluster } from "../policy/objects/cluster.ts";
+import { type NumberedIp, parseBlock, readIp } from "../policy/objects/ip.ts";
+import { noNamespace, type Pod } from "../policy/objects/pod.ts";
+import { namespaceOf } from "../policy/objects/read-objects.ts";
+import { type Decision, decisionOn, type Ends, relationAcross } from "../policy/verdict.ts";
+import { type Connection, type End, isIdentified, serviceOf } from "./connections.ts";
+import { isInBlock, publicBlock } from "./public-addresses.ts";
+import { clusterOf } from "./services.ts";
+
+/** The mesh's policies and namespaces, before and after a file is applied. Their pods are not read. */
+export interface PolicyChange {
+  readonly before: Cluster;
+  readonly after: Cluster;
+}
+
+/**
+ * Whether the mesh's policies could break the connection. An unanswered datagram counts, because syslog and StatsD never reply. An
+ * attempt that the server or a policy refused has nothing to lose.
+ */
+export function isAtStake({ from, to, protocol, outcome }: Connection): boolean {
+  const hasPassed = outcome === "answered" || (outcome === "unanswered" && protocol !== "tcp");
+  return hasPassed && [from, to].some((end) => end.namespace !== undefined && clusterOf(end) === undefined);
+}
+
+/** Returns a function that describes a connection if it is refused after the change. */
+export function dryRunOf(change: PolicyChange): (connection: Connection) => RefusedConnectionView | undefined {
+  const visitors = new Map<IpFamily, readonly NumberedIp[]>();
+  return (connection) => {
+    const { from, to, protocol, port, lastMs } = connection;
+    const server = readIp(to.address ?? "");
+    if (server === undefined) return undefined;
+    const clients =
+      from.address === null
+        ? getOrCreate(visitors, server.family, () => visitorsToTry(change, server.family))
+        : [readIp(from.address) ?? []].flat();
+    const judge = (objects: Cluster, client: NumberedIp) => decide(objects, connection, { from: client, to: server });
+    const refused = clients
+      .map((client) => ({ client, ...judge(change.after, client) }))
+      .filter(({ verdict }) => verdict === "denied");
+    const already = refused.every(({ client }) => judge(change.before, client).verdict === "denied");
+    const partly = refused.length < clients.length;
+    // A port that stays open to the same few networks loses no visitor.
+    if (refused.length === 0 || (partly && already)) return undefined;
+    const policies = [...new Set(refused.flatMap((decision) => decision.policies))];
+    return { from: viewOf(from), to: viewOf(to), protocol, port, lastMs, policies, partly, already };
+  };
+}
+
+function decide(objects: Cluster, connection: Connection, ends: Ends): Decision {
+  const sides = [
+    { end: connection.from, address: ends.from },
+    { end: connection.to, address: ends.to },
+  ];
+  const pods = sides.flatMap(({ end, address }) => podOf(end, address) ?? []);
+  // A namespace that nobody applied exists only while it has a container.
+  const namespaces = pods
+    .filter(({ namespace }) => namespace !== noNamespace)
+    .map(({ namespace }) => [namespace, objects.namespaces.get(namespace) ?? namespaceOf(namespace).labels] as const);
+  const { judgesHost, podRanges, podGroups, policies } = objects;
+  const cluster: Cluster = {
+    judgesHost,
+    podRanges,
+    podGroups,
+    policies,
+    egressAddresses: [],
+    here: new Set(pods),
+    namespaces: new Map(namespaces),
+    pods: new Map(pods.map((pod) => [pod.id, pod])),
+  };
+  // The mesh's policies do not protect pods.
+  const at = (text: string) =>
+    sides.flatMap(({ end, address }) => (address.text === text ? (clusterOf(end) ?? []) : []))[0];
+  const host = { addresses: [], domains: { at, serving: () => undefined } };
+  return decisionOn(relationAcross(cluster, ends, host), serviceOf(connection));
+}
+
+/** As `mesh-objects.ts` and `other-domains.ts` make it from the directory. Undefined: policies know only the address. */
+function podOf(end: End, address: NumberedIp): Pod | undefined {
+  const { namespace, labels = {}, ports = [], resolvers, cluster, namespaceLabels = {} } = end;
+  const pod = { id: address.text, labels, ports, resolvers, addresses: [address], isHere: true };
+  if (namespace === undefined)
+    return end.type === "host" && end.isInRange
+      ? { ...pod, namespace: noNamespace, peerAddresses: [address] }
+      : undefined;
+  const otherDomain = cluster === undefined ? undefined : { namespaceLabels };
+  return { ...pod, namespace, peerAddresses: isIdentified(end) ? [address] : [], otherDomain };
+}
+
+/** One public address of each interval that the policies' blocks tell apart. */
+function visitorsToTry({ before, after }: PolicyChange, family: IpFamily): readonly NumberedIp[] {
+  const block = publicBlock(family, after.podRanges);
+  const ranges = [...before.policies.values(), ...after.policies.values()]
+    .flatMap(({ ingress = [] }) => ingress)
+    .flatMap(({ peers = [] }) => peers)
+    .flatMap((peer) => (peer.kind === "block" ? [peer.block, ...peer.except] : []));
+  const edges = [...ranges, ...[block.cidr, ...(block.except ?? [])].flatMap((text) => parseBlock(text) ?? [])]
+    .filter((range) => range.family === family)
+    .flatMap(({ first, last }) => [first, last + 1n]);
+  const end = 1n << (family === "IPv4" ? 32n : 128n);
+  return [...new Set(edges)]
+    .filter((value) => value < end)
+    .map((value) => ({ family, value, text: ipFromValue(family, value) }))
+    .filter((address) => isInBlock(block, address));
+}
+
+function viewOf({ type, address, name, ended }: End): RefusedConnectionView["from"] {
+  return { type, address, name, ...(ended && { ended }) };
+}

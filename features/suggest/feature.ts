@@ -1,0 +1,97 @@
+/** The API's handlers for `weave policy suggest`, and for the dry run of `weave policy apply`. */
+import { setImmediate as yieldToOtherWork } from "node:timers/promises";
+import { apiError } from "../../api/error.ts";
+import type { FlowRecordsView } from "../../api/mesh-map.ts";
+import type { PolicyDryRunView, PolicySuggestionView, RefusedConnectionView } from "../../api/policy-suggestion.ts";
+import { policyIdOf } from "../../api/policy-types.ts";
+import { shown } from "../../base/fields.ts";
+import { abridged } from "../../base/lists.ts";
+import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
+import type { Feature } from "../feature.ts";
+import type { HostPolicy } from "../policy/host-policy.ts";
+import { isContainer, podOf, uidOf } from "../policy/mesh-objects.ts";
+import { connectionsIn, type RunningContainer } from "./connections.ts";
+import { dryRunOf, isAtStake } from "./dry-run.ts";
+import { suggestionOf } from "./suggestion.ts";
+
+interface Deps {
+  readonly directory: Pick<DirectoryView, "all">;
+  readonly policy: Pick<HostPolicy, "preview">;
+  /** The domain of the mesh's DNS. */
+  readonly domain: string;
+  /** Asks all hosts. */
+  records(): Promise<FlowRecordsView>;
+}
+
+/** The router judges this many connections without a pause. */
+const judgedAtOnce = 200;
+const namespacesShown = 10;
+
+export function suggestFeature(deps: Deps): Feature {
+  return {
+    name: "suggest",
+    handlers: {
+      "GET /v1/policy/suggestion": ({ namespace }) => suggest(deps, namespace),
+      "POST /v1/policy/dry-run": ({ manifests }) => dryRun(deps, manifests),
+    },
+  };
+}
+
+/** @throws POLICY_NAMESPACE_UNKNOWN */
+async function suggest(deps: Deps, namespace: string | undefined): Promise<PolicySuggestionView> {
+  const inForce = deps.policy.preview([]).objects;
+  const recorded = await readRecords(deps, inForce.podRanges);
+  const { hosts, running, connections } = recorded;
+  const ends = [...running, ...connections.flatMap(({ from, to }) => [from, to])];
+  const known = new Set(ends.flatMap((end) => end.namespace ?? []));
+  if (namespace !== undefined && !known.has(namespace)) {
+    const others = known.size === 0 ? "" : `. Use one of ${abridged([...known].toSorted(), namespacesShown)}`;
+    const text = `no container of the namespace ${shown(namespace)} is running or was recorded${others}`;
+    throw apiError("POLICY_NAMESPACE_UNKNOWN", text, { namespace });
+  }
+  return { hosts, ...suggestionOf({ ...recorded, namespace, inForce }) };
+}
+
+/** @throws POLICY_INVALID */
+async function dryRun(deps: Deps, manifests: readonly unknown[]): Promise<PolicyDryRunView> {
+  // Both are copied before the first wait, because the command applies the manifests while other hosts still answer.
+  const [{ objects: before }, { objects: after, applied }] = [deps.policy.preview([]), deps.policy.preview(manifests)];
+  const { hosts, connections } = await readRecords(deps, after.podRanges);
+  const atStake = connections.filter(isAtStake);
+  const refusalOf = dryRunOf({ before, after });
+  const refused: RefusedConnectionView[] = [];
+  for (const [at, connection] of atStake.entries()) {
+    if (at % judgedAtOnce === 0) await yieldToOtherWork();
+    const refusal = refusalOf(connection);
+    if (refusal !== undefined) refused.push(refusal);
+  }
+  return { hosts, policies: applied.map(policyIdOf), judged: atStake.length, refused };
+}
+
+async function readRecords(deps: Deps, ranges: readonly string[]) {
+  const { hosts } = await deps.records();
+  const mesh = { ranges, running: runningContainers(deps) };
+  return { ...mesh, hosts: hosts.map(({ flows: _flows, ...host }) => host), connections: connectionsIn(hosts, mesh) };
+}
+
+/** With the labels that policies see. */
+function runningContainers({ directory, domain }: Deps): readonly RunningContainer[] {
+  const entries = [...directory.all()].filter((entry) => isContainer(entry) || entry.asPod !== undefined);
+  return [...Map.groupBy(entries, ({ host, id }) => uidOf(host, id)).values()].flatMap((interfaces) => {
+    const [{ name, id, hostId, asPod, cluster }, pod] = [interfaces[0] as DirectoryEntry, podOf(interfaces)];
+    if (pod === undefined) return [];
+    const names = interfaces.flatMap((entry) => entry.names.map((record) => record.name));
+    return {
+      type: "container",
+      address: null,
+      name: name ?? id,
+      host: hostId,
+      namespace: pod.namespace,
+      labels: pod.labels,
+      ...(asPod && { namespaceLabels: asPod.namespaceLabels }),
+      ...(cluster !== undefined && { cluster }),
+      floating: interfaces.flatMap(({ floating = [] }) => floating),
+      dnsNames: names.flatMap((whole) => (whole.endsWith(`.${domain}`) ? whole.slice(0, -domain.length - 1) : [])),
+    };
+  });
+}

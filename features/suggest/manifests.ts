@@ -1,0 +1,61 @@
+/** Writes the permissions of one service as a NetworkPolicy. Pure. */
+import type { PortObject } from "../../api/policy-types.ts";
+import type { Direction } from "../policy/objects/policy.ts";
+import { type PortRange, portRangesOf } from "../policy/port-ranges.ts";
+import type { Service } from "../policy/verdict.ts";
+import type { NamedPeer } from "./peers.ts";
+import type { Workload } from "./services.ts";
+
+/** One peer, with all ports on which it was seen. */
+export interface Permission {
+  readonly peer: NamedPeer;
+  readonly services: readonly Service[];
+}
+
+export interface Manifest {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly metadata: { readonly name: string; readonly namespace?: string };
+  readonly spec: object;
+}
+
+/** The prefix keeps a suggestion from replacing a policy that a user wrote. */
+function policyNameOf({ name }: Workload): string {
+  return `suggested-${name}`;
+}
+
+export function networkPolicyOf(subject: Workload, all: Readonly<Record<Direction, readonly Permission[]>>): Manifest {
+  const rulesOn = (direction: Direction) =>
+    byPorts(all[direction], ({ object }) => object).map(({ peers, ranges }) => ({
+      [direction === "ingress" ? "from" : "to"]: peers,
+      ports: ranges.map(portOf),
+    }));
+  const [ingress, egress] = [rulesOn("ingress"), rulesOn("egress")];
+  return {
+    apiVersion: "networking.k8s.io/v1",
+    kind: "NetworkPolicy",
+    metadata: { name: policyNameOf(subject), namespace: subject.namespace },
+    spec: {
+      podSelector: subject.selector,
+      policyTypes: ["Ingress", "Egress"],
+      ...(ingress.length > 0 && { ingress }),
+      ...(egress.length > 0 && { egress }),
+    },
+  };
+}
+
+/** Peers share a rule only if they have the same ports, because a rule permits each of its ports to each of its peers. */
+function byPorts<Peer>(permissions: readonly Permission[], written: (peer: NamedPeer) => Peer | undefined) {
+  const entries = permissions.flatMap(({ peer, services }) => {
+    const value = written(peer);
+    return value === undefined ? [] : { value, ranges: portRangesOf(services) };
+  });
+  return Array.from(Map.groupBy(entries, ({ ranges }) => JSON.stringify(ranges)).values(), (same) => ({
+    peers: [...new Map(same.map(({ value }) => [JSON.stringify(value), value])).values()],
+    ranges: same[0]?.ranges ?? [],
+  }));
+}
+
+function portOf({ protocol, port, last }: PortRange): PortObject {
+  return { ...(protocol !== "TCP" && { protocol }), port, ...(last > port && { endPort: last }) };
+}

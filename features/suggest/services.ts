@@ -1,0 +1,117 @@
+/**
+ * Groups containers into services by the labels that outlast a container, and finds a selector for each service that matches no
+ * other. Pure.
+ */
+import type { FlowEndView } from "../../api/mesh-map.ts";
+import type { LabelSelector, Labels } from "../../api/policy-types.ts";
+import { hashOf } from "../../base/bytes.ts";
+import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { getOrCreate } from "../../base/maps.ts";
+import { composeProject, composeService, weavePrefix } from "../../host/container-labels.ts";
+
+/** The containers of one policy domain and namespace that have the same identifying labels. */
+export interface Workload {
+  /** The cluster of pods; empty if it has no name. Undefined: containers that follow the mesh's policies. */
+  readonly cluster: string | undefined;
+  readonly namespace: string;
+  /** Valid as a part of a policy's name, and unique in the namespace. */
+  readonly name: string;
+  readonly selector: LabelSelector;
+  /** Running and ended ones. A container may be listed several times. */
+  readonly members: readonly FlowEndView[];
+}
+
+interface Group extends Pick<Workload, "cluster" | "namespace"> {
+  readonly identity: Labels;
+  readonly members: FlowEndView[];
+}
+
+/** The labels that conventionally name a service, the most specific first. */
+const namingKeys = [composeService, "app.kubernetes.io/name", "app", "k8s-app", "name", "service"];
+
+/** Labels that change with each release, replica or run, such as `pod-template-hash`, `helm.sh/chart` and `job-name`. */
+const volatileKey =
+  /(^|[./_-])(version|revision|hash|uid|chart|commit|sha|build|created|generation|index|pod-name|job-name)$/i;
+
+/** Compose's other labels, and those of podman-compose, are bookkeeping. */
+export function identityOf({ labels = {} }: Pick<FlowEndView, "labels">): Labels {
+  const isOfCompose = Object.hasOwn(labels, composeService);
+  const identifies = (key: string) =>
+    isOfCompose
+      ? key === composeService || key === composeProject
+      : !key.startsWith(weavePrefix) && !volatileKey.test(key);
+  // Another host wrote these labels, and one invalid label would make the whole file invalid.
+  const entries = Object.entries(labels).filter(
+    ([key, value]) => identifies(key) && isLabelKey(key) && isLabelValue(value),
+  );
+  return Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** As `Workload.cluster`. Only a pod has the labels of its namespace. */
+export function clusterOf({ cluster, namespaceLabels }: FlowEndView): string | undefined {
+  return cluster ?? (namespaceLabels === undefined ? undefined : "");
+}
+
+/** Returns the service of each of these ends. An end is absent if it is no container, or has no identifying label. */
+export function workloadsOf(ends: Iterable<FlowEndView>): ReadonlyMap<FlowEndView, Workload> {
+  const groups = new Map<string, Group>();
+  for (const end of ends) {
+    const { namespace } = end;
+    const [cluster, identity] = [clusterOf(end), identityOf(end)];
+    if (namespace === undefined || !isNamespace(namespace) || Object.keys(identity).length === 0) continue;
+    if (cluster !== undefined && !isLabelValue(cluster)) continue;
+    const key = JSON.stringify([cluster, namespace, identity]);
+    getOrCreate(groups, key, () => ({ cluster, namespace, identity, members: [] })).members.push(end);
+  }
+  // The mesh's selectors also match the pods of a cluster without a name.
+  const scopes = Map.groupBy(groups.values(), ({ cluster = "", namespace }) => `${cluster}/${namespace}`);
+  const workloads = [...scopes.values()].flatMap(workloadsIn);
+  return new Map(workloads.flatMap((workload) => workload.members.map((member) => [member, workload])));
+}
+
+/** `groups`: all that one selector could match. */
+function workloadsIn(groups: readonly Group[]): readonly Workload[] {
+  const byLabel = new Map<string, Set<Group>>();
+  for (const group of groups)
+    for (const { labels = {} } of group.members)
+      for (const label of Object.entries(labels)) getOrCreate(byLabel, label.join("="), () => new Set()).add(group);
+  const matchedBy = (labels: Labels): ReadonlySet<Group> =>
+    Object.entries(labels)
+      .map((label) => byLabel.get(label.join("=")) ?? new Set<Group>())
+      .reduce((matched, next) => matched.intersection(next));
+  const namesakes = Map.groupBy(groups, ({ identity }) => nameOf(identity));
+  return groups.map((group) => {
+    const { cluster, namespace, identity, members } = group;
+    const name = nameOf(identity);
+    const suffix = namesakes.get(name)?.length === 1 ? "" : `-${hashOf(JSON.stringify(identity)).toString(16)}`;
+    return { cluster, namespace, name: name + suffix, selector: selectorFor(group, matchedBy), members };
+  });
+}
+
+/** Prefers the naming label alone, because a selector with fewer labels survives more changes of the service. */
+function selectorFor(group: Group, matchedBy: (labels: Labels) => ReadonlySet<Group>): LabelSelector {
+  const { identity } = group;
+  const naming = namingLabelOf(identity);
+  const short = naming && Object.fromEntries([naming]);
+  if (short !== undefined && matchedBy(short).size === 1) return { matchLabels: short };
+  // Each other service that has all these labels has a further one, which this service lacks.
+  const absentKeys = [...matchedBy(identity)].flatMap((other) => {
+    const further = Object.keys(other.identity).filter((key) => !Object.hasOwn(identity, key));
+    return further.find((key) => key === composeService) ?? further[0] ?? [];
+  });
+  const matchExpressions = [...new Set(absentKeys)]
+    .toSorted()
+    .map((key) => ({ key, operator: "DoesNotExist" as const }));
+  return { matchLabels: identity, ...(matchExpressions.length > 0 && { matchExpressions }) };
+}
+
+function namingLabelOf(identity: Labels): readonly [key: string, value: string] | undefined {
+  const key = namingKeys.find((candidate) => Object.hasOwn(identity, candidate));
+  return key === undefined ? undefined : [key, identity[key] as string];
+}
+
+function nameOf(identity: Labels): string {
+  const [key = "", value = ""] = namingLabelOf(identity) ?? Object.entries(identity)[0] ?? [];
+  // A label's value and the last part of its key have at most 63 characters, and begin and end with a letter or digit.
+  return (value || key.slice(key.indexOf("/") + 1)).toLowerCase().replaceAll(/[^a-z0-9]/g, "-");
+}

@@ -1,0 +1,173 @@
+/** Suggests for each service the policies that permit its answered connections and nothing else (decision 0178). Pure. */
+import type { FlowEndView } from "../../api/mesh-map.ts";
+import type { OmittedConnectionView, PolicySuggestionView, SuggestedServiceView } from "../../api/policy-suggestion.ts";
+import { policyIdOf } from "../../api/policy-types.ts";
+import { getOrCreate } from "../../base/maps.ts";
+import { resolverPort } from "../policy/compiler/frame.ts";
+import type { Cluster } from "../policy/objects/cluster.ts";
+import { type Direction, selectsPod } from "../policy/objects/policy.ts";
+import { namespaceOf } from "../policy/objects/read-objects.ts";
+import type { Service } from "../policy/verdict.ts";
+import { type Connection, type Mesh, serviceOf } from "./connections.ts";
+import { egressLabelOf } from "./egress-label.ts";
+import { type Manifest, networkPolicyOf, type Permission } from "./manifests.ts";
+import { type NamedPeer, peerOf, type UnnamedPeer } from "./peers.ts";
+import { clusterOf, type Workload, workloadsOf } from "./services.ts";
+
+export interface SuggestionInput extends Mesh {
+  readonly connections: readonly Connection[];
+  /** Undefined: all namespaces. */
+  readonly namespace: string | undefined;
+  /** The mesh's policies that are in force. */
+  readonly inForce: Pick<Cluster, "policies" | "namespaces">;
+}
+
+/** A connection as one of its ends sees it. */
+interface Use {
+  readonly direction: Direction;
+  readonly connection: Connection;
+  readonly peer: NamedPeer | UnnamedPeer;
+}
+
+/** For each direction. They keep a policy within the compiler's 400 rules, and within the 128 KiB of a shared value. */
+const peersMax = 400;
+const bytesMax = 60_000;
+
+/** O(connections), unless many services share labels. */
+export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView, "hosts"> {
+  const { connections, running, namespace, ranges } = input;
+  const workloads = workloadsOf(new Set([...running, ...connections.flatMap(({ from, to }) => [from, to])]));
+  const isAskedFor = (end: { readonly namespace?: string | undefined }) =>
+    end.namespace !== undefined && (namespace === undefined || end.namespace === namespace);
+  const candidates = [...new Set(workloads.values())].filter(isAskedFor);
+  // `weave policy apply` would apply a pod's policy to containers, and kubectl a container's to pods.
+  const clusters = [...new Set(candidates.flatMap((workload) => workload.cluster ?? []))].toSorted();
+  const cluster = candidates.some((workload) => workload.cluster === undefined) ? undefined : clusters[0];
+  const subjects = candidates
+    .filter((workload) => workload.cluster === cluster)
+    .toSorted((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
+
+  const uses = new Map(subjects.map((subject): [Workload, Use[]] => [subject, []]));
+  for (const connection of connections) {
+    const { from, to } = connection;
+    for (const [direction, own, other] of [["egress", from, to] as const, ["ingress", to, from] as const]) {
+      const subject = workloads.get(own);
+      if (subject === undefined) continue;
+      const peer = peerOf({ subject, own, other, workload: workloads.get(other), ranges });
+      uses.get(subject)?.push({ direction, connection, peer });
+    }
+  }
+  const services = subjects.map((subject) => serviceViewOf(subject, uses.get(subject) ?? []));
+  const isUnlabelled = (end: FlowEndView) => isAskedFor(end) && clusterOf(end) === cluster && !workloads.has(end);
+  return {
+    cluster: cluster ?? null,
+    services,
+    unlabelled: [...new Set(running.filter(isUnlabelled).flatMap(({ name }) => name ?? []))].toSorted(),
+    otherClusters: clusters.filter((name) => name !== cluster),
+    otherPolicies: cluster === undefined ? otherPoliciesOn(subjects, services, input.inForce) : [],
+  };
+}
+
+function serviceViewOf(subject: Workload, uses: readonly Use[]): SuggestedServiceView {
+  const [ingress, egress] = [permissionsOf(subject, uses, "ingress"), permissionsOf(subject, uses, "egress")];
+  const permitted = { ingress: ingress.permitted, egress: egress.permitted };
+  const names = [...new Set(egress.permitted.flatMap(({ peer }) => peer.domainName ?? []))].toSorted();
+  const blocks = [...ingress.permitted, ...egress.permitted].flatMap(({ peer: { object, text, address } }) =>
+    object.ipBlock === undefined || text === address ? [] : [[object.ipBlock.cidr, text] as const],
+  );
+  const textsByBlock = Map.groupBy(blocks, ([cidr]) => cidr);
+  const joined = (same: typeof blocks) => [...new Set(same.map(([, text]) => text))].join("; ");
+  return {
+    namespace: subject.namespace,
+    name: subject.name,
+    hosts: [...new Set(subject.members.flatMap(({ host }) => host ?? []))].toSorted(),
+    manifests: [networkPolicyOf(subject, permitted)],
+    blocks: Object.fromEntries(Array.from(textsByBlock, ([cidr, same]) => [cidr, joined(same)])),
+    names,
+    egressLabel: names.length > 0 && subject.cluster === undefined ? (egressLabelOf(egress.permitted) ?? null) : null,
+    omitted: [...ingress.omitted, ...egress.omitted],
+  };
+}
+
+function permissionsOf(subject: Workload, uses: readonly Use[], direction: Direction) {
+  // Services first, so that a flood of outside addresses cannot take their room.
+  const sorted = uses
+    .filter((use) => use.direction === direction)
+    .toSorted((a, b) => Number("workload" in b.peer) - Number("workload" in a.peer) || compareUses(a, b));
+  const permitted = new Map<string, { readonly peer: NamedPeer; readonly services: Service[] }>();
+  const granted = new Set<string>();
+  const omitted = new Map<string, OmittedConnectionView>();
+  let bytes = 0;
+  for (const { connection, peer } of sorted) {
+    const { protocol, port, outcome } = connection;
+    const peerKey = JSON.stringify("reason" in peer ? peer.text : [peer.object, peer.domainName]);
+    const key = `${peerKey} ${protocol} ${port}`;
+    const omit = (reason: OmittedConnectionView["reason"]) =>
+      getOrCreate(omitted, key, () => ({ direction, peer: peer.text, protocol, port, reason }));
+    const service = serviceOf(connection);
+    if (granted.has(key)) continue;
+    const cost = JSON.stringify(service ?? "").length + (permitted.has(peerKey) ? 0 : peerKey.length + 20);
+    const isFull = bytes + cost > bytesMax || (!permitted.has(peerKey) && permitted.size >= peersMax);
+    if (outcome !== "answered") omit(outcome);
+    else if ("reason" in peer) omit(peer.reason);
+    else if (service === undefined) omit("no-port");
+    else if (isFull) omit("too-many");
+    else {
+      getOrCreate(permitted, peerKey, () => ({ peer, services: [] })).services.push(...withRetries(service, subject));
+      granted.add(key);
+      bytes += cost;
+    }
+  }
+  return { permitted: [...permitted.values()] as readonly Permission[], omitted: [...omitted.values()] };
+}
+
+/** A pod repeats a DNS query over TCP when a response is too long (RFC 7766), which may not have happened yet. */
+function withRetries(service: Service, { cluster }: Workload): readonly Service[] {
+  const isDns = cluster !== undefined && service.protocol === "UDP" && service.port === resolverPort;
+  return isDns ? [service, { ...service, protocol: "TCP" }] : [service];
+}
+
+/** Answered connections come first, so that an attempt is listed only if the same connection never succeeded. */
+function compareUses(a: Use, b: Use): number {
+  const isAnswered = ({ connection }: Use) => Number(connection.outcome === "answered");
+  return (
+    isAnswered(b) - isAnswered(a) ||
+    compare(a.peer.text, b.peer.text) ||
+    compare(a.connection.protocol, b.connection.protocol) ||
+    (a.connection.port ?? 0) - (b.connection.port ?? 0)
+  );
+}
+
+/** NetworkPolicies add up, so these may permit more than was seen. */
+function otherPoliciesOn(
+  subjects: readonly Workload[],
+  services: readonly SuggestedServiceView[],
+  { policies, namespaces }: SuggestionInput["inForce"],
+): readonly string[] {
+  const manifests = services.flatMap((service) => service.manifests as readonly Manifest[]);
+  const replaced = new Set(manifests.map(({ metadata }) => policyIdOf(metadata)));
+  const known = new Map([
+    ...subjects.map(({ namespace }) => [namespace, namespaceOf(namespace).labels] as const),
+    ...namespaces,
+  ]);
+  const pods = subjects.flatMap(({ namespace, members }) =>
+    [...new Map(members.map(({ labels = {} }) => [JSON.stringify(labels), labels])).values()].map((labels) => ({
+      id: "",
+      namespace,
+      labels,
+      ports: [],
+      addresses: [],
+      peerAddresses: [],
+      isHere: false,
+    })),
+  );
+  return [...policies.values()]
+    .filter((policy) => !replaced.has(policy.id) && pods.some((pod) => selectsPod(policy.subjects, pod, known)))
+    .map(({ id }) => id)
+    .toSorted();
+}
+
+/** The same order in every locale, so that the same flows give the same file. */
+function compare(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
+}

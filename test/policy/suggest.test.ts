@@ -1,0 +1,347 @@
+/**
+ * A suggestion permits exactly the flows that it was made from. Each test reads the printed file as `weave policy apply` does, and the
+ * judge of these tests, which shares no code with the product, decides.
+ */
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
+import type { Labels, PolicyObjects } from "../../api/policy-types.ts";
+import { seededRandom } from "../../base/random.ts";
+import { readManifest } from "../../features/policy/objects/manifest.ts";
+import { Objects } from "../../features/policy/objects/objects.ts";
+import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
+import { connectionsIn, type RunningContainer } from "../../features/suggest/connections.ts";
+import { dryRunOf, isAtStake } from "../../features/suggest/dry-run.ts";
+import { suggestionOf } from "../../features/suggest/suggestion.ts";
+import { manifestsIn } from "../../weave-cli/policy-apply.ts";
+import { suggestionText } from "../../weave-cli/policy-suggest.ts";
+import { isSameAddress } from "./digits.ts";
+import { drawObjects, drawProbe } from "./draw.ts";
+import { withTiers } from "./draw-tiers.ts";
+import { isAllowed } from "./judge.ts";
+import { podRanges } from "./judge-tiers.ts";
+
+const ranges = ["10.32.0.0/12"];
+const composeService = "com.docker.compose.service";
+
+function container(name: string, number: number, labels: Labels, more: Partial<FlowEndView> = {}): FlowEndView {
+  const all = { ...labels, "weave.host": "h1" };
+  return { type: "container", address: `10.32.0.${number}`, name, host: "1", namespace: "shop", labels: all, ...more };
+}
+
+function pod(name: string, number: number, labels: Labels, namespace: string): FlowEndView {
+  const facts = { namespace, cluster: "k8s", namespaceLabels: namespaceOf(namespace).labels };
+  return container(name, number, {}, { ...facts, labels: { ...labels, "weave.cluster": "k8s" } });
+}
+
+function outside(type: FlowEndView["type"], address: string | null, name: string | null = null): FlowEndView {
+  return { type, address, name, host: null };
+}
+
+/** `service`: `tcp/80`, or `icmp`. */
+function flow(from: FlowEndView, to: FlowEndView, service: string, more: Partial<RecordedFlowView> = {}) {
+  const [protocol = "", port] = service.split("/");
+  const judged = { verdict: "unjudged" as const, policies: [], answered: true, firstMs: 0, lastMs: 0 };
+  return { from, to, protocol, port: port === undefined ? null : Number(port), ...judged, ...more };
+}
+
+function recordOf(flows: readonly RecordedFlowView[]): FlowRecordView {
+  return { id: "1", name: "h1", state: "answered", watchedMs: 60_000, incomplete: [], flows };
+}
+
+function running(end: FlowEndView, more: Partial<RunningContainer> = {}): RunningContainer {
+  return { ...end, address: null, floating: [], dnsNames: [end.name ?? ""], ...more };
+}
+
+function policiesIn(text: string): Pick<Required<PolicyObjects>, "policies" | "clusterPolicies"> {
+  const read = manifestsIn("suggested.yaml", text).map(({ value }) => readManifest(value));
+  return {
+    policies: read.flatMap((manifest) => (manifest.kind === "NetworkPolicy" ? manifest.policy : [])),
+    clusterPolicies: read.flatMap((manifest) => (manifest.kind === "ClusterNetworkPolicy" ? manifest.policy : [])),
+  };
+}
+
+function inForce(objects: Partial<PolicyObjects>, meshRanges: readonly string[] = ranges): Objects {
+  const all = new Objects("mesh");
+  all.setPodRanges(meshRanges);
+  expect(all.replace({ namespaces: [], policies: [], ...objects, pods: [] })).toEqual([]);
+  return all;
+}
+
+function suggest(flows: readonly RecordedFlowView[], now: readonly RunningContainer[] = [], namespace?: string) {
+  const mesh = { ranges, running: now };
+  const connections = connectionsIn([recordOf(flows)], mesh);
+  const view = { hosts: [recordOf([])], ...suggestionOf({ ...mesh, connections, namespace, inForce: inForce({}) }) };
+  const text = suggestionText(view);
+  // The text says what the API's answer says.
+  const manifests = manifestsIn("suggested.yaml", text).map(({ value }) => value);
+  expect(manifests).toEqual(view.services.flatMap((service) => service.manifests));
+  return { view, text, ...policiesIn(text) };
+}
+
+function refusedBy(after: Objects, flows: readonly RecordedFlowView[], before = inForce({})) {
+  const connections = connectionsIn([recordOf(flows)], { ranges: after.podRanges, running: [] });
+  return connections.filter(isAtStake).flatMap((connection) => dryRunOf({ before, after })(connection) ?? []);
+}
+
+const [web, db] = [container("web", 1, { app: "web" }), container("db", 2, { app: "db" })];
+const visitors = outside("internet", null);
+
+describe("a suggestion", () => {
+  // The values include words that YAML takes for a boolean or a number, and two that give the same policy name.
+  const value = fc.constantFrom("a", "A", "no", "1e3", "");
+  const labels = fc.oneof(
+    fc.dictionary(fc.constantFrom("app", "tier", "constructor"), value, { minKeys: 1 }),
+    fc.record({ [composeService]: value, "com.docker.compose.project": fc.constantFrom("p", "q") }),
+  );
+  const identities = fc.uniqueArray(fc.tuple(fc.constantFrom("shop", "on"), labels), {
+    minLength: 2,
+    maxLength: 6,
+    selector: ([namespace, own]) => JSON.stringify([namespace, Object.entries(own).toSorted()]),
+  });
+  const services = ["tcp/80", "tcp/81", "tcp/83", "udp/80", "sctp/82"];
+  const others = [
+    outside("host", "10.32.9.1", "h1"),
+    outside("route", "192.168.5.7"),
+    outside("internet", "192.0.2.7"),
+  ];
+  const outcomes = fc.constantFrom({}, {}, {}, { answered: false }, { verdict: "denied" as const });
+  const drawnFlows = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(...services), outcomes), { maxLength: 30 });
+
+  test("permits the answered flows and no others, also when all containers have new addresses and versions", () => {
+    const property = fc.property(identities, drawnFlows, (all, drawn) => {
+      const generation = (first: number) =>
+        all.map(([namespace, own], at) => {
+          // Only Compose's labels identify its containers, so they may have any further one.
+          const further = composeService in own ? { app: "a" } : {};
+          return container(`c${at}`, first + at, { ...own, ...further, version: `v${first}` }, { namespace });
+        });
+      const [old, current] = [generation(1), generation(101)];
+      const ends = [...old, ...others];
+      const flows = drawn
+        .map(([from, to, service, outcome]) =>
+          flow(ends[from % ends.length]!, ends[to % ends.length]!, service, outcome),
+        )
+        .filter(({ from, to }) => from !== to);
+      const { policies, text } = suggest(
+        flows,
+        old.map((end) => running(end)),
+      );
+      expect(text).not.toContain("10.32.0.");
+      const pods = current.map((end) => ({
+        ...{ namespace: end.namespace!, name: end.name!, uid: end.name!, labels: end.labels! },
+        ...{ addresses: [end.address!], ports: [] },
+      }));
+      const objects = { namespaces: ["shop", "on"].map((name) => namespaceOf(name)), pods, policies };
+      const now = [...current, ...others, outside("route", "192.168.5.8")];
+      const permitted = now.flatMap((from, client) =>
+        now.flatMap((to, server) =>
+          services.flatMap((service) => {
+            if (from === to || (from.type !== "container" && to.type !== "container")) return [];
+            const { protocol, port } = flow(from, to, service);
+            const probe = {
+              from: from.address!,
+              to: to.address!,
+              protocol: protocol.toUpperCase() as "TCP",
+              port: port!,
+            };
+            return isAllowed(objects, probe) ? `${client} ${server} ${service}` : [];
+          }),
+        ),
+      );
+      const seen = flows
+        .filter(({ from, to }) => from.type === "container" || to.type === "container")
+        .filter(({ answered, verdict }) => answered && verdict !== "denied");
+      expect(new Set(permitted)).toEqual(
+        new Set(
+          seen.map(({ from, to, protocol, port }) => `${ends.indexOf(from)} ${ends.indexOf(to)} ${protocol}/${port}`),
+        ),
+      );
+      expect(refusedBy(inForce({ policies }), seen)).toEqual([]);
+    });
+    fc.assert(property, { numRuns: 150 });
+  });
+
+  test("is the same for the same flows in any order", () => {
+    const flows = [flow(web, db, "tcp/1"), flow(db, web, "udp/2"), ...others.map((end) => flow(web, end, "tcp/3"))];
+    expect(suggest(flows.toReversed()).text).toBe(suggest(flows).text);
+  });
+
+  test("says which flows it cannot permit, and why", () => {
+    const plain = container("plain", 3, {});
+    const viaDocker = { ...web, address: "172.18.0.2" };
+    const { text, policies, view } = suggest(
+      [
+        flow(web, db, "icmp"),
+        flow(plain, db, "tcp/1"),
+        flow(viaDocker, db, "tcp/2"),
+        flow(outside("route", "10.32.7.7"), db, "tcp/3"),
+        flow(web, db, "udp/514", { answered: false }),
+        flow(web, db, "tcp/5", { verdict: "denied", answered: false }),
+      ],
+      [running(plain)],
+    );
+    expect(view.services[0]?.omitted.map(({ peer, port, reason }) => `${peer} ${port} ${reason}`).toSorted()).toEqual([
+      "10.32.7.7 3 no-identity",
+      "plain 1 no-label",
+      "web 2 no-identity",
+      "web 5 denied",
+      "web 514 unanswered",
+      "web null no-port",
+    ]);
+    expect(policies[0]?.spec).toEqual({
+      podSelector: { matchLabels: { app: "db" } },
+      policyTypes: ["Ingress", "Egress"],
+    });
+    expect(text).toContain("because they have no label: plain.");
+    expect(text).toContain("# Not permitted: udp/514 from web, because the server never answered.");
+  });
+
+  test("uses the label that a container got after its flows", () => {
+    const [before, after] = [container("plain", 3, {}), container("plain", 3, { app: "plain" })];
+    const { policies } = suggest([flow(before, db, "tcp/1")], [running(after)]);
+    expect(policies[0]?.spec.ingress?.[0]?.from).toEqual([{ podSelector: { matchLabels: { app: "plain" } } }]);
+  });
+
+  test("admits visitors, but neither the LAN, the mesh nor a cloud's metadata service", () => {
+    const { policies } = suggest([flow(visitors, web, "tcp/80")]);
+    const clients = ["198.51.100.1", "192.168.1.1", "10.32.0.9", "172.18.0.1", "169.254.169.254"];
+    const flows = clients.map((address) => flow(outside("route", address), web, "tcp/80"));
+    expect(refusedBy(inForce({ policies }), flows).map(({ from }) => from.address)).toEqual(clients.slice(1));
+  });
+
+  test("names a floating address in the client's rule, and admits the client at its container", () => {
+    const { policies } = suggest(
+      [flow(web, outside("route", "10.32.9.9"), "tcp/1")],
+      [running(db, { floating: ["10.32.9.9"] })],
+    );
+    expect(policies.map(({ spec }) => spec.ingress?.[0]?.from ?? spec.egress?.[0]?.to)).toEqual([
+      [{ podSelector: { matchLabels: { app: "web" } } }],
+      [{ ipBlock: { cidr: "10.32.9.9/32" } }],
+    ]);
+  });
+
+  test("is for one policy domain, and requires the owner label of a peer in another", () => {
+    const api = pod("api-1", 5, { app: "api", "pod-template-hash": "abc" }, "prod");
+    const dns = pod("dns-1", 6, { "k8s-app": "kube-dns" }, "kube-system");
+    const flows = [flow(api, db, "tcp/1"), flow(api, dns, "udp/53")];
+    const forMesh = suggest(flows);
+    expect(forMesh.view).toMatchObject({ cluster: null, otherClusters: ["k8s"], services: [{ name: "db" }] });
+    const namesake = container("api", 7, { app: "api" }, { namespace: "prod" });
+    expect(refusedBy(inForce(forMesh), [...flows, flow(namesake, db, "tcp/1")])).toMatchObject([
+      { from: { name: "api" } },
+    ]);
+    const forPods = suggest(flows, [], "prod");
+    expect(forPods.text).toContain("Apply them with kubectl");
+    expect(forPods.policies[0]?.spec.egress).toMatchObject([
+      { to: [{ podSelector: { matchLabels: { "k8s-app": "kube-dns" } } }], ports: [{ port: 53 }, { protocol: "UDP" }] },
+      { to: [{ podSelector: { matchExpressions: [{ key: "weave.host", operator: "Exists" }] } }] },
+    ]);
+  });
+
+  test("has a label that lists the names, and all other peers too", () => {
+    const replica = container("shop-db-1", 2, { [composeService]: "db" });
+    const flows = [
+      flow(web, outside("name", "192.0.2.1", "api.example.com"), "tcp/443"),
+      flow(web, outside("name", "192.168.5.2", "nas.example.org"), "tcp/445"),
+      flow(web, outside("internet", "2001:db8::1"), "udp/123"),
+      flow(web, others[0]!, "sctp/9"),
+      flow(web, replica, "tcp/5432"),
+    ];
+    const labelOf = (all: typeof flows) =>
+      suggest(all, [running(replica, { dnsNames: ["shop-db-1", "db"] })]).view.services.at(-1)?.egressLabel;
+    expect(labelOf(flows)).toBe(
+      "db:5432,[2001:db8::1]:123,api.example.com:443,nas.example.org:445,192.168.5.2:445,10.32.9.1",
+    );
+    expect(labelOf([...flows, flow(web, pod("api-1", 5, { app: "api" }, "prod"), "tcp/1")])).toBeNull();
+  });
+
+  test("takes no rule, YAML or terminal code from a name or a label", () => {
+    const hostile = fc.constantFrom("\n", "\r", "\u2028", "\u0085", "\x1b[2J", "*.", ",", "$X", '"', " #", ": ", "---");
+    const text = fc
+      .array(fc.oneof(hostile, fc.constant("example.com")), { minLength: 1 })
+      .map((parts) => parts.join(""));
+    const property = fc.property(text, hostile, (tail, head) => {
+      const name = head + tail;
+      const client = container(name, 1, { app: "web", [name]: name });
+      const ends = [outside("name", "192.0.2.1", name), outside("host", "10.32.9.1", name), container(name, 2, {})];
+      const flows = [...ends, outside("name", "192.0.2.2", "example.org")].map((to) => flow(client, to, "tcp/1"));
+      const suggested = suggest([...flows, flow(client, web, name)], [running(ends[2]!)]);
+      expect(suggested.text.replaceAll("\n", "")).not.toMatch(/[\p{Cc}\p{Zl}]/u);
+      expect(suggested.view.services.map(({ egressLabel }) => egressLabel)).toEqual([
+        "192.0.2.1:1,example.org:1,10.32.9.1:1",
+      ]);
+    });
+    fc.assert(property);
+  });
+
+  test("stays within the limits of a policy when a service has thousands of peers, and says so", () => {
+    const many = Array.from({ length: 3_000 }, (_, at) =>
+      flow(web, outside("internet", `2001:db8::${(at + 1).toString(16)}`), `tcp/${1 + 2 * at}`),
+    );
+    const flows = [...many, flow(web, db, "tcp/1")];
+    const { policies, view, text } = suggest(flows);
+    const left = view.services[1]?.omitted.filter(({ reason }) => reason === "too-many") ?? [];
+    expect(left).toHaveLength(2_601);
+    expect(JSON.stringify(policies[1]?.spec).length).toBeLessThan(64 * 1_024);
+    expect(refusedBy(inForce({ policies }), flows)).toHaveLength(left.length);
+    expect(text).toContain("and 2591 more that are not permitted");
+  });
+});
+
+describe("a dry run", () => {
+  test("refuses what the judge refuses under random policies, although no container runs any more", () => {
+    let refusals = 0;
+    for (let seed = 0; seed < 150; seed++) {
+      const random = seededRandom(seed);
+      const drawn = drawObjects(random, { namespaces: 3, pods: 8, policies: 5 });
+      const objects = { ...(seed % 2 === 0 ? drawn : withTiers(random, drawn)), nodes: [] };
+      const endAt = (address: string): FlowEndView => {
+        const found = objects.pods.find(({ addresses }) => addresses.some((own) => isSameAddress(own, address)));
+        if (found === undefined) return outside("route", address);
+        const { name, namespace, labels, ports } = found;
+        return { ...outside("container", address, name), namespace, labels, ports };
+      };
+      const after = inForce(objects, podRanges);
+      for (const probe of Array.from({ length: 30 }, () => drawProbe(random, objects))) {
+        const recorded = flow(endAt(probe.from), endAt(probe.to), `${probe.protocol.toLowerCase()}/${probe.port}`);
+        const isRefused = refusedBy(after, [recorded]).length > 0;
+        expect(isRefused, `seed ${seed}: ${JSON.stringify(probe)}`).toBe(!isAllowed(objects, probe));
+        refusals += Number(isRefused);
+      }
+    }
+    expect(refusals).toBeGreaterThan(500);
+  });
+
+  const admitting = (...cidrs: string[]) => {
+    const ingress = cidrs.map((cidr) => ({ from: [{ ipBlock: { cidr } }] }));
+    return inForce({ policies: [{ metadata: { namespace: "shop", name: "web" }, spec: { ingress } }] });
+  };
+
+  test.for([
+    [["0.0.0.0/0"], ["0.0.0.0/1", "128.0.0.0/1"], []],
+    [["0.0.0.0/0"], ["198.51.100.7/32"], [{ partly: true, already: false }]],
+    [["0.0.0.0/0"], ["10.0.0.0/8"], [{ partly: false, already: false }]],
+    [["198.51.100.7/32"], ["198.51.100.0/24"], []],
+    [["198.51.100.0/24"], ["198.51.100.7/32"], [{ partly: true, already: false }]],
+    [[], [], [{ partly: false, already: true }]],
+  ] as const)("judges visitors by all public addresses: from %j to %j", ([before, after, expected]) => {
+    expect(refusedBy(admitting(...after), [flow(visitors, web, "tcp/80")], admitting(...before))).toMatchObject(
+      expected,
+    );
+  });
+
+  test("counts one-way datagrams, but not attempts, queries to the container's resolver, or connections to pods", () => {
+    const spec = { policyTypes: ["Ingress", "Egress"] as const };
+    const closed = inForce({ policies: [{ metadata: { namespace: "shop", name: "all" }, spec }] });
+    const flows = [
+      flow(web, db, "udp/514", { answered: false }),
+      flow(web, db, "icmp"),
+      flow(web, db, "tcp/1", { answered: false }),
+      flow(web, db, "udp/2", { answered: false, verdict: "denied" }),
+      flow({ ...web, resolvers: ["192.0.2.53"] }, outside("internet", "192.0.2.53"), "udp/53"),
+      flow(container("job", 3, {}, { namespace: "other" }), pod("db-1", 4, {}, "shop"), "tcp/3"),
+    ];
+    expect(refusedBy(closed, flows)).toMatchObject([{ port: 514, policies: ["shop/all"] }, { protocol: "icmp" }]);
+  });
+});
