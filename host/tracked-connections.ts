@@ -1,6 +1,6 @@
-/** Ends connections that the kernel tracks. Their next packets count as new, so the rules judge them again. */
+/** Lists, adds, labels and deletes the connections that the kernel tracks. The next packet of a deleted one counts as new. */
 import { hostError } from "./error.ts";
-import { type Message, MessageWriter } from "./netlink/message.ts";
+import { type Attributes, type Message, MessageWriter } from "./netlink/message.ts";
 import { decodeIp, encodeIp, requestsPerWrite } from "./netlink/rtnetlink.ts";
 import {
   type Answer,
@@ -11,10 +11,13 @@ import {
   NLM_F_DUMP,
   NLM_F_REQUEST,
 } from "./netlink/socket.ts";
+import { labelBits } from "./nftables/rules.ts";
 import { coalesced } from "./serialize.ts";
 
 /** IPCTNL_MSG_CT_* of linux/netfilter/nfnetlink_conntrack.h, with their subsystem. */
-const [CT_GET, CT_DELETE] = [0x101, 0x102];
+const [CT_NEW, CT_GET, CT_DELETE] = [0x100, 0x101, 0x102];
+/** NLM_F_CREATE and NLM_F_EXCL. */
+const createOnly = 0x600;
 const CTA = {
   TUPLE_ORIG: 1,
   TUPLE_REPLY: 2,
@@ -23,9 +26,48 @@ const CTA = {
   IP_V4_DST: 2,
   IP_V6_SRC: 3,
   IP_V6_DST: 4,
+  STATUS: 3,
+  PROTOINFO: 4,
+  TIMEOUT: 7,
+  ZONE: 18,
   LABELS: 22,
+  LABELS_MASK: 23,
 };
 const CTA_PROTO = { TUPLE: 2, NUM: 1, SRC_PORT: 2, DST_PORT: 3 };
+const CTA_TCP = { INFO: 1, STATE: 1, FLAGS_ORIGINAL: 4, FLAGS_REPLY: 5 };
+const NLA_F_NESTED = 0x8000;
+/** IPS_SEEN_REPLY, IPS_ASSURED and IPS_CONFIRMED. */
+const establishedStatus = 0b1110;
+/** The kernel's defaults for established connections. */
+const timeoutSeconds = { tcp: 432_000, udp: 120 };
+const TCP_CONNTRACK_ESTABLISHED = 3;
+/** The kernel has not seen the window scale of a connection that it is told about, so it must not check the window. */
+const IP_CT_TCP_FLAG_BE_LIBERAL = 8;
+
+export const ipProtocols = { TCP: 6, UDP: 17 } as const;
+
+export interface End {
+  readonly address: string;
+  /** 0 in a protocol without ports. */
+  readonly port: number;
+}
+
+export interface Connection {
+  /** The number of the IP protocol. */
+  readonly protocol: number;
+  /** Before source NAT. */
+  readonly client: End;
+  /** After destination NAT. */
+  readonly server: End;
+}
+
+export interface TrackedConnection extends Connection {
+  /** The server as the client sees it. */
+  readonly dialled: End;
+  /** The client as the server sees it. */
+  readonly seen: End;
+  readonly entry: Message;
+}
 
 const socket = new NetlinkSocket(NETLINK_NETFILTER);
 const waiting = new Set<string>();
@@ -78,18 +120,113 @@ export function forgetByDestination(isMeant: (destination: Destination) => boole
   });
 }
 
-/** `wanted`: each connection that is meant contains one of these bytes. The addon then leaves the others out. */
+/** Lists the connections that one of these addresses began or answered. @throws HOST_NETLINK_REFUSED */
+export async function listConnections(addresses: ReadonlySet<string>): Promise<readonly TrackedConnection[]> {
+  const entries = await list(Array.from(addresses, (address) => encodeIp(address).bytes));
+  return entries.flatMap((entry) => {
+    const original = entry.attributes.nested(CTA.TUPLE_ORIG);
+    const [[client, dialled], [server, seen]] = [endsOf(original), endsOf(entry.attributes.nested(CTA.TUPLE_REPLY))];
+    if (!addresses.has(client.address) && !addresses.has(server.address)) return [];
+    const protocol = original?.nested(CTA_PROTO.TUPLE)?.number(CTA_PROTO.NUM) ?? 0;
+    return { protocol, client, dialled, server, seen, entry };
+  });
+}
+
+/** Sets one label of each connection and clears another, in one step. @throws HOST_NETLINK_REFUSED */
+export function relabelConnections(
+  connections: readonly TrackedConnection[],
+  { set, clear }: { readonly set: number; readonly clear: number },
+): Promise<void> {
+  const [labels, mask] = [labelBits([set]), labelBits([set, clear])];
+  return send("label", connections, (to, { entry: { family, attributes } }) => {
+    to.begin(CT_NEW, NLM_F_REQUEST | NLM_F_ACK, family);
+    to.bytes(CTA.TUPLE_ORIG | NLA_F_NESTED, attributes.bytes(CTA.TUPLE_ORIG) as Buffer);
+    const zone = attributes.number(CTA.ZONE);
+    if (zone !== undefined) to.u16(CTA.ZONE, zone);
+    to.bytes(CTA.LABELS, labels);
+    to.bytes(CTA.LABELS_MASK, mask);
+  });
+}
+
+/** Adds TCP and UDP connections without NAT as established. Those that the kernel tracks already stay as they are. @throws HOST_NETLINK_REFUSED */
+export function trackConnections(connections: readonly Connection[]): Promise<void> {
+  return send("add", connections, writeCreation);
+}
+
+/** Exchanges client and server of TCP and UDP connections without NAT. @throws HOST_NETLINK_REFUSED */
+export function reverseConnections(connections: readonly TrackedConnection[]): Promise<void> {
+  return send("reverse", connections, (to, { protocol, client, server, entry }) => {
+    to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, entry.body);
+    writeCreation(to, { protocol, client: server, server: client });
+  });
+}
+
+function writeCreation(to: MessageWriter, { protocol, client, server }: Connection): void {
+  const { family, bytes } = encodeIp(client.address);
+  const [source, destination] = bytes.length === 4 ? [CTA.IP_V4_SRC, CTA.IP_V4_DST] : [CTA.IP_V6_SRC, CTA.IP_V6_DST];
+  const writeTuple = (sender: End, receiver: End) => {
+    to.nest(CTA.TUPLE_IP, () => {
+      to.bytes(source, encodeIp(sender.address).bytes);
+      to.bytes(destination, encodeIp(receiver.address).bytes);
+    });
+    to.nest(CTA_PROTO.TUPLE, () => {
+      to.u8(CTA_PROTO.NUM, protocol);
+      to.u16(CTA_PROTO.SRC_PORT, sender.port);
+      to.u16(CTA_PROTO.DST_PORT, receiver.port);
+    });
+  };
+  to.begin(CT_NEW, NLM_F_REQUEST | NLM_F_ACK | createOnly, family);
+  to.nest(CTA.TUPLE_ORIG, () => writeTuple(client, server));
+  to.nest(CTA.TUPLE_REPLY, () => writeTuple(server, client));
+  to.u32(CTA.STATUS, establishedStatus);
+  to.u32(CTA.TIMEOUT, protocol === ipProtocols.TCP ? timeoutSeconds.tcp : timeoutSeconds.udp);
+  if (protocol !== ipProtocols.TCP) return;
+  const flagsAndMask = Uint8Array.of(IP_CT_TCP_FLAG_BE_LIBERAL, IP_CT_TCP_FLAG_BE_LIBERAL);
+  to.nest(CTA.PROTOINFO, () =>
+    to.nest(CTA_TCP.INFO, () => {
+      to.u8(CTA_TCP.STATE, TCP_CONNTRACK_ESTABLISHED);
+      to.bytes(CTA_TCP.FLAGS_ORIGINAL, flagsAndMask);
+      to.bytes(CTA_TCP.FLAGS_REPLY, flagsAndMask);
+    }),
+  );
+}
+
+/** `wanted`: as in `list`. */
 async function forget(isMeant: (connection: Message) => boolean, wanted?: readonly Buffer[]): Promise<void> {
+  const found = (await list(wanted)).filter(isMeant);
+  await send("delete", found, (to, { body }) => to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body));
+}
+
+/** `wanted`: each connection that is meant contains one of these bytes. The addon then leaves the others out. */
+async function list(wanted?: readonly Buffer[]): Promise<readonly Message[]> {
   const question = new MessageWriter();
   question.begin(CT_GET, NLM_F_REQUEST | NLM_F_DUMP, 0);
-  const listed = accepted(await socket.exchange(question.end(), undefined, wanted));
-  const found = listed.filter(isMeant);
-  for (let at = 0; at < found.length; at += requestsPerWrite) {
-    const deletions = new MessageWriter();
-    for (const { body } of found.slice(at, at + requestsPerWrite))
-      deletions.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body);
-    accepted(await socket.exchange(deletions.end()));
+  return accepted("list", await socket.exchange(question.end(), undefined, wanted));
+}
+
+async function send<Item>(
+  verb: string,
+  items: readonly Item[],
+  write: (to: MessageWriter, item: Item) => void,
+): Promise<void> {
+  for (let at = 0; at < items.length; at += requestsPerWrite) {
+    const requests = new MessageWriter();
+    for (const item of items.slice(at, at + requestsPerWrite)) write(requests, item);
+    accepted(verb, await socket.exchange(requests.end()));
   }
+}
+
+/** Returns the sender and the receiver of a tuple. */
+function endsOf(tuple: Attributes | undefined): readonly [End, End] {
+  const [ips, ports] = [tuple?.nested(CTA.TUPLE_IP), tuple?.nested(CTA_PROTO.TUPLE)];
+  const endOf = (ipv4: number, ipv6: number, port: number) => ({
+    address: decodeIp(ips?.bytes(ipv4) ?? ips?.bytes(ipv6)) ?? "",
+    port: ports?.number(port) ?? 0,
+  });
+  return [
+    endOf(CTA.IP_V4_SRC, CTA.IP_V6_SRC, CTA_PROTO.SRC_PORT),
+    endOf(CTA.IP_V4_DST, CTA.IP_V6_DST, CTA_PROTO.DST_PORT),
+  ];
 }
 
 function sendersOf({ attributes }: Message): readonly string[] {
@@ -99,10 +236,12 @@ function sendersOf({ attributes }: Message): readonly string[] {
   });
 }
 
-/** A connection may end by itself before its deletion. */
-function accepted({ messages, refusals }: Answer): readonly Message[] {
-  const failure = refusals.map(({ errno }) => describeErrno(errno)).find(({ name }) => name !== "ENOENT");
+/** A connection may end by itself before its change, or begin before its creation. */
+function accepted(verb: string, { messages, refusals }: Answer): readonly Message[] {
+  const failure = refusals
+    .map(({ errno }) => describeErrno(errno))
+    .find(({ name }) => name !== "ENOENT" && name !== "EEXIST");
   if (failure === undefined) return messages;
-  const text = `cannot delete tracked connections: ${failure.text}. Check that the kernel has CONFIG_NF_CT_NETLINK`;
+  const text = `cannot ${verb} tracked connections: ${failure.text}. Check that the kernel has CONFIG_NF_CT_NETLINK`;
   throw hostError("HOST_NETLINK_REFUSED", text, { errno: failure.name });
 }

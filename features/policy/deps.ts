@@ -6,6 +6,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import { Enforcement } from "./enforcement.ts";
+import { EstablishedConnections, type EstablishedDeps } from "./established.ts";
 import type { PolicyTable } from "./listing.ts";
 
 export interface PolicyDeps extends FeatureContext {
@@ -18,6 +19,8 @@ export interface PolicyDeps extends FeatureContext {
 export const realKernel = {
   enforcementOf: (table: PolicyTable): Pick<Enforcement, "enforce" | "align" | "doubt" | "counts"> =>
     new Enforcement(table),
+  establishedOf: (deps: EstablishedDeps): Pick<EstablishedConnections, keyof EstablishedConnections> =>
+    new EstablishedConnections(deps),
   filterBridgedFrames,
   forgetConnections,
 };

@@ -25,6 +25,8 @@ interface Listener {
   enforced(): void;
   /** A burst of changes has ended. */
   rest(): void;
+  /** Bridged frames must pass connection tracking. They do so when this has resolved. */
+  beforeTracking(): Promise<void>;
 }
 
 export class DomainRules {
@@ -143,7 +145,9 @@ export class DomainRules {
   }
 
   async #filterBridgedFrames(): Promise<void> {
-    if (this.#domain.alwaysFiltersBridge || this.isFiltering) await this.#kernel.filterBridgedFrames();
+    if (!this.#domain.alwaysFiltersBridge && !this.isFiltering) return;
+    await this.#listener.beforeTracking();
+    await this.#kernel.filterBridgedFrames();
   }
 
   /** Runs once changes have paused. After a failure the next change starts from the kernel's state. */

@@ -63,6 +63,7 @@ export class HostPolicy {
   readonly #clusterRules: DomainRules;
   readonly #meshRules: DomainRules;
   readonly #memberAddresses: MemberAddresses;
+  readonly #established: ReturnType<PolicyKernel["establishedOf"]>;
   #hasBegun = false;
 
   constructor({ isExpected, rest }: PolicyOptions, deps: PolicyDeps, kernel = realKernel) {
@@ -70,7 +71,18 @@ export class HostPolicy {
     this.#kernel = kernel;
     this.#mesh = new MeshDomain(deps, () => this.#cluster.hasAgent);
     this.#cluster = new ClusterDomain(deps, isExpected, this.#mesh.objects);
-    const listener = { enforced: () => this.enforced(this.#judge()), rest };
+    const { clock, event: report, endpoints } = deps;
+    this.#established = kernel.establishedOf({
+      clock,
+      event: report,
+      rows: () => endpoints.all(),
+      inForce: () => this.#meshInForce(),
+    });
+    const listener = {
+      enforced: () => this.enforced(this.#judge()),
+      rest,
+      beforeTracking: () => this.#established.adopt(),
+    };
     this.#clusterRules = new DomainRules(this.#cluster, deps, kernel, listener);
     this.#meshRules = new DomainRules(this.#mesh, deps, kernel, listener);
     this.#memberAddresses = new MemberAddresses(deps);
@@ -92,6 +104,8 @@ export class HostPolicy {
     kernel.watch((changed) => this.#inBoth((rules) => rules.restore(changed)));
     endpoints.watch((change) => this.#rowsChanged(change));
     await this.#inBoth((rules) => rules.reconcileOrRetry());
+    // The last router may have ended between new rules and their effect on established connections.
+    if (this.#mesh.shared.hasPolicies) this.#established.judgeSoon();
   }
 
   /** Hosts shared these values. */
@@ -99,6 +113,7 @@ export class HostPolicy {
     const { namespaces } = this.#mesh.objects;
     if (!this.#hasBegun || !this.#mesh.shared.read(names)) return;
     void this.#meshRules.reconcileOrRetry();
+    this.#established.judgeSoon();
     if (namespaces !== this.#mesh.objects.namespaces) this.#rereadPeersOfPods();
   }
 
@@ -118,10 +133,12 @@ export class HostPolicy {
 
   warnings(): readonly string[] {
     const domains = this.#hasOnlyPods ? [this.#cluster] : [this.#cluster, this.#mesh];
+    const { problem } = this.#established;
     return [
       ...this.#mesh.warnings(this.#meshRules.compiled),
       ...this.#cluster.warnings(),
       ...this.#meshRules.warnings(),
+      ...(problem === undefined ? [] : [`established connections that policies forbid may continue: ${problem}`]),
       ...this.#clusterRules.warnings(),
       ...domains.flatMap(({ objects }) => this.#memberAddresses.unknownHostWarnings(objects.policies.values())),
     ];
@@ -142,10 +159,11 @@ export class HostPolicy {
     return this.#takeFromAgent(() => this.#cluster.change(changes, refused));
   }
 
-  /** On all hosts; in force on this one when it returns. @throws POLICY_INVALID */
+  /** On all hosts; in force on this one when it returns, also for established connections. @throws POLICY_INVALID */
   async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView & { readonly changed: boolean }> {
     const { applied, changed } = await this.#mesh.shared.apply(manifests);
     await this.#meshRules.reconcile();
+    await this.#established.judgeNow();
     return { ...policyAppliedView(this.#mesh.objects, applied), changed };
   }
 
@@ -156,7 +174,11 @@ export class HostPolicy {
 
   /** False: it was withdrawn before. @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES */
   async withdraw(policy: PolicyName): Promise<boolean> {
-    if (await this.#mesh.shared.withdraw(policy)) return this.#meshRules.reconcile().then(() => true);
+    if (await this.#mesh.shared.withdraw(policy)) {
+      await this.#meshRules.reconcile();
+      await this.#established.judgeNow();
+      return true;
+    }
     const id = policyIdOf(policy);
     if (this.#cluster.objects.policies.has(id))
       throw apiError("POLICY_OF_KUBERNETES", `${id} is a policy of Kubernetes. Delete it with kubectl`);
@@ -227,6 +249,7 @@ export class HostPolicy {
   close(): void {
     this.#clusterRules.cancelTimers();
     this.#meshRules.cancelTimers();
+    this.#established.close();
   }
 
   get #hasOnlyPods(): boolean {
@@ -262,6 +285,12 @@ export class HostPolicy {
     if (this.#cluster.hasAgent) void this.#clusterRules.reconcileOrRetry();
     if (this.#mesh.shared.hasPolicies || [...put, ...removed].some(({ labelled }) => labelled))
       void this.#meshRules.reconcileOrRetry();
+  }
+
+  async #meshInForce() {
+    await this.#meshRules.reconcile();
+    const { closed = [], restricted = [] } = this.#meshRules.compiled ?? {};
+    return { subjects: new Set([...closed, ...restricted]), judge: this.#judge() };
   }
 
   #judge(): Judge {

@@ -60,6 +60,7 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
   reject: rule(rules.resetTcp("not_exposed")),
   limit: rule(rules.limitPerSecond({ packets: 1, burst: 1 })),
   nat: rule(rules.translateTo("192.0.2.1")),
+  labels: rule(rules.hasLabel(0)),
   zones: rule(rules.assign("ct original zone", 1)),
   masq: rule(rules.masquerade()),
   socket: rule(rules.fromCgroup(1, 1)),
@@ -88,6 +89,7 @@ const probes: Readonly<Record<OptionId, Question | Sample>> = {
 /** The probe of the first also fails without the second. */
 const prerequisites: Readonly<Partial<Record<OptionId, OptionId>>> = {
   objref: "counter",
+  labels: "ct",
   zones: "ct",
   reversePath: "fib",
   egress: "netdevTables",

@@ -6,7 +6,7 @@ import { familyOf } from "../../base/ip.ts";
 import type { Data, Expression } from "./expressions.ts";
 import { verdicts } from "./expressions.ts";
 import type { Element, Operand, Operator, Rule, Selection, SetReference, Source, Statement, Value } from "./rules.ts";
-import { dropCounter } from "./rules.ts";
+import { dropCounter, labelBits } from "./rules.ts";
 import { type Header, headers, metaKeys, type Selected, type Selector, selectors, trackedKeys } from "./selectors.ts";
 import { addressType, bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
 import { boundsOf } from "./values.ts";
@@ -116,10 +116,12 @@ class RuleCompiler {
       this.#mask(bytesOf("mark", statement.removeFromMark).map((byte) => ~byte));
       this.#put(assignments["meta mark"].store);
     } else if ("labelConnection" in statement) {
-      const data = new Uint8Array(registerBytes);
-      data[statement.labelConnection >> 3] = 1 << (statement.labelConnection & 7);
-      this.#put({ name: "immediate", dreg: first, data });
+      this.#put({ name: "immediate", dreg: first, data: labelBits([statement.labelConnection]) });
       this.#put({ name: "ct", key: trackedKeys.labels, sreg: first });
+    } else if ("connectionLabel" in statement) {
+      this.#put({ name: "ct", key: trackedKeys.labels, dreg: first });
+      this.#mask(labelBits([statement.connectionLabel]));
+      this.#put({ name: "cmp", sreg: first, op: comparisons[statement.isSet ? "!=" : "=="], data: labelBits([]) });
     } else if ("change" in statement) {
       const { key, data, each } = statement;
       // Check the headers before loading anything, because the check uses a register.

@@ -82,6 +82,7 @@ export type Statement =
   | { readonly addToMark: number }
   | { readonly removeFromMark: number }
   | { readonly labelConnection: number }
+  | { readonly connectionLabel: number; readonly isSet: boolean }
   | {
       readonly change: "add" | "update" | "delete";
       readonly set: string;
@@ -178,6 +179,16 @@ export const removeFromMark = (bits: number): Statement => ({ removeFromMark: bi
 
 /** Sets one of the 128 labels of the packet's connection (`ct label set`). */
 export const labelConnection = (label: number): Statement => ({ labelConnection: label });
+/** Matches if the packet's connection has this label (`ct label`). Neither this nor `lacksLabel` matches an untracked packet. */
+export const hasLabel = (label: number): Statement => ({ connectionLabel: label, isSet: true });
+export const lacksLabel = (label: number): Statement => ({ connectionLabel: label, isSet: false });
+
+/** Returns the kernel's bit field for these labels of a connection. */
+export function labelBits(labels: readonly number[]): Uint8Array {
+  const bits = new Uint8Array(16);
+  for (const label of labels) bits[label >> 3] = (bits[label >> 3] ?? 0) | (1 << (label & 7));
+  return bits;
+}
 
 /** Adds an element or renews its timeout; `each`: a counter or a limit that each element has. */
 export const update = (name: string, key: Selection, each?: Statement): Statement => ({

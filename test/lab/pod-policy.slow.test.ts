@@ -103,7 +103,7 @@ test("a pod of another host whose address is not reported yet does not get past 
   expect(await answersWith([])).toEqual([false, false]);
 });
 
-test("a pod's own node reaches it, and a new policy does not end a connection that it forbids", async () => {
+test("a pod's own node reaches it, and a cluster's new policy does not end a connection that it forbids", async () => {
   await ground.handIn(objects([], { ingress: [{}] }));
   const ping = lab.start(neighbour().namespace, "ping", "-i0.05", target().place[0]);
   onTestFinished(() => ping.stop());

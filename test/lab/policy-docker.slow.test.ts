@@ -14,6 +14,7 @@ import { dockerRelease } from "./docker-host.ts";
 import { netnsOf } from "./fast-path-lab.ts";
 import { answersTo, type PolicyProber, startProber } from "./policy-prober.ts";
 import { machine, siteAddressOf, siteOf } from "./site.ts";
+import { expectOnlyPorts, streamsProgram, streamsTo } from "./streams.ts";
 
 const lab = containerLab({ hosts: 2, ipv6: true, containers: 0 });
 const { sh, says } = lab;
@@ -23,7 +24,7 @@ const hosts = ["h1", "h2"] as const;
 const rounds = isFull ? 40 : 4;
 const tcpAndUdp = (port: number) => [{ protocol: "TCP", port } as const, { protocol: "UDP", port: port + 1 } as const];
 const [services, published] = [tcpAndUdp(81), tcpAndUdp(8_080)];
-const publishing = "-p 8080:81 -p 8081:82/udp -p 127.0.0.1:65534:83";
+const publishing = "-p 8080:81 -p 8081:82/udp -p 127.0.0.1:65534:83 -p 9001-9002:91-92 -p 9001-9002:91-92/udp";
 
 interface Box {
   readonly host: string;
@@ -268,6 +269,23 @@ async function arrivedAfter(from: Box, script: string, to: Box): Promise<number>
   await inside(from, script);
   return Number(/packets (\d+)/.exec(await inside(to, "nft list table inet t"))?.[1]);
 }
+
+test("a policy ends the connections that it forbids also through a published port and through Docker's egress interface", async () => {
+  await replacePolicies([networkPolicy("n0/open", { ingress: [{}] })]);
+  const start = (netns: string, ...words: string[]) =>
+    lab.start("h1", "nsenter", `--net=${netns}`, ...streamsProgram, ...words);
+  const servers = [start(box("web1").netns, "serve", "91", "92"), start(site.netns(), "serve", "9001", "9002")];
+  for (const server of servers) await server.printed("listening");
+  const clients = [
+    start(site.netns(), "receive", ...streamsTo([siteAddressOf("h1")], [9_001, 9_002])),
+    start(box("job1").netns, "receive", ...streamsTo([machine], [9_001, 9_002])),
+  ];
+  await expectOnlyPorts(clients, [9_001, 9_002]);
+  const only = (port: number) => [{ ports: [{ port }, { port, protocol: "UDP" }] }];
+  await lab.apply(networkPolicy("n0/open", { ingress: only(91), egress: only(9_001) }));
+  await expectOnlyPorts(clients, [9_001]);
+  for (const program of [...clients, ...servers]) await program.stop();
+});
 
 test("a container gets no unicast for an address that it was not given", async () => {
   const [target, sender] = [box("web1"), box("job1")];

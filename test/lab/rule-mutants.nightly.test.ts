@@ -194,6 +194,9 @@ const subjects: readonly Subject[] = [
     setUps: compiledSetUps,
     harmless: {
       "the rule only counts": [/^rule_\w+: \[ct state new/],
+      "the label only saves time: without it each packet of an allowed connection is judged": [
+        /^older: \[labelConnection/,
+      ],
       "the host's packets for groups, and its neighbour discovery, have no subject as their server": [
         /^from_host: \[(icmpv6 type|meta l4proto igmp)/,
       ],

@@ -71,6 +71,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
       doubt: nothing,
       counts: async () => new Map(),
     }),
+    establishedOf: () => ({ problem: undefined, adopt: nothing, judgeNow: nothing, judgeSoon() {}, close() {} }),
     filterBridgedFrames: nothing,
     forgetConnections: nothing,
   };

@@ -41,6 +41,8 @@ function verdictOf(
   for (const statement of rule) {
     if ("refuse" in statement) return { verdict: statement.refuse };
     if ("verdict" in statement) return statement;
+    // A new connection has no labels.
+    if ("connectionLabel" in statement && statement.isSet) return undefined;
     if ("decide" in statement) return decision(rules, probe, statement);
     if ("match" in statement) {
       if (!matches(rules, probe, statement)) return undefined;
@@ -59,6 +61,8 @@ function matches(rules: Whole, probe: Probe, statement: Extract<Statement, { rea
   if (match === "iifname") return operator === "==";
   // It is not on its way through the anonymous client.
   if (match === "oifname" && operand === clientDevice) return operator === "!=";
+  // In TCP it is a SYN.
+  if (match === "tcp flags" && operand === "syn") return operator === "==" && probe.protocol === "TCP";
   if (operator !== "==") throw new Error(unknown(statement));
   if (match === "ct state") return [operand].flat().includes("new");
   if (match === "icmpv6 type") return false;

@@ -30,7 +30,7 @@ export function addCommands(program: Command): void {
     usage: "apply <paths...>",
     summary: "Apply policies from files or folders to the whole mesh",
     details:
-      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl. The command lists the connections of the last week that the policies refuse. Exit status of --dry-run: 0: none is refused; 1: some are; 6: none is known, but the record of a host is missing or incomplete.",
+      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Established connections end if the policies forbid them. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl. The command lists the connections of the last week that the policies refuse. Exit status of --dry-run: 0: none is refused; 1: some are; 6: none is known, but the record of a host is missing or incomplete.",
     examples: [
       ["policy apply policies/", "all manifests in a folder"],
       ["policy apply deny-all.yaml", ""],
@@ -44,7 +44,7 @@ export function addCommands(program: Command): void {
   command(policy, {
     usage: "rm <policy>",
     summary: "Remove a policy from the whole mesh",
-    details: "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default.",
+    details: "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them.",
     examples: [
       ["policy rm shop/db", ""],
       ["policy rm guard", "a ClusterNetworkPolicy"],

@@ -156,7 +156,7 @@ export class Classes {
     const chainOf = (rule: Rule | undefined) => {
       if (rule === undefined) return unmatched[this.#direction];
       const counter = counterOf(rule);
-      // Count only new connections: if forbidden connections are cut, their later packets pass here too.
+      // Count only new connections: after a change of policies, a packet of each older connection passes here too.
       const count = [match("ct state", "==", "new"), counterNamed(counter)];
       const chain = rule.action === "Deny" ? [count, [goto(`denied_${this.#direction}`)]] : [count];
       counting.set(counter, { counters: [counter], chains: [[counter, chain]] });

@@ -4,7 +4,7 @@
  *
  * A new connection costs the same number of look-ups with one policy as with a thousand: is one end a subject; which
  * class is the peer in (a hash for pods, a tree for IP blocks); what does the subject allow this class, or a broader
- * one; on which ports. Later packets of a connection cost none.
+ * one; on which ports. Later packets of a connection cost none, except the first after a change of policies.
  */
 import { familyOf, type IpFamily, ipFamilies, isIp } from "../../../base/ip.ts";
 import { addressType } from "../../../host/nftables/types.ts";

@@ -9,7 +9,18 @@
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { linkLocalAddress } from "../../../host/bridge.ts";
 import { anyBridge, clientDevice, egressBridge } from "../../../host/network-devices.ts";
-import { accept, drop, goto, jump, match, set } from "../../../host/nftables/rules.ts";
+import {
+  accept,
+  drop,
+  goto,
+  hasLabel,
+  jump,
+  labelConnection,
+  lacksLabel,
+  match,
+  type Rule,
+  set,
+} from "../../../host/nftables/rules.ts";
 import { addressOf, version } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
 import type { Chain, RuleGroup, Table } from "./rule-set.ts";
@@ -45,13 +56,64 @@ const neighbourDiscovery = [
   "mld2-listener-report",
 ];
 
-/** Established connections continue, even if a new policy forbids them. */
+/**
+ * Two of the kernel's 128 labels for connections. When the mesh's policies have changed, the router sets `older` on the connections
+ * of all subjects and clears `allowed` (`established.ts`). The rules set `allowed` once they have judged such a connection again.
+ */
+export const connectionLabels = { older: 104, allowed: 105 } as const;
+
+/** Linux gives clients the ports from this one on. */
+export const firstClientPort = 32_768;
+
+/**
+ * A forbidden connection keeps its entry in connection tracking, so each of its packets comes here, whichever end sends it. An ICMP
+ * error (`related`) must not come here: its protocol is not the connection's, so it could get the connection allowed.
+ */
+const whenOlder: Rule = [
+  hasLabel(connectionLabels.older),
+  lacksLabel(connectionLabels.allowed),
+  match("ct state", "==", "established"),
+  goto("older"),
+];
+
+/**
+ * If a TCP connection has lost its entry, the kernel takes the sender of the next segment for the client. A forbidden connection would
+ * then continue as one in the other direction. So a segment that looks like a server's waits until the client has sent one.
+ */
+const whenReversed: Rule = [
+  match("tcp flags", "!=", "syn"),
+  match("th sport", "<", firstClientPort),
+  match("th dport", ">=", firstClientPort),
+  jump("reversed"),
+];
+
+const reversed: Chain = [
+  [match("ip saddr", "==", set("ingress_subjects4")), goto("denied_ingress")],
+  [match("ip6 saddr", "==", set("ingress_subjects6")), goto("denied_ingress")],
+  [match("ip daddr", "==", set("egress_subjects4")), goto("denied_egress")],
+  [match("ip6 daddr", "==", set("egress_subjects6")), goto("denied_egress")],
+];
+
+/** A pod may always reach itself, also by a Service. */
+const toItself: Chain = ipFamilies.map((family) => [
+  match([addressOf("client", family), addressOf("server", family)], "==", set(`selves${version[family]}`)),
+  accept,
+]);
+
+const meshChains: readonly (readonly [string, Chain])[] = [
+  ["older", [...toItself, [jump("egress")], [jump("ingress")], [labelConnection(connectionLabels.allowed), accept]]],
+  ["reversed", reversed],
+];
+
 const alwaysAccepted: Chain = [
   [match("ct state", "==", ["established", "related"]), accept],
   [match("icmpv6 type", "==", neighbourDiscovery), accept],
   // Without its reports a pod gets no multicast that a policy allows.
   [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
 ];
+
+/** A cluster has only `alwaysAccepted`: there established connections continue, even if a new policy forbids them. */
+const meshOpening: Chain = [whenOlder, ...alwaysAccepted, whenReversed];
 
 export const resolverPort = 53;
 
@@ -89,16 +151,12 @@ export function frameOf(judgesHost: boolean): RuleGroup {
     [
       start,
       [
-        ...alwaysAccepted,
+        ...(judgesHost ? meshOpening : alwaysAccepted),
         // The packet returns as one of the anonymous client, and is judged then.
         ...(judgesHost ? [] : [[match("oifname", "==", clientDevice), accept]]),
         [match("iifname", "!=", anyBridge), jump("outside")],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
-        // A pod may always reach itself, also by a Service.
-        ...ipFamilies.map((family) => [
-          match([addressOf("client", family), addressOf("server", family)], "==", set(`selves${version[family]}`)),
-          accept,
-        ]),
+        ...toItself,
         [jump("egress")],
         [jump("ingress")],
       ],
@@ -144,6 +202,7 @@ export function frameOf(judgesHost: boolean): RuleGroup {
     [unmatched.egress, [[...(judgesHost ? [] : [match("meta oif", "!=", 0)]), goto("denied_egress")]]],
     ["denied_egress", [[drop("policy_egress")]]],
     ["denied_ingress", [[drop("policy_ingress")]]],
+    ...(judgesHost ? meshChains : []),
   ];
   return { chains };
 }
@@ -169,7 +228,7 @@ export const toHostRules: RuleGroup = {
       toHost,
       [
         [...isNotBy("iifname"), accept],
-        ...alwaysAccepted,
+        ...meshOpening,
         // The DNS server. spoof-rules.ts has dropped all other packets for this address.
         [match("ip daddr", "==", linkLocalAddress), accept],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
@@ -182,6 +241,6 @@ export const toHostRules: RuleGroup = {
 /** Judges the host's connections to its own pods. For a published port this hook still sees `lo`, the interface of the first route. */
 export const fromHostRules: RuleGroup = {
   chains: [
-    [fromHost, [[...isNotBy("oifname"), match("oifname", "!=", "lo"), accept], ...alwaysAccepted, [goto("ingress")]]],
+    [fromHost, [[...isNotBy("oifname"), match("oifname", "!=", "lo"), accept], ...meshOpening, [goto("ingress")]]],
   ],
 };

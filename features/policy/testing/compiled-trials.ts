@@ -17,7 +17,7 @@ import {
   trials,
 } from "../../../host/testing/packet-bench.ts";
 import { Compiler } from "../compiler/compile.ts";
-import { entry, hostEntries, start } from "../compiler/frame.ts";
+import { connectionLabels, entry, firstClientPort, hostEntries, start } from "../compiler/frame.ts";
 import { elementOf, wholeOf } from "../compiler/rule-set.ts";
 import { policyTables } from "../listing.ts";
 import { Objects } from "../objects/objects.ts";
@@ -43,6 +43,11 @@ const allIn = (network: Network, names: readonly Machine[] = [...local, "web", "
 const hostIn = (network: Network) => both("host", network).map((text, at) => `${text}/${at === 0 ? 24 : 64}`);
 const [untracked, published, deniedAtHost] = [1001, 8080, 7];
 
+/** The connections of clients with these ports are older than the policies. The rules have allowed the second since. */
+const [older, allowedOlder] = [1002, 1003];
+
+const [syn, ack] = [0x02, 0x10];
+
 /** Packets of the host with this mark leave by eth1. */
 const byEth1 = 1;
 
@@ -65,6 +70,10 @@ const layout: Layout = {
   script: `for family in -4 -6; do ip $family rule add fwmark ${byEth1} table 100; ip $family route add default dev eth1 table 100; done
     nft 'table inet others {
     chain arriving { type filter hook prerouting priority -300; th sport ${untracked} notrack; }
+    chain labels { meta l4proto udp ct original proto-src { ${older}, ${allowedOlder} } ct label set ${connectionLabels.older}
+      meta l4proto udp ct original proto-src ${allowedOlder} ct label set ${connectionLabels.allowed}; }
+    chain early { type filter hook prerouting priority -150; jump labels; }
+    chain early_sent { type filter hook output priority -150; jump labels; }
     chain sent { type nat hook output priority -100; udp dport ${published} dnat ip to ${both("closed")[0]}; }; }'`,
 };
 
@@ -257,6 +266,78 @@ function hostTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
   ];
 }
 
+/** Connections that began before the policies. Here their first packet takes a path that the rules do not judge. */
+function olderTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
+  const { at, inMesh, call, visit, toHost, fromHost, back } = packetsIn(family, isMesh);
+  const answered = (name: string, first: Packet, reply: (request: Packet) => Packet, fate: string, isAllowed = false) =>
+    [older, allowedOlder, 999].map((sourcePort): Trial => {
+      const request = { ...first, sourcePort };
+      const isEnded = isMesh && sourcePort === older && !isAllowed;
+      return {
+        name: `${name}, to port ${sourcePort}`,
+        packets: [request, reply(request)],
+        fate: isEnded ? "dropped" : fate,
+      };
+    });
+  const unjudged = (source: string, target: string): Packet => ({
+    ...fromHost,
+    mark: byEth1,
+    source,
+    target,
+    port: 80,
+  });
+  const byPods = (nextHop: string) => (request: Packet) => ({ ...replyTo(request, "pods"), nextHop });
+  const refusal = (request: Packet): Packet => ({
+    ...replyTo(request, "host"),
+    protocol: "icmp",
+    type: family === 0 ? 3 : 1,
+    quotes: request,
+  });
+  const toOwnHost = { ...toHost, from: "eth0" };
+  return [
+    ...answered("the host answers a pod", toOwnHost, (request) => replyTo(request, "host"), "pods"),
+    ...answered("the host reports an error", toOwnHost, refusal, "pods", true),
+    ...answered("a pod answers the host", { ...fromHost, mark: byEth1 }, byPods("host"), "host"),
+    ...answered("a pod answers a forbidden client", unjudged(at("other"), at("closed")), byPods("tap"), "tap"),
+    ...answered("a pod answers a restricted client", unjudged(at("restricted"), at("open")), byPods("tap"), "tap"),
+    ...answered("a pod answers an allowed client", call, (request) => back(request, "tap"), "tap", true),
+    ...answered("a pod answers itself", { ...call, source: at("closed") }, byPods("tap"), "tap", true),
+    ...trials(
+      "an older connection has had no answer",
+      { ...visit, source: at("closed"), sourcePort: older },
+      "dropped",
+    ),
+    ...(family === 0
+      ? trials("it is for the DNS server", { ...toHost, target: linkLocalAddress, sourcePort: older }, "host")
+      : []),
+  ];
+}
+
+/** TCP connections that have lost their entry in connection tracking. */
+function reversedTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
+  const { at, inMesh, toOther, toHost, fromHost } = packetsIn(family, isMesh);
+  const ofServer = { protocol: "tcp", tcpFlags: ack, sourcePort: 80, port: firstClientPort } as const;
+  const sends = (name: string, packet: Packet, fate: string, withoutPolicy: Partial<Packet>) =>
+    trials(
+      name,
+      { ...packet, ...ofServer },
+      inMesh("dropped", fate),
+      [{ tcpFlags: syn }, fate],
+      [{ sourcePort: firstClientPort }, fate],
+      [{ port: firstClientPort - 1 }, fate],
+      [withoutPolicy, fate],
+    );
+  const toRestricted = { from: "tap", nextHop: "pods", source: at("web"), target: at("restricted") };
+  return [
+    ...sends("a closed server sends first", toOther, "tap", { source: at("open") }),
+    ...sends("a server sends to a restricted client", toRestricted, "pods", { target: at("open") }),
+    ...sends("a closed server sends to its host", { ...toHost, source: at("closed") }, "host", { source: at("open") }),
+    ...sends("the host sends to a restricted client", { ...fromHost, target: at("restricted") }, "pods", {
+      target: at("open"),
+    }),
+  ];
+}
+
 function ipv4Trials(
   sent: Packet,
   toHost: Packet,
@@ -297,6 +378,8 @@ export const compiledSetUps: readonly SetUp[] = [true, false].map((isMesh) =>
     `policies ${isMesh ? "of a mesh" : "in Kubernetes"}`,
     layout,
     [tableOf(isMesh)],
-    ([0, 1] as const).flatMap((family) => [...forwardedTrials(family, isMesh), ...hostTrials(family, isMesh)]),
+    ([0, 1] as const).flatMap((family) =>
+      [forwardedTrials, hostTrials, olderTrials, reversedTrials].flatMap((trialsOf) => trialsOf(family, isMesh)),
+    ),
   ),
 );

@@ -319,6 +319,7 @@ export class FeatureRouter {
         doubt: nothing,
         counts: async () => new Map(),
       }),
+      establishedOf: () => ({ problem: undefined, adopt: nothing, judgeNow: nothing, judgeSoon() {}, close() {} }),
       filterBridgedFrames: nothing,
       forgetConnections: nothing,
     };
