@@ -9,6 +9,7 @@ import type { PolicyAppliedView } from "../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../api/policy-types.ts";
 import { WeaveError } from "../base/error.ts";
 import { cliError } from "./error.ts";
+import { lineOf } from "./manifest-line.ts";
 import { note, print } from "./output.ts";
 import { applyAndReport, printDryRun } from "./policy-dry-run.ts";
 
@@ -16,6 +17,8 @@ interface Manifest {
   readonly file: string;
   /** The router reads it. */
   readonly value: unknown;
+  /** Returns the line of a field in the file. `path`: as in the router's errors. */
+  readonly lineOf: (path: string) => number;
 }
 
 const manifestNames = /\.(ya?ml|json)$/;
@@ -50,7 +53,9 @@ export async function apply(
   } catch (error) {
     const { code, message, facts } = error as WeaveError;
     const manifest = code === "POLICY_INVALID" ? manifests[Number(facts["manifest"])] : undefined;
-    throw manifest === undefined ? error : unusable(manifest.file, message);
+    throw manifest === undefined
+      ? error
+      : unusable(manifest.file, message, manifest.lineOf(String(facts["field"] ?? "")));
   }
 }
 
@@ -131,7 +136,11 @@ export function manifestsIn(file: string, text: string): readonly Manifest[] {
       throw unusable(file, "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor");
     if (value === null) return [];
     const isList = String(value.kind).endsWith("List") && Array.isArray(value.items);
-    return (isList ? (value.items as readonly unknown[]) : [value]).map((one) => ({ file, value: one }));
+    return (isList ? (value.items as readonly unknown[]) : [value]).map((item, at) => ({
+      file,
+      value: item,
+      lineOf: (path: string) => lineOf(text, document.contents, isList ? `items[${at}].${path}` : path),
+    }));
   });
 }
 
@@ -151,6 +160,7 @@ function survivesJson(value: unknown): boolean {
   }
 }
 
-function unusable(file: string, reason: string): WeaveError {
-  return new WeaveError("POLICY_INVALID", `${file}: ${reason}`, { file });
+function unusable(file: string, reason: string, line?: number): WeaveError {
+  if (line === undefined) return new WeaveError("POLICY_INVALID", `${file}: ${reason}`, { file });
+  return new WeaveError("POLICY_INVALID", `${file}:${line}: ${reason}`, { file, line });
 }

@@ -22,7 +22,25 @@ test.each(["shop/db:http", "shop/db:", "", "[fd00::1"])("%j is no target", (text
 test("YAML means what it means to kubectl", () => {
   const text = "a: &a {port: 0120, at: 2026-01-01, time: 1:30, e2: [e2, ., 1e2, .5]}\nb: {<<: *a}\n---\n# nothing";
   const a = { port: 80, at: "2026-01-01", time: "1:30", e2: ["e2", ".", 100, 0.5] };
-  expect(manifestsIn("f", text)).toEqual([{ file: "f", value: { a, b: a } }]);
+  expect(manifestsIn("f", text)).toEqual([{ file: "f", value: { a, b: a }, lineOf: expect.any(Function) }]);
+});
+
+test.each([
+  ["spec.ingress[1].ports[0].port", 10],
+  ['spec.podSelector.matchLabels["example.com/app"]', 6],
+  ["spec.ingress[0].from", 8],
+  ["", 3],
+])("an error about %j is at line %i", (path, line) => {
+  const lines = [
+    "kind: List",
+    "items:",
+    "- spec:",
+    "    podSelector:",
+    "      matchLabels:",
+    "        example.com/app: 7",
+  ];
+  const text = [...lines, "    ingress:", "    - {}", "    - ports:", "      - port:"].join("\n");
+  expect(manifestsIn("f", text)[0]?.lineOf(path)).toBe(line);
 });
 
 test.each([

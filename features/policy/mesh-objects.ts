@@ -232,7 +232,8 @@ function sharedValuesOf(manifests: readonly unknown[]) {
       return readManifest(manifest);
     } catch (error) {
       const object = nameIn(manifest) || `manifest ${at + 1}`;
-      throw apiError("POLICY_INVALID", `${object}: ${(error as Error).message}`, { object, manifest: at });
+      const field = error instanceof WeaveError ? String(error.facts["key"] ?? "") : "";
+      throw apiError("POLICY_INVALID", `${object}: ${(error as Error).message}`, { object, manifest: at, field });
     }
   });
   const values = read.map((one) =>

@@ -6,6 +6,7 @@ import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { seededRandom } from "../../base/random.ts";
 import { blocksOf } from "../markdown.ts";
+import { applicable } from "../policy/applicable.ts";
 import { drawObjects, type Place } from "../policy/draw.ts";
 import { withTiers } from "../policy/draw-tiers.ts";
 import type { Probe } from "../policy/judge.ts";
@@ -223,7 +224,7 @@ test("weave policy explain agrees with real packets under random policies", {
       .replaceAll(/"port":"\w+"/g, '"port":9')
       .replaceAll(/"destinationNamedPort":"\w+"/g, '"tcp":{"destinationPort":{"number":9}}');
     const { namespaces, policies, clusterPolicies = [] } = JSON.parse(numbered) as typeof drawn;
-    await replacePolicies([
+    const manifests = [
       // Few drawn policies restrict egress.
       ...(round % 4 < 2 ? [] : [networkPolicy(`n0/egress-${round}`, { policyTypes: ["Egress"] })]),
       ...namespaces.map((metadata) => ({ apiVersion: "v1", kind: "Namespace", metadata })),
@@ -231,7 +232,8 @@ test("weave policy explain agrees with real packets under random policies", {
       ...clusterPolicies
         .filter(({ spec }) => !spec.egress?.some(({ to }) => to.some(({ nodes }) => nodes)))
         .map(({ metadata, spec }) => clusterPolicy(`${metadata.name}-${round}`, spec)),
-    ]);
+    ];
+    await replacePolicies(applicable(manifests));
     passed.push(...(await compare(`round ${round}`)));
   }
   for (const [kind, all] of Map.groupBy(questions, (one) => one.kind))

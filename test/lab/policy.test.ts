@@ -159,7 +159,7 @@ test("policies apply between a host and its own container, in both directions", 
 test("what Kubernetes refuses is refused with its place, and nothing is applied", async () => {
   const manifests = [networkPolicy("shop/valid", {}), admitting({ form: [] })].map((one) => JSON.stringify(one));
   expect(await applyFile(manifests.join("\n---\n"))).toContain(
-    'db.yaml: shop/db: spec.ingress[0]: unknown field "form"',
+    'db.yaml:3: shop/db: spec.ingress[0]: unknown field "form"',
   );
   expect((await lab.client("h1").call("GET /v1/policy")).policies).toEqual([]);
 });

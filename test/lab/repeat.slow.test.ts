@@ -102,7 +102,8 @@ describe("two hosts", () => {
   const invite = async (host: string) => (await lab.client(host).call("POST /v1/members/invitations", {})).token;
 
   beforeAll(async () => {
-    const spec = { tier: "Admin", priority: 1, subject: { namespaces: {} } };
+    const egress = [{ action: "Deny", to: [{ networks: ["192.0.2.0/24"] }] }];
+    const spec = { tier: "Admin", priority: 1, subject: { namespaces: { matchLabels: { team: "none" } } }, egress };
     const policy = {
       apiVersion: "policy.networking.k8s.io/v1alpha2",
       kind: "ClusterNetworkPolicy",

@@ -21,6 +21,7 @@ import { type PolicyTable, policyTables } from "../../features/policy/listing.ts
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import { recordTag } from "../../host/attachment.ts";
+import { applicable } from "./applicable.ts";
 import { lets } from "./interpret.ts";
 
 const c = "c".repeat(64) as PeerKey;
@@ -110,8 +111,8 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
       await host.put(rowOf(name, addresses[0]!, more));
     }
     if (domain !== "home") await policy.replace(readObjects({ namespaces, pods, policies, clusterPolicies: guards }));
-    else
-      await policy.apply([
+    else {
+      const manifests = [
         ...namespaces.map((metadata) => ({ apiVersion: "v1", kind: "Namespace", metadata })),
         ...policies.map((one) => ({ apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...one })),
         ...guards.map((one) => ({
@@ -119,7 +120,11 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
           kind: "ClusterNetworkPolicy",
           ...one,
         })),
-      ]);
+      ];
+      // The mesh refuses a selector that can match nothing, so only clusters get such policies.
+      fc.pre(applicable(manifests).length === manifests.length);
+      await policy.apply(manifests);
+    }
     await host.record.publish("web");
   }
 
@@ -422,9 +427,9 @@ test("each policy domain's policies protect only its own, and a verdict says whi
   expect(judges.at(-1)?.(domains.home.web, domains.red.db, service).verdict).toBe("unjudged");
   const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
   expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
-  await expect(red.policy.apply([manifest, { ...manifest, spec: ofRed }])).rejects.toThrow("is given twice");
+  await expect(red.policy.apply([manifest, { ...manifest, spec: { ingress: [] } }])).rejects.toThrow("is given twice");
   const ofPods = { ...manifest, spec: ofRed };
-  expect((await home.policy.apply([ofPods])).applied).toMatchObject([{ selected: 0 }]);
+  await expect(home.policy.apply([ofPods])).rejects.toThrow("these policies protect no pods");
   expect(await red.open(domains.blue.web)).toBe("in,out");
   expect(await red.policy.status()).toMatchObject({
     policies: [],

@@ -44,7 +44,8 @@ export function addCommands(program: Command): void {
   command(policy, {
     usage: "rm <policy>",
     summary: "Remove a policy from the whole mesh",
-    details: "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them.",
+    details:
+      "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them.",
     examples: [
       ["policy rm shop/db", ""],
       ["policy rm guard", "a ClusterNetworkPolicy"],

@@ -4,6 +4,7 @@ import type { ClusterPolicyObject, NamespaceObject, PolicyObject } from "../../.
 import { anyObject, fieldError, onlyFieldsOf, read } from "../../../base/json-schema.ts";
 import { printable } from "../../../base/printable.ts";
 import { LabelMap, NamespaceName } from "./fields.ts";
+import { refuseIneffectiveParts, refuseMissingValues } from "./mistakes.ts";
 import type { Policy } from "./policy.ts";
 import { readPolicy } from "./read.ts";
 import { readClusterPolicy } from "./read-cluster-policy.ts";
@@ -46,22 +47,37 @@ const Envelope = onlyFieldsOf({
 /** @throws FIELD_INVALID */
 export function readManifest(value: unknown): Manifest {
   // Check the kind before the fields, because other kinds have other fields.
-  const { apiVersion, kind } = read(anyObject, value);
+  const written = read(anyObject, value);
+  const { apiVersion, kind } = written;
   const type = [kind, apiVersion].map((part) => (typeof part === "string" ? printable(part, 253) : "?")).join(" of ");
   if (!types.includes(type)) throw fieldError("kind", `cannot apply ${type}, only ${types.join(", ")}`);
   const { metadata, spec } = read(Envelope, value);
   const { name, namespace, labels } = metadata;
+  // The envelope has replaced null with defaults.
+  const writtenMetadata = read(anyObject, written["metadata"]);
+  const refuseMistakes = (policy: Policy) => {
+    refuseMissingValues(written["spec"], "spec");
+    refuseNamedPorts(policy);
+    refuseIneffectiveParts(policy, spec);
+  };
   if (kind === "Namespace") {
     const given = read(LabelMap, labels, "metadata.labels");
+    refuseMissingValues(writtenMetadata["labels"], "metadata.labels");
     return { kind, namespace: namespaceOf(read(NamespaceName, name, "metadata.name"), given) };
   }
   if (kind === "ClusterNetworkPolicy") {
     const policy = { metadata: { name }, spec };
-    refuseNamedPorts(readClusterPolicy(policy, undefined));
+    refuseMistakes(readClusterPolicy(policy, undefined));
+    if (writtenMetadata["namespace"] !== undefined)
+      throw fieldError(
+        "metadata.namespace",
+        "has no effect in a ClusterNetworkPolicy. Remove it, and select namespaces in spec.subject",
+      );
     return { kind, policy };
   }
   const policy = { metadata: { namespace, name }, spec };
-  refuseNamedPorts(readPolicy(policy));
+  refuseMistakes(readPolicy(policy));
+  refuseMissingValues(writtenMetadata["namespace"], "metadata.namespace");
   return { kind: "NetworkPolicy", policy };
 }
 

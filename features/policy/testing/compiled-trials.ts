@@ -268,7 +268,7 @@ function hostTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
 
 /** Connections that began before the policies. Here their first packet takes a path that the rules do not judge. */
 function olderTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
-  const { at, inMesh, call, visit, toHost, fromHost, back } = packetsIn(family, isMesh);
+  const { at, call, visit, toHost, fromHost, back } = packetsIn(family, isMesh);
   const answered = (name: string, first: Packet, reply: (request: Packet) => Packet, fate: string, isAllowed = false) =>
     [older, allowedOlder, 999].map((sourcePort): Trial => {
       const request = { ...first, sourcePort };
