@@ -17,6 +17,8 @@ export interface RunPaths {
   readonly forwarding: string;
   /** Copies of the shared values, in a folder for each identity of the host. */
   readonly values: string;
+  /** The addresses that containers have got by DNS, in a file for each container. */
+  readonly resolved: string;
   /** Authenticates the sessions of browsers that look at the map. */
   readonly mapKey: string;
   /** The token of `weave join`, until the router has read it. */
@@ -44,6 +46,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
     role: `${directory}/role`,
     forwarding: `${directory}/forwarding.json`,
     values: `${directory}/values`,
+    resolved: `${directory}/resolved`,
     mapKey: `${directory}/map.key`,
     token: `${directory}/token`,
     routerPid: `${directory}/router.pid`,

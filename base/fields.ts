@@ -5,7 +5,7 @@ import { WeaveError } from "./error.ts";
 export type Fields = Readonly<Record<string, unknown>>;
 
 /** For types that follow from a schema. */
-export type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T;
+export type Frozen<T> = T extends string ? T : T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T;
 
 export function isFields(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && !Array.isArray(value);

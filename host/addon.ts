@@ -65,6 +65,10 @@ interface Addon {
   linkBpf(program: number, device: number, attachType: number, flags: number): number;
   /** Sends an IP packet with its header. 0, or a negative errno. */
   sendPacket(netns: string, packet: Uint8Array): number;
+  /** 0, or an errno. Another process that opens the file for writing then waits until the descriptor is closed, for up to 45 seconds. */
+  takeReadLease(file: number): number;
+  /** 1 if such a process waits, or has stopped waiting; else 0. */
+  isLeaseBroken(file: number): number;
   /** Begins a collection that V8 does in steps, and that also compacts the heap and returns its free pages. */
   beginCompaction(): void;
   /** Returns the free pages of the C library's heap to the kernel. */

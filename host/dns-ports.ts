@@ -6,6 +6,8 @@ import { linkLocalAddress } from "./bridge.ts";
 import { match, type Rule, translateTo } from "./nftables/rules.ts";
 
 export const dnsPort = 53;
+/** Where Docker's resolver listens inside each of its containers. */
+export const dockersResolver = "127.0.0.11";
 /** For TCP and UDP. It is privileged, unassigned, and below the ports that bindresvport(3) takes. */
 export const socketPort = 293;
 /** For UDP only: a second socket takes a container's queries beyond its share. A flood fills only this socket's queue. */

@@ -34,6 +34,16 @@ export function findDocker(): DockerDaemon | undefined {
   return last?.daemon;
 }
 
+/**
+ * The path by which this process reaches a file of dockerd, which may have a mount namespace of its own, as Ubuntu's snap does.
+ * Undefined: it cannot see dockerd.
+ */
+export function pathInDocker(path: string): string | undefined {
+  const pid = findDocker()?.pid;
+  // The link /var/run is absolute, and would lead back to our own files.
+  return pid === undefined ? undefined : `/proc/${pid}/root${path.replace(/^\/var\/run\//, "/run/")}`;
+}
+
 export function isDockerRunning(): boolean {
   return findDocker() !== undefined;
 }

@@ -44,6 +44,8 @@ export interface InspectedContainer extends ListedContainer {
   /** From `--dns`. */
   readonly dnsServers: readonly string[];
   readonly published: readonly PublishedPort[];
+  /** It is privileged, or has CAP_NET_ADMIN. */
+  readonly mayChangeRules: boolean;
 }
 
 /** A container on one of its runtime's networks, of any driver. */
@@ -103,6 +105,9 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     resolvConf: sent.ResolvConfPath || undefined,
     dnsServers: textsIn(hostConfig?.Dns),
     published: publishedIn(settings?.Ports ?? {}),
+    mayChangeRules:
+      hostConfig?.Privileged === true ||
+      textsIn(hostConfig?.CapAdd).some((name) => /^(CAP_)?(NET_ADMIN|ALL)$/i.test(name)),
   };
 }
 

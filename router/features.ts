@@ -5,6 +5,7 @@ import type { ReadyView } from "../api/status.ts";
 import type { Cidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { cniFeature } from "../cni/feature.ts";
+import { allowlistOf } from "../features/containers/allowlist.ts";
 import { Containers } from "../features/containers/containers.ts";
 import { Directory } from "../features/containers/directory.ts";
 import type { EndpointTable } from "../features/containers/endpoint-table.ts";
@@ -21,6 +22,7 @@ import { StoredNames } from "../features/containers/stored-names.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { HostDocker } from "../features/docker/host-docker.ts";
+import { HostEgress } from "../features/egress/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
 import type { FlowKey } from "../features/flows/flow-counters.ts";
@@ -37,6 +39,7 @@ import { sourcesFeature } from "../features/sources/feature.ts";
 import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { probePort } from "../features/subnet-routes/route-guard.ts";
 import { suggestFeature } from "../features/suggest/feature.ts";
+import { journalFilesIn } from "../host/journal-files.ts";
 import { missingProtections } from "../host/protections.ts";
 import { readRefusedSenders } from "../host/spoof.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -74,6 +77,7 @@ export function featuresOf(
     directory,
     own: containers.names,
     datapathSocket: paths.datapathSocket,
+    journals: journalFilesIn(paths.resolved),
   });
   // Beside another pod network, the host is a gateway like any other.
   const isNode = config.expectPolicy;
@@ -114,7 +118,14 @@ export function featuresOf(
     port === probePort &&
     [client, server].every((one) => directory.at(one)?.kind === "host");
   const flows = new HostFlows({ ...context, directory, isProbe }, config.countFlows);
-  policy.enforced = (judge) => flows.enforced(judge);
+  const egress = new HostEgress({
+    ...context,
+    names,
+    domain: config.dns.domain,
+    hadAllowlists: stored.existing().some(allowlistOf),
+    refusedName: (row, name) => flows.refusedName(row, name),
+  });
+  policy.enforced = (judge) => flows.enforced(egress.judging(judge));
   const refusedSenders = new RefusedSenders({ ...context, table, networks });
   const publishing = {
     names: names.server.index,
@@ -153,6 +164,8 @@ export function featuresOf(
     exposure,
     publish.returnRoutes,
     record,
+    // Permits the containers that an allowlist names, so the directory must be complete.
+    egress,
     // Answers the queries that have waited, so the directory must have this host's own entries.
     names,
     reversePathFeature(context, networks),

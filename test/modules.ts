@@ -165,6 +165,10 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "suggests policies from the recorded flows, and judges these flows for a dry run",
     imports: ["features/containers", "features/policy", "features/policy/objects", "features/policy/compiler"],
   },
+  "features/egress": {
+    job: "the label weave.egress: a container reaches only the names and networks that it lists",
+    imports: ["features/containers", "features/dns", "features/policy"],
+  },
   "features/port-mapping": {
     job: "asks the home router to forward the port",
     imports: ["features/subnet-routes"],

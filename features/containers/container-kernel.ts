@@ -2,11 +2,11 @@
 import { attachContainer, detachContainers } from "../../host/attach.ts";
 import { changePortIdentity, interfacesIn } from "../../host/attached-interface.ts";
 import { isWaiting } from "../../host/attachment.ts";
-import { findDocker } from "../../host/docker-daemon.ts";
+import { pathInDocker } from "../../host/docker-daemon.ts";
 import { Reconciler } from "../../host/kernel/reconciler.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { linkSummaries } from "../../host/kernel/watch.ts";
-import { getLink } from "../../host/netlink/link.ts";
+import { getLink, listLinks } from "../../host/netlink/link.ts";
 import { dropWaitingPackets } from "../../host/netlink/neighbour.ts";
 import { type NetnsIdentity, namespacesByIdentity, netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
 
@@ -41,11 +41,15 @@ export const containerKernel = {
     return new Set([...(await linkSummaries()).values()].flatMap(({ hasCarrier, name }) => (hasCarrier ? name : [])));
   },
 
+  /** The names of a namespace's Ethernet interfaces that are up. Kernel modules put others into each namespace, which are down. */
+  async ethernetsIn(netns: string): Promise<readonly string[]> {
+    const links = await listLinks(undefined, netns);
+    return links.filter(({ isEthernet, isUp }) => isEthernet && isUp).map(({ name }) => name);
+  },
+
   /** `key`: as `Sandbox.key`. A Docker with a mount namespace of its own, such as Ubuntu's snap, has the file only there. */
   async namespaceOfSandbox(key: string): Promise<Namespace | undefined> {
-    // The link /var/run is absolute, and would lead back to our own files.
-    const inDaemon = () => `/proc/${findDocker()?.pid}/root${key.replace(/^\/var\/run\//, "/run/")}`;
-    return (await namespaceAt(key)) ?? namespaceAt(inDaemon());
+    return (await namespaceAt(key)) ?? namespaceAt(pathInDocker(key) ?? key);
   },
 
   /** A new reconciler each time, because a path may mean another namespace later. @throws as `Kernel.set` */

@@ -1,4 +1,5 @@
 /** The containers of this host: the operations of the API and of the runtimes' plugins, which all become requests to the endpoint machine. */
+
 import type { AddressRequest } from "../../api/address-notation.ts";
 import { changing } from "../../api/changes.ts";
 import type { AttachedView, AttachRequest, ContainerView, DetachedView } from "../../api/containers.ts";
@@ -17,6 +18,7 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted } from "./address-requests.ts";
 import { Adoption } from "./adoption.ts";
+import { allowlistGuards } from "./allowlist-guards.ts";
 import { ArpRetries } from "./arp-retries.ts";
 import { changesOf, interfaceToChange, networkMeant } from "./attach-request.ts";
 import { declareClosedPorts } from "./closed-ports.ts";
@@ -97,6 +99,7 @@ export class Containers implements Feature {
     this.#adoption = new Adoption(deps);
     this.namespaces = new Namespaces(table, containerKernel, (port) => this.lifeCycle.run({ kind: "configure", port }));
     this.hostRoutes = new HostRoutes(deps.settings, this.namespaces);
+    this.namespaces.declare(allowlistGuards);
     this.#arpRetries = new ArpRetries(deps, table, this.namespaces);
     const handlers = effectHandlers({
       ...deps,

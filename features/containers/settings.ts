@@ -4,6 +4,7 @@ import { hashOf } from "../../base/bytes.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import { composeProject, weavePrefix } from "../../host/container-labels.ts";
+import { type Allowlist, egressLabel, parseAllowlist } from "./allowlist.ts";
 import { destinationsOf } from "./container-routes.ts";
 
 /** An absent field is not set. */
@@ -17,6 +18,8 @@ export interface Settings {
   readonly routes?: readonly string[] | undefined;
   /** As `Attachment.allowed`. */
   readonly allowed?: readonly string[] | undefined;
+  /** From the label `weave.egress`. `weave attach` has no flag for it. */
+  readonly allowlist?: Allowlist | undefined;
   /** Labels that the container has from its image, or that its user repeated from there. They are only for warnings. */
   readonly ignored?: Readonly<Record<string, string>> | undefined;
   /** The keys of the labels that policies do not see, because Kubernetes would refuse their values. They are only for warnings. */
@@ -24,7 +27,7 @@ export interface Settings {
 }
 
 const namespaceLengthMax = 63;
-const settingLabels = ["namespace", "name", "route", "allow-address"].map((flag) => weavePrefix + flag);
+const settingLabels = ["namespace", "name", "route", "allow-address", "egress"].map((flag) => weavePrefix + flag);
 
 /**
  * `labels`: the container's own. Those that Kubernetes' syntax cannot hold are hidden from policies. `all` includes those of its image.
@@ -49,6 +52,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     throw invalid("weave.allow-address", "addresses, networks without host bits, or MAC addresses");
   const routes = listAt("weave.route");
   routes?.forEach(destinationsOf);
+  const destinations = listAt(egressLabel);
   const ignored = Object.entries(all).filter(([key, value]) => !Object.hasOwn(labels, key) && isLabelValue(value));
   // No policy can name an invalid key, so such a label needs no warning.
   const withValidKey = entries.filter(([key]) => !key.startsWith(weavePrefix) && isLabelKey(key));
@@ -60,6 +64,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     names: listAt("weave.name"),
     routes,
     allowed,
+    ...(destinations && { allowlist: parseAllowlist(destinations) }),
     ...(ignored.length > 0 && { ignored: Object.fromEntries(ignored) }),
     ...(unselectable.length > 0 && { unselectable }),
   };

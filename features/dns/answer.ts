@@ -65,7 +65,7 @@ export function answerWith({ name, type }: Question, addresses: readonly string[
 }
 
 /** A resolver with a search list adds the domain to a name. */
-export function withoutDomain(name: string, { domain }: Zone): string {
+export function withoutDomain(name: string, { domain }: Pick<Zone, "domain">): string {
   return name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name;
 }
 

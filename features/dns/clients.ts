@@ -6,7 +6,7 @@
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { type Attachment, dockerPartOf, sandboxOf } from "../../host/attachment.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { addressesOn } from "../containers/endpoint-row.ts";
+import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 
 /** A separate network's subnet in one family: `10.38.0.0/24`. */
@@ -15,18 +15,23 @@ export interface Subnet {
   readonly range: Prefix;
 }
 
+/** A container's interface, as the DNS server needs it. */
+export type ClientRow = Attachment & Pick<EndpointRow, "resolvers">;
+
 export interface Clients {
   /** The networks of a container in the order of `searchOrder`, by each of its addresses and by its sandbox. */
   readonly containers: ReadonlyMap<string, readonly number[]>;
   /** The interface that has each address of a container. */
-  readonly addresses: ReadonlyMap<string, Attachment>;
+  readonly addresses: ReadonlyMap<string, ClientRow>;
+  /** An interface of each sandbox. */
+  readonly sandboxes: ReadonlyMap<string | undefined, ClientRow>;
   /** For other clients: devices behind a LAN port, and floating addresses. */
   readonly subnets: readonly Subnet[];
 }
 
 type NameOfNetwork = (network: number) => string | undefined;
 
-export function clientsOf(attached: readonly Attachment[], subnets: readonly Subnet[], nameOf: NameOfNetwork): Clients {
+export function clientsOf(attached: readonly ClientRow[], subnets: readonly Subnet[], nameOf: NameOfNetwork): Clients {
   const containers = new Map<string, readonly number[]>();
   // An interface of `weave attach` has no sandbox, but the other interfaces of its container may.
   const sandboxes = new Map(attached.filter(sandboxOf).map((row) => [dockerPartOf(row)?.container, sandboxOf(row)]));
@@ -37,7 +42,7 @@ export function clientsOf(attached: readonly Attachment[], subnets: readonly Sub
       containers.set(key, networks);
   }
   const addresses = new Map(attached.flatMap((one) => addressesOn(one).map((address) => [address, one] as const)));
-  return { containers, addresses, subnets };
+  return { containers, addresses, subnets, sandboxes: new Map(attached.map((row) => [sandboxOf(row), row])) };
 }
 
 /** The networks of a container's interfaces, in the order in which it searches them for a name. */

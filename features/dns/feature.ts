@@ -2,6 +2,7 @@
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { withReading } from "../../base/metric.ts";
 import { hasAttachments } from "../../host/attachment.ts";
+import type { JournalFiles } from "../../host/journal-files.ts";
 import { missingOptions } from "../../host/kernel/missing-options.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { countDnsShares } from "../../host/spoof.ts";
@@ -21,6 +22,7 @@ interface Parts {
   readonly directory: DirectoryView;
   readonly own: ContainerNames;
   readonly datapathSocket?: string;
+  readonly journals?: JournalFiles;
 }
 
 export function namesFeature(context: FeatureContext, options: NamesOptions, { own, ...parts }: Parts) {

@@ -8,13 +8,17 @@ import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { formatCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import type { Ip, Prefix } from "../../base/ip.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { FromProcess } from "../../datapath/process-messages.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { sandboxOf } from "../../host/attachment.ts";
+import { dockersResolver } from "../../host/dns-ports.ts";
+import type { JournalFiles } from "../../host/journal-files.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
+import { listOwnAddresses } from "../../host/own-addresses.ts";
 import type { Task } from "../../host/periodic.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
@@ -33,7 +37,9 @@ import {
 import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
 import { HeldSockets } from "./held-sockets.ts";
 import type { NameRecord } from "./name-index.ts";
-import { dockersResolver, sendHeartbeat } from "./sandbox.ts";
+import { isPublicAddress } from "./public-address.ts";
+import { ResolvedNames } from "./resolved-names.ts";
+import { sendHeartbeat } from "./sandbox.ts";
 import { DnsServer } from "./server.ts";
 
 export interface NamesOptions {
@@ -47,7 +53,17 @@ export interface NamesOptions {
 export interface NamesDeps
   extends Pick<
     FeatureContext,
-    "self" | "values" | "share" | "host" | "check" | "isAdmin" | "clusterOf" | "confinement" | "endpoints" | "event"
+    | "self"
+    | "values"
+    | "share"
+    | "host"
+    | "check"
+    | "isAdmin"
+    | "clusterOf"
+    | "confinement"
+    | "endpoints"
+    | "event"
+    | "clock"
   > {
   readonly mayUseNetwork: FeatureContext["mayUseNetwork"];
   ipam(): Pick<ReturnType<FeatureContext["ipam"]>, "range" | "ipv6Prefix" | "addressOwners">;
@@ -55,6 +71,8 @@ export interface NamesDeps
   readonly directory: DirectoryView;
   /** The socket of the datapath process, which holds the server's sockets. */
   readonly datapathSocket?: string;
+  /** For `ResolvedNames`. */
+  readonly journals?: JournalFiles;
 }
 
 /** The names of one host in the index, and the facts about the host with which they were read. */
@@ -66,10 +84,16 @@ interface Indexed {
 }
 
 const listenEveryMs: Millis = 2_000;
+const expireEveryMs: Millis = 60_000;
+/** Listing the addresses of a host with many containers takes milliseconds. */
+const ownAddressesFreshMs: Millis = 5_000;
 
 export class MeshNames {
   readonly name = "names";
-  readonly tasks: readonly Task[] = [{ everyMs: listenEveryMs, run: async () => this.#listen() }];
+  readonly tasks: readonly Task[] = [
+    { everyMs: listenEveryMs, run: async () => this.#listen() },
+    { everyMs: expireEveryMs, run: async () => this.server.resolvedNames.expire() },
+  ];
   readonly server: DnsServer;
   readonly #options: NamesOptions;
   readonly #deps: NamesDeps;
@@ -80,6 +104,7 @@ export class MeshNames {
   #clients: { readonly rows: readonly Attachment[]; readonly clients: Clients } | undefined;
   readonly #networkName = (number: number) =>
     number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
+  #ownAddresses: { readonly readAt: Millis; readonly prefixes: readonly Prefix[] } | undefined;
   #failures = "";
   #isServing = false;
 
@@ -90,6 +115,7 @@ export class MeshNames {
     this.#held = new HeldSockets(deps.datapathSocket);
     this.server = new DnsServer(options, {
       held: this.#held,
+      resolvedNames: new ResolvedNames(deps.journals, deps.clock),
       onUse: (hosts) => deps.check(hosts),
       clients: () => this.#currentClients(),
       networkName: this.#networkName,
@@ -101,6 +127,9 @@ export class MeshNames {
   /** Queries that have waited are answered now, so the directory must be complete. */
   begin(): void {
     this.#isServing = true;
+    const { endpoints } = this.#deps;
+    this.server.resolvedNames.keepOnly(endpoints.all());
+    endpoints.watch(({ removed }) => removed.length > 0 && this.server.resolvedNames.keepOnly(endpoints.all()));
     this.#held.begin();
     // Docker needs a while to report many containers, and its resolver must not deny the mesh's names meanwhile.
     for (const socket of this.#held.inheritedAt(dockersResolver)) sendHeartbeat(socket);
@@ -165,6 +194,23 @@ export class MeshNames {
         : networks.map((one) => ({ network: numberOf(one) }));
     const sandbox = sandboxOf(this.#currentClients().addresses.get(from) ?? {});
     return this.server.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
+  }
+
+  /** The addresses of all replicas that have this name, for a container with these interfaces. */
+  replicasOf(name: string, interfaces: readonly Attachment[]): readonly string[] {
+    const { domain } = this.#options;
+    const seen = this.server.index.seenFrom(searchOrder(interfaces, this.#networkName));
+    const whole = name.includes(".") ? name : `${name}.${domain}`;
+    const [found] = (whole.endsWith(`.${domain}`) ? seen.named(whole) : seen.outside(name, domain)) ?? [];
+    return found === undefined ? [] : this.server.index.replicasOf(found).flatMap(({ addresses }) => addresses);
+  }
+
+  /** Whether a name of the internet may open this address. */
+  isPublic(address: Ip): boolean {
+    const now = this.#deps.clock.now();
+    if (this.#ownAddresses === undefined || now - this.#ownAddresses.readAt > ownAddressesFreshMs)
+      this.#ownAddresses = { readAt: now, prefixes: listOwnAddresses() };
+    return isPublicAddress(address, [...this.#ranges(), ...this.#ownAddresses.prefixes]);
   }
 
   /** Addresses without a server, and names of this host that other hosts ignore: they are outside the domain, or belong to another owner. */
@@ -359,13 +405,17 @@ export class MeshNames {
     return this.#clients.clients;
   }
 
+  /** The mesh's, in both families. */
+  #ranges(): readonly Prefix[] {
+    const { range, ipv6Prefix } = this.#deps.ipam();
+    return [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((prefix) => prefix ?? []);
+  }
+
   /** Also retries the addresses that failed. */
   #listen(): void {
     if (!this.#isServing) return;
     this.#held.reconcile();
-    const { range, ipv6Prefix } = this.#deps.ipam();
-    const ranges = [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((one) => one ?? []);
-    this.server.listen(this.#options.listenAt, ranges);
+    this.server.listen(this.#options.listenAt, this.#ranges());
     const { failures } = this.server.listening;
     if (JSON.stringify(failures) === this.#failures) return;
     this.#failures = JSON.stringify(failures);

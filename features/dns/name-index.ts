@@ -77,6 +77,11 @@ class Ranked {
     return found;
   }
 
+  /** The name records of all ranks. */
+  every(key: string): readonly NameRecord[] {
+    return this.#ranks.flatMap((rank) => [...(rank.get(key) ?? [])]);
+  }
+
   add(key: string, record: NameRecord): void {
     const map = this.#mapOf(record);
     const records = map.get(key) ?? new Set();
@@ -153,6 +158,11 @@ export class NameIndex {
         return [...new Set(own.filter(leadsHere).map(({ name }) => name))];
       },
     };
+  }
+
+  /** The name records that are replicas of this one, also those that responses leave out while a healthier one exists. */
+  replicasOf({ name, network, level }: NameRecord): readonly NameRecord[] {
+    return this.#byName.every(keyOf(name, network)).filter((record) => record.level === level);
   }
 
   /** A name record of an earlier level that takes the name. Undefined: there is none, or it has the same addresses. */

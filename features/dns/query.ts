@@ -69,8 +69,23 @@ export function questionEnd(query: Buffer): number {
 
 /** The name of a plain query's question, in lower case. */
 export function queriedName(query: Buffer): string {
+  return labelsOf(query).join(".").toLowerCase();
+}
+
+/**
+ * As `queriedName`. Undefined if a label has other bytes than those of host names. With a dot inside a label, the text of a name in any
+ * zone could look like that of a permitted name.
+ */
+export function queriedHostName(query: Buffer): string | undefined {
+  const labels = labelsOf(query);
+  return labels.length > 0 && labels.every((label) => /^[\w-]+$/.test(label))
+    ? labels.join(".").toLowerCase()
+    : undefined;
+}
+
+function labelsOf(query: Buffer): readonly string[] {
   const labels: string[] = [];
   for (let at = headerLength, length = query[at]; length; at += 1 + length, length = query[at])
     labels.push(query.toString("latin1", at + 1, at + 1 + length));
-  return labels.join(".").toLowerCase();
+  return labels;
 }

@@ -150,6 +150,11 @@ export function failure(query: Buffer): Uint8Array {
   return refusal(query, codes.serverFailure).bytes;
 }
 
+/** The response to a query that the client may not ask. After REFUSED, musl would wait for 5 seconds and skip the rest of its search list. */
+export function noSuchName(query: Buffer): Uint8Array {
+  return refusal(query, codes.noName).bytes;
+}
+
 /** With the question, if it can be read: resolvers such as c-ares accept no response without it. */
 function refusal(query: Buffer, code: number) {
   const end = questionEnd(query);

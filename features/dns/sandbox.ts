@@ -9,7 +9,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../../host/addon.ts";
-import { dnsPort } from "../../host/dns-ports.ts";
+import { dnsPort, dockersResolver } from "../../host/dns-ports.ts";
 import { chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { writeTable } from "../../host/kernel/tables.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
@@ -29,7 +29,6 @@ import {
 import { datagramSocketOn } from "./datagram-socket.ts";
 import type { HeldSockets } from "./held-sockets.ts";
 
-export const dockersResolver = "127.0.0.11";
 /** The source of the queries that we pass on, by which the rules know them. */
 const forwarder = "127.0.67.83";
 

@@ -16,14 +16,16 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import { ClientQuota } from "./client-quota.ts";
-import { type Clients, networksOf } from "./clients.ts";
+import { type ClientRow, type Clients, networksOf } from "./clients.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { FairQueue } from "./fair-queue.ts";
 import type { HeldSockets } from "./held-sockets.ts";
 import { LocalNames } from "./local-names.ts";
 import { type IndexDeps, NameIndex } from "./name-index.ts";
-import { isPlainQuery, queriedName } from "./query.ts";
-import { failure, Responder } from "./responder.ts";
+import { isPlainQuery, queriedHostName, queriedName } from "./query.ts";
+import { addressesIn } from "./records.ts";
+import type { ResolvedNames } from "./resolved-names.ts";
+import { failure, noSuchName, Responder } from "./responder.ts";
 import { heartbeatEveryMs, Sandbox } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { isRefusal, Upstream } from "./upstream.ts";
@@ -60,6 +62,15 @@ interface Deps extends Pick<IndexDeps, "networkName"> {
   readonly onUse: (hosts: readonly PeerKey[]) => void;
   readonly clients: () => Clients;
   readonly held: HeldSockets;
+  readonly resolvedNames: ResolvedNames;
+}
+
+/** Decides which queries get an answer at all. */
+export interface QueryScreen {
+  /** `name`: as `queriedHostName` returns it. */
+  permits(sender: Attachment, name: string | undefined): boolean;
+  /** For an address of the mesh that no container has. True: the query may be from a container that has just ended. */
+  isUnattributable(client: string): boolean;
 }
 
 const reportUseEveryMs = 1_000;
@@ -76,6 +87,10 @@ export class DnsServer {
   listening: Listening = { addresses: [], failures: {} };
   /** The DNS servers of clusters, by zone. Subnet routes set it. */
   resolvers = (): ReadonlyMap<string, string> => new Map();
+  screen: QueryScreen = { permits: () => true, isUnattributable: () => false };
+  /** A response to a container waits for these, so that rules can permit its addresses first. It fails if one of them fails. */
+  readonly beforeResponse: ((receiver: Attachment) => Promise<void> | undefined)[] = [];
+  readonly resolvedNames: ResolvedNames;
   readonly #zone: Zone;
   readonly #clients: () => Clients;
   readonly #responder: Responder;
@@ -93,7 +108,8 @@ export class DnsServer {
   readonly #serialize = oneAtATime();
   readonly #queue = new FairQueue();
 
-  constructor(zone: Zone, { onUse, clients, networkName, held }: Deps) {
+  constructor(zone: Zone, { onUse, clients, networkName, held, resolvedNames }: Deps) {
+    this.resolvedNames = resolvedNames;
     this.#held = held;
     this.#zone = zone;
     this.#clients = clients;
@@ -263,9 +279,15 @@ export class DnsServer {
     const [sandbox, clients] = [this.#sandboxes.get(client), this.#clients()];
     // The container has left while its query waited.
     if (sandbox === undefined ? asked.isInSandbox : !clients.containers.has(client)) return;
+    const row = sandbox ? clients.sandboxes.get(client) : clients.addresses.get(client);
     const networks = networksOf(clients, client);
     let response = this.#responder.respond(query, isStream, networks);
-    const sandboxId = sandbox ? client : sandboxOf(clients.addresses.get(client) ?? {});
+    if (response.kind === "ignore") return;
+    if (row !== undefined && isPlainQuery(query) && !this.screen.permits(row, queriedHostName(query))) {
+      this.counts.unknown++;
+      return send(noSuchName(query));
+    }
+    const sandboxId = sandbox ? client : sandboxOf(row ?? {});
     if (sandboxId !== undefined && response.kind === "answer") {
       const lookUp = this.localNames.of(sandboxId);
       // Without a response the client asks again.
@@ -275,20 +297,40 @@ export class DnsServer {
     if (response.kind === "ignore") return;
     if (response.kind === "answer") {
       this.counts[response.isName ? "answered" : "unknown"]++;
-      send(response.bytes);
-      return;
+      return this.#deliver(asked, row, response.bytes);
     }
+    if (row === undefined && this.#isOfMesh(client) && this.screen.isUnattributable(client)) return;
     const forwarded = await this.#forward(asked, clients.addresses.get(client), networks);
     if (forwarded !== undefined && !isRefusal(forwarded)) {
       this.counts.forwarded++;
-      send(forwarded);
-    } else {
-      this.counts[response.otherwise === undefined ? "failed" : "unknown"]++;
-      send(response.otherwise ?? forwarded ?? failure(query));
+      const [name, answer] = [queriedHostName(query), addressesIn(forwarded)];
+      // The container may have ended while the query was under way.
+      if (
+        row !== undefined &&
+        name !== undefined &&
+        answer.addresses.length > 0 &&
+        this.#clients().containers.has(client)
+      )
+        this.resolvedNames.record(row, { name, ...answer });
+      return this.#deliver(asked, row, forwarded);
     }
+    this.counts[response.otherwise === undefined ? "failed" : "unknown"]++;
+    send(response.otherwise ?? forwarded ?? failure(query));
   }
 
-  async #forward({ query, isStream, client }: Asked, row: Attachment | undefined, networks: readonly number[]) {
+  async #deliver({ query, send }: Asked, row: Attachment | undefined, response: Uint8Array): Promise<void> {
+    const pending = row === undefined ? [] : this.beforeResponse.flatMap((prepare) => prepare(row) ?? []);
+    // Most responses wait for nothing, and are sent in the same turn.
+    if (pending.length === 0) return send(response);
+    send(
+      await Promise.all(pending).then(
+        () => response,
+        () => failure(query),
+      ),
+    );
+  }
+
+  async #forward({ query, isStream, client }: Asked, row: ClientRow | undefined, networks: readonly number[]) {
     // A forwarded query would let data leave a container that has no egress interface, or a pod whose policies close the cluster's DNS.
     if (row?.isInternal || row?.pod !== undefined) return undefined;
     const name = `.${queriedName(query)}`;
@@ -297,6 +339,7 @@ export class DnsServer {
     return this.#upstream.ask(query, isStream, this.#quotaKey(client), {
       server,
       netns: this.#sandboxes.get(client)?.netns,
+      chosen: row?.resolvers,
     });
   }
 }

@@ -8,10 +8,12 @@ import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { connect, Socket } from "node:net";
 import { familyOf } from "../../base/ip.ts";
+import { dockersResolver } from "../../host/dns-ports.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
+import { resolvedConf } from "../../host/resolved.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { numberedAs, passedOn, questionEnd } from "./query.ts";
-import { connectIn, dockersResolver } from "./sandbox.ts";
+import { connectIn } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { uncached } from "./uncached.ts";
 
@@ -28,14 +30,23 @@ const headerLength = 12;
 /** SERVFAIL, NOTIMP and REFUSED: the next server may respond. The C library asks it after the same codes. */
 const refusals = [2, 4, 5];
 
-/** In place of the host's servers: Docker's resolver in a namespace, or a cluster's server. */
-type Via = { readonly netns?: string | undefined; readonly server?: string | undefined };
+/** Where a query goes in place of the host's servers. The first field that is set counts. */
+interface Via {
+  /** A cluster's server. */
+  readonly server?: string | undefined;
+  /** The namespace of Docker's resolver. */
+  readonly netns?: string | undefined;
+  /** The servers that Docker's resolver would ask. Only those that the host does not use count: they are from `--dns`. */
+  readonly chosen?: readonly string[] | undefined;
+}
 
 export class Upstream {
   readonly #isOwn: (address: string) => boolean;
   readonly #underWay = new Map<string, Promise<Buffer | undefined>>();
   readonly #quota = new ClientQuota(queriesMax);
   #servers: readonly string[] = [];
+  /** The servers that systemd-resolved asks. */
+  #behindStub: readonly string[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
   /** The server that answered last is asked first. */
   #first: string | undefined;
@@ -66,13 +77,22 @@ export class Upstream {
     if (now >= this.#readAt + rereadMs) {
       this.#readAt = now;
       this.#servers = serversIn(resolvConf).filter((address) => !this.#isOwn(address));
+      this.#behindStub = serversIn(resolvedConf);
     }
     return this.#servers;
   }
 
+  #serversFor({ chosen = [] }: Via): readonly string[] {
+    const { servers } = this;
+    const others = chosen.filter((address) => !this.#isOwn(address));
+    return others.every((address) => servers.includes(address) || this.#behindStub.includes(address))
+      ? servers
+      : others;
+  }
+
   /** A query that is under way already is not sent again. */
   #askOnce(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
-    const key = `${via.server ?? via.netns} ${isStream} ${query.toString("latin1", 2)}`;
+    const key = `${via.server ?? via.netns ?? via.chosen?.join()} ${isStream} ${query.toString("latin1", 2)}`;
     const asked =
       this.#underWay.get(key) ?? this.#askAll(query, isStream, via).finally(() => this.#underWay.delete(key));
     this.#underWay.set(key, asked);
@@ -88,7 +108,9 @@ export class Upstream {
     }
     if (via.netns !== undefined) return ask(dockersResolver, query, via.netns).catch(() => undefined);
     let refusal: Buffer | undefined;
-    for (const server of this.servers.toSorted((a, b) => Number(b === this.#first) - Number(a === this.#first))) {
+    for (const server of this.#serversFor(via).toSorted(
+      (a, b) => Number(b === this.#first) - Number(a === this.#first),
+    )) {
       // A failure to open a socket counts as no response.
       const response = await ask(server, query).catch(() => undefined);
       if (response === undefined) continue;

@@ -11,6 +11,7 @@ import { ipOf } from "../../base/ip.ts";
 import { dockerPartOf, type Sandbox, sandboxOf } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
+import { assertOnlyWeaves, egressLabel } from "../containers/allowlist.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
 import { settingsIn } from "../containers/descriptions.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
@@ -124,6 +125,11 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   // A new container may have routes that this host does not know yet.
   if (container === undefined && wasUp)
     throw refusal("Docker did not report the container's labels in time. Start it again");
+  if (container?.labels?.[egressLabel] !== undefined)
+    assertOnlyWeaves(
+      container.name,
+      container.ownNetworks.map(({ name }) => `the network ${name}`),
+    );
   if (container !== undefined && !container.isInternal && egressNetworkOf(container) === undefined)
     await egressPorts.ensureBridge();
   if (container !== undefined) await assertNotAttached(before, container, textAt(request, "SandboxKey") ?? "", overlay);
@@ -134,6 +140,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   if (before.description) void overlay.follower.refresh(idOf(before));
   const row = existingRowOf(request, overlay);
   if (container !== undefined) assertRoutesTakeEffect(row, container);
+  await overlay.shutter.beforeStart(row, sandbox, waitingName(ownerBy(row)));
   await Promise.all([
     // For the DNS server, and for the routes of the container's other interfaces.
     overlay.routes.whileDockerWaits(sandbox.key, () => containers.lifeCycle.run({ kind: "configure", port })),

@@ -115,6 +115,7 @@ export class HostDocker implements Feature {
       adapter.isUp ? adapter.files.warnings() : [],
       follower.warnings(),
       egressPorts.warnings(),
+      this.#overlay.shutter.warnings(),
       this.#network.problem ?? [],
       this.#dns?.resolvers.warnings() ?? [],
     ].flat();

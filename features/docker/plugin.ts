@@ -9,6 +9,7 @@ import { MulticastRoutes } from "./multicast-routes.ts";
 import { neighbourSettings } from "./neighbour-settings.ts";
 import { NetworkRoutes } from "./network-routes.ts";
 import { PoolLock } from "./pool-lock.ts";
+import { ResolverShutter } from "./resolver-shutter.ts";
 
 export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "random"> {
   readonly adapter: DockerAdapter;
@@ -16,6 +17,7 @@ export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "
   readonly egressPorts: EgressPorts;
   readonly routes: NetworkRoutes;
   readonly pools: PoolLock;
+  readonly shutter: ResolverShutter;
   /** The last IPv6 address of each pool. Docker's request for it does not name the IPv4 address that it follows. */
   readonly latestIpv6: Map<string, string>;
 }
@@ -40,6 +42,7 @@ export function dockerOverlay(
     follower: overlay.containers.follow(adapter),
     egressPorts: new EgressPorts({ ...context, overlay, adapter }, kernel),
     routes,
+    shutter: new ResolverShutter(overlay, adapter, context.event),
     pools: new PoolLock(),
     latestIpv6: new Map(),
   };

@@ -5,11 +5,12 @@
  * there only when the container has started, and may miss its first queries.
  */
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { type Attachment, dockerPartOf, sandboxOf } from "../../host/attachment.ts";
+import { dockerPartOf, sandboxOf } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { queuesByName } from "../../host/serialize.ts";
+import { allowlistOf } from "../containers/allowlist.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import { isPinned } from "../containers/host-routes.ts";
@@ -44,6 +45,9 @@ export class DockerResolvers implements NamespaceOwner<string> {
       const before = sandboxes;
       sandboxes = this.#sandboxes();
       for (const key of before.difference(sandboxes)) this.#leave(key);
+      // A container that was restarted with Docker shows its labels only now.
+      for (const key of put.filter(allowlistOf).flatMap((row) => sandboxOf(row) ?? []))
+        void this.#bySandbox(key, () => this.#server.stopIn(key));
       this.#answer(put);
     });
     overlay.adapter.onInspected = ({ id }) => this.#answer(overlay.endpoints.all().filter((row) => idOf(row) === id));
@@ -54,7 +58,8 @@ export class DockerResolvers implements NamespaceOwner<string> {
    * Call it also when Docker has started: the path of a namespace may have led through the process of the previous dockerd.
    */
   async takeOver(): Promise<void> {
-    for (const key of this.#sandboxes()) {
+    const shut = new Set(this.#overlay.endpoints.all().filter(allowlistOf).map(sandboxOf));
+    for (const key of this.#sandboxes().difference(shut)) {
       const namespace = await this.#overlay.containers.kernel.namespaceOfSandbox(key);
       if (namespace !== undefined && this.#sandboxes().has(key) && !this.#failures.has(key))
         await this.states(key, namespace).catch(() => ignoreError("dns-redirection-is-retried"));
@@ -67,7 +72,9 @@ export class DockerResolvers implements NamespaceOwner<string> {
     this.#answer(this.#overlay.endpoints.all());
   }
 
+  /** The queries of a container with an allowlist go to the server on the host (allowlist-guards.ts). */
   plan(rows: readonly EndpointRow[]): string | undefined {
+    if (rows.some(allowlistOf)) return undefined;
     return rows.map(sandboxOf).find((key) => key !== undefined);
   }
 
@@ -88,7 +95,8 @@ export class DockerResolvers implements NamespaceOwner<string> {
   }
 
   /** Whether some queries of this interface's container reach the mesh only by the redirection on the host. */
-  needsRedirection(row: Attachment): boolean {
+  needsRedirection(row: EndpointRow): boolean {
+    if (allowlistOf(row) !== undefined) return false;
     const sandbox = dockerPartOf(row)?.sandbox;
     return sandbox !== undefined && (sandbox.isDnsLate || this.#failures.has(sandbox.key));
   }

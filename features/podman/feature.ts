@@ -12,6 +12,8 @@ import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { weavePrefix } from "../../host/container-labels.ts";
 import { podmanProgram } from "../../host/podman.ts";
+import { allowlistOf, assertOnlyWeaves, egressLabel } from "../containers/allowlist.ts";
+import { interfaceNamesOf, interfaceTable } from "../containers/allowlist-guards.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import { checkedAddress } from "../containers/dns-name.ts";
 import type { Gateways } from "../containers/gateway.ts";
@@ -34,6 +36,7 @@ import {
   unsupported,
 } from "./call.ts";
 import { restoreNameServer } from "./name-server.ts";
+import { StrayLabels } from "./stray-labels.ts";
 
 interface Parts {
   readonly overlay: Overlay;
@@ -57,9 +60,10 @@ export function podmanFeature(
     if (hasDns && resolvConf !== undefined) await restoreNameServer(resolvConf);
   };
   const parts = { overlay, domain, adapter, follower, namespaceOf: machine.namespaceOf };
+  const strayLabels = new StrayLabels(machine.podmanProgram, overlay.endpoints);
   return {
     name: "podman",
-    tasks: follower.tasks,
+    tasks: [...follower.tasks, strayLabels.task],
     handlers: { "POST /v1/netavark": (call, signal) => answerNetavark(parts, call, signal) },
     begin() {
       // netavark's `teardown` does not say whether a container has stopped, has left the network or is removed.
@@ -68,7 +72,12 @@ export function podmanFeature(
       });
     },
     close: () => follower.close(),
-    warnings: () => [...follower.warnings(), ...adapter.warnings(), ...twoServersWarnings(parts)],
+    warnings: () => [
+      ...follower.warnings(),
+      ...adapter.warnings(),
+      ...twoServersWarnings(parts),
+      ...strayLabels.warnings(),
+    ],
   };
 }
 
@@ -163,6 +172,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
   const attachment = await overlay.containers.join(joining, signal);
   try {
     assertHasIpv6(attachment, setup);
+    await guardInterfaces(overlay, setup, created, netns);
   } catch (error) {
     // netavark does not tear down the network that failed.
     await overlay.containers.leave(owner);
@@ -179,6 +189,27 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     interfaces: { [owner.interface]: { mac_address: attachment.mac, subnets } },
     ...(domain !== undefined && { dns_server_ips: [linkLocalAddress], dns_search_domains: [domain] }),
   };
+}
+
+/**
+ * For a container with an allowlist. netavark connects networks in random order, and tells a plugin only about its own. So a network of
+ * podman's own fails the start if it came first, and is blocked inside the container if it comes later (decision 0175).
+ * @throws NETWORK_REFUSED, HOST_NFTABLES_REFUSED
+ */
+async function guardInterfaces(
+  { containers: { kernel, stored }, endpoints }: Overlay,
+  { owner, names: [name = ""] }: Setup,
+  created: Reported | undefined,
+  netns: string,
+): Promise<void> {
+  if (!allowlistOf(stored.get(owner.container)) && !Object.hasOwn(created?.labels ?? {}, egressLabel)) return;
+  const ours = interfaceNamesOf(endpoints.all().filter(({ containerId }) => containerId === owner.container));
+  const others = (await kernel.ethernetsIn(netns)).filter((other) => !ours.includes(other));
+  assertOnlyWeaves(
+    name,
+    others.map((other) => `podman's network at its interface ${other}`),
+  );
+  await kernel.writeInside(netns, egressLabel, { tables: [interfaceTable(ours)] });
 }
 
 /** The starting container, with labels unless this host has stored them. Undefined: podman does not report them yet. */

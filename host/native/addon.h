@@ -87,6 +87,7 @@ int inNamespace(const std::string &path, const std::function<int()> &act);  // n
 
 void defineBpf(napi_env env, napi_value exports);           // bpf.cc
 void defineKernelWatch(napi_env env, napi_value exports);   // kernel_watch.cc
+void defineLeases(napi_env env, napi_value exports);        // leases.cc
 void defineMemory(napi_env env, napi_value exports);        // memory.cc
 void defineNftables(napi_env env, napi_value exports);      // nftables.cc
 void definePacketSocket(napi_env env, napi_value exports);  // packet_socket.cc

@@ -4,6 +4,7 @@
 NAPI_MODULE_INIT() {
   weave::defineBpf(env, exports);
   weave::defineKernelWatch(env, exports);
+  weave::defineLeases(env, exports);
   weave::defineMemory(env, exports);
   weave::defineNftables(env, exports);
   weave::definePacketSocket(env, exports);

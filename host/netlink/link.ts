@@ -147,6 +147,12 @@ export async function setLink(name: string, settings: LinkSettings, netns?: stri
   await send([change(name, settings, master ? (await indexesOf([master], netns))(master) : 0)], netns);
 }
 
+/** Only for a link that is down. @throws HOST_NETLINK_REFUSED, with ENODEV if there is no such interface */
+export async function renameLink(name: string, newName: string): Promise<void> {
+  const header = struct(ifinfomsgBytes, [], { 4: (await getLink(name))?.index ?? missingIndex });
+  await send([{ ...change(newName, {}, 0), what: `rename the interface ${name}`, header }]);
+}
+
 /**
  * Sets the length of the link's queues to 0 and then to `txQueueLength`, which drops their frames. One write does both,
  * so a process that is killed cannot leave the link without queues.

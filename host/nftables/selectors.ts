@@ -115,6 +115,7 @@ const table = {
   "ip saddr": payload("ipv4_addr", "ip", "network", 12, 4),
   "ip daddr": payload("ipv4_addr", "ip", "network", 16, 4),
   "ip6 nexthdr": payload("inet_proto", "ip6", "network", 6, 1),
+  "ip6 hoplimit": payload("hop_limit", "ip6", "network", 7, 1),
   "ip6 saddr": payload("ipv6_addr", "ip6", "network", 8, 16),
   "ip6 daddr": payload("ipv6_addr", "ip6", "network", 24, 16),
   /** nft writes `ip saddr & 0.0.0.255` and `ip6 saddr & ::ff`. */

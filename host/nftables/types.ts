@@ -36,6 +36,8 @@ const table = {
   ether_type: { number: 10, bytes: 2, order: "big", names: networks },
   /** The offset and flags of a fragment header. nft has no name for it. */
   fragment_bits: { number: 4, bytes: 2, order: "big", isMask: true },
+  /** nft sees an integer. */
+  hop_limit: { number: 4, bytes: 1, order: "big" },
   icmp_type: {
     number: 14,
     bytes: 1,

@@ -1,4 +1,6 @@
 /** Trials for the rules that divert a container's queries to the DNS server in its namespace (sandbox.ts). The bench's host is the container. */
+
+import { dockersResolver } from "../../../host/dns-ports.ts";
 import { discard, match, remove } from "../../../host/nftables/rules.ts";
 import {
   droppedWith,
@@ -8,7 +10,7 @@ import {
   setUpOf,
   trials,
 } from "../../../host/testing/packet-bench.ts";
-import { diversionRules, dockersResolver } from "../sandbox.ts";
+import { diversionRules } from "../sandbox.ts";
 
 const ports = { udp: 5300, tcp: 5301 };
 const [ownMark, forwarder] = [0x6783, "127.0.67.83"];

@@ -143,6 +143,7 @@ export class Veths {
           return containers.length;
         }, mayFail),
       changePortIdentity: () => inKernel(() => {}, mayFail),
+      ethernetsIn: (netns) => inKernel(() => this.within(existing(netns)).map(({ device }) => device)),
       interfacesIn: (netns, attached) =>
         inKernel(() =>
           this.within(existing(netns)).flatMap(({ port, device }) => {

@@ -39,6 +39,8 @@ export class PodmanModel extends Runtime {
 
   programFor(router: FeatureRouter): PodmanProgram {
     return {
+      // No simulated container has the label weave.egress.
+      monitors: () => "",
       run: async (args, { acceptStatus = [0] } = {}) => {
         const stdout = await this.answer(router, async () => JSON.stringify((await this.#output(args)) ?? null));
         const status = stdout !== "null" ? 0 : args[1] === "exists" ? 1 : 125;

@@ -1,0 +1,140 @@
+/**
+ * The addresses that one container has got for DNS names, for as long as its programs may use them (decision 0174). Pure.
+ *
+ * Programs cache addresses beyond their TTL: the JVM for 30 seconds, and nginx until it restarts. So the addresses of a name's latest
+ * response never expire. Those of earlier responses expire `graceMs` after their TTL, which is counted from the later response.
+ */
+import { familyOf, type Ip, ipFamilies } from "../../base/ip.ts";
+import type { Millis } from "../../base/time.ts";
+
+export interface Resolution {
+  /** The name that the container queried, in lower case and without a dot at the end. */
+  readonly name: string;
+  readonly address: Ip;
+}
+
+/** The addresses in one response. */
+export interface Resolved {
+  readonly name: string;
+  readonly addresses: readonly Ip[];
+  readonly ttlSeconds: number;
+}
+
+/** Pairs of a name and an address. A name that gets 8 new addresses every 5 seconds fills it in 20 minutes. */
+export const resolutionsMax = 2_048;
+export const graceMs: Millis = 3_600_000;
+const ttlSecondsMax = 86_400;
+/** An address that was in a response within this time is very likely still in a cache. */
+const cachedMs: Millis = 60_000;
+
+interface Latest {
+  readonly resolutions: readonly Resolution[];
+  readonly ttlSeconds: number;
+  readonly answeredAt: Millis;
+}
+
+interface Former extends Pick<Latest, "ttlSeconds" | "answeredAt"> {
+  readonly resolution: Resolution;
+  readonly expiresAt: Millis;
+}
+
+const keyOf = ({ name, address }: Resolution) => `${name} ${address}`;
+
+export class Resolutions {
+  /** When the limit last removed an address that a program has probably cached. */
+  overflowedAt: Millis | undefined;
+  /** By name and IP family, the oldest response first. */
+  readonly #latest = new Map<string, Latest>();
+  /** By `keyOf`, in the order in which they were superseded. */
+  readonly #former = new Map<string, Former>();
+  #latestCount = 0;
+  #all: readonly Resolution[] | undefined = [];
+  #names: ReadonlyMap<string, string> | undefined;
+
+  /** The same array until a pair comes or goes. A pair stays the same object. */
+  all(): readonly Resolution[] {
+    this.#all ??= this.#oldestFirst();
+    return this.#all;
+  }
+
+  /** The name whose response had this address last. */
+  nameOf(address: string): string | undefined {
+    this.#names ??= new Map(this.#oldestFirst().map((resolution) => [resolution.address, resolution.name]));
+    return this.#names.get(address);
+  }
+
+  /** Returns whether the response differs from the name's previous one. */
+  record(now: Millis, { name, addresses, ttlSeconds }: Resolved): boolean {
+    let hasChanged = false;
+    for (const family of ipFamilies) {
+      const ofFamily = addresses.filter((address) => familyOf(address) === family);
+      if (ofFamily.length > 0)
+        hasChanged = this.#replace(now, `${name} ${family}`, { name, addresses: ofFamily, ttlSeconds }) || hasChanged;
+    }
+    while (this.#latestCount + this.#former.size > resolutionsMax) this.#evictOldest(now);
+    this.#names = undefined;
+    return hasChanged;
+  }
+
+  expire(now: Millis): void {
+    for (const [key, { expiresAt }] of this.#former) {
+      if (expiresAt > now) continue;
+      this.#former.delete(key);
+      this.#all = undefined;
+      this.#names = undefined;
+    }
+  }
+
+  /** Responses that give a new object the same pairs when it records them. */
+  responses(): readonly Resolved[] {
+    const former = Array.from(this.#former.values(), ({ resolution, ttlSeconds }) => ({
+      resolutions: [resolution],
+      ttlSeconds,
+    }));
+    return [...former, ...this.#latest.values()].map(({ resolutions, ttlSeconds }) => ({
+      name: resolutions[0]?.name ?? "",
+      addresses: resolutions.map(({ address }) => address),
+      ttlSeconds,
+    }));
+  }
+
+  #replace(now: Millis, question: string, { name, addresses, ttlSeconds }: Resolved): boolean {
+    const before = this.#latest.get(question);
+    const superseded = new Map(before?.resolutions.map((resolution) => [keyOf(resolution), resolution]));
+    let hasOthers = false;
+    const resolutions = addresses.map((address) => {
+      const key = keyOf({ name, address });
+      const known = superseded.get(key) ?? this.#former.get(key)?.resolution;
+      if (known === undefined) this.#all = undefined;
+      if (!superseded.delete(key)) hasOthers = true;
+      this.#former.delete(key);
+      return known ?? { name, address };
+    });
+    if (before !== undefined) {
+      const expiresAt = now + 1_000 * before.ttlSeconds + graceMs;
+      for (const [key, resolution] of superseded)
+        this.#former.set(key, { resolution, expiresAt, ttlSeconds: before.ttlSeconds, answeredAt: before.answeredAt });
+    }
+    this.#latestCount += resolutions.length - (before?.resolutions.length ?? 0);
+    this.#latest.delete(question);
+    this.#latest.set(question, { resolutions, ttlSeconds: Math.min(ttlSeconds, ttlSecondsMax), answeredAt: now });
+    return hasOthers || superseded.size > 0;
+  }
+
+  /** Superseded addresses go first, so that a name that rotates its addresses does not push out the other names. */
+  #evictOldest(now: Millis): void {
+    const source = this.#former.size > 0 ? this.#former : this.#latest;
+    const [key, oldest] = source.entries().next().value as [string, Former | Latest];
+    source.delete(key);
+    if ("resolutions" in oldest) this.#latestCount -= oldest.resolutions.length;
+    if (now - oldest.answeredAt < cachedMs) this.overflowedAt = now;
+    this.#all = undefined;
+  }
+
+  #oldestFirst(): readonly Resolution[] {
+    return [
+      ...Array.from(this.#former.values(), ({ resolution }) => resolution),
+      ...[...this.#latest.values()].flatMap(({ resolutions }) => resolutions),
+    ];
+  }
+}

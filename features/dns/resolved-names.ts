@@ -1,0 +1,120 @@
+/**
+ * The `Resolutions` of each container of this host. Allowlists and policies permit these addresses, and flows show their names.
+ *
+ * Each container has a journal in the run directory, with a line for each response that changed something: `NAME TTL ADDRESS…`. So a
+ * router that restarts still permits the addresses that programs have cached.
+ */
+import { parseDomainPattern } from "../../base/domain-pattern.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
+import { parseIp } from "../../base/ip.ts";
+import { getOrCreate } from "../../base/maps.ts";
+import type { Clock, Millis } from "../../base/time.ts";
+import { type Attachment, identityOf } from "../../host/attachment.ts";
+import type { JournalFiles } from "../../host/journal-files.ts";
+import { Resolutions, type Resolved, resolutionsMax } from "./resolutions.ts";
+
+type Container = Pick<Attachment, "containerId" | "runtime">;
+
+interface Journal {
+  readonly resolutions: Resolutions;
+  /** The number of addresses in its file. */
+  written: number;
+  /** Since when the container has no interface. */
+  endedAt?: Millis | undefined;
+}
+
+/** Flows are named when the kernel's counters are read, which may be after the container's end. */
+const keptAfterEndMs: Millis = 60_000;
+const none = new Resolutions();
+
+export class ResolvedNames {
+  readonly #files: JournalFiles | undefined;
+  readonly #clock: Pick<Clock, "now">;
+  /** By `identityOf` the container. */
+  readonly #journals = new Map<string, Journal>();
+
+  /** Reads the journals. Without `files` nothing outlasts the router. */
+  constructor(files: JournalFiles | undefined, clock: Pick<Clock, "now">) {
+    this.#files = files;
+    this.#clock = clock;
+    for (const [identity, text] of files?.readAll() ?? []) {
+      // The text after the last line's end is an incomplete line.
+      const responses = text
+        .split("\n")
+        .slice(0, -1)
+        .flatMap((line) => parseLine(line) ?? []);
+      const journal = this.#journalOf(identity);
+      for (const response of responses) journal.resolutions.record(clock.now(), response);
+      journal.resolutions.overflowedAt = undefined;
+      journal.written = responses.reduce((sum, { addresses }) => sum + addresses.length, 0);
+    }
+  }
+
+  /** Empty for a container that has ended, and also after its next start. */
+  of(container: Container): Pick<Resolutions, "all" | "overflowedAt"> {
+    const journal = this.#journals.get(identityOf(container));
+    return journal === undefined || journal.endedAt !== undefined ? none : journal.resolutions;
+  }
+
+  /** The name for which the container got this address last. `containerId`: as `idOf` its rows. */
+  nameOf(containerId: string, address: string): string | undefined {
+    return this.#journals.get(identityOf({ containerId }))?.resolutions.nameOf(address);
+  }
+
+  record(container: Container, response: Resolved): void {
+    const identity = identityOf(container);
+    if (this.#journals.get(identity)?.endedAt !== undefined) this.#journals.delete(identity);
+    const journal = this.#journalOf(identity);
+    if (!journal.resolutions.record(this.#clock.now(), response)) return;
+    try {
+      this.#append(identity, journal, response);
+    } catch {
+      ignoreError("addresses-return-with-the-next-query");
+    }
+  }
+
+  /** Ends the journals of all containers but these. */
+  keepOnly(containers: readonly Container[]): void {
+    const present = new Set(containers.map(identityOf));
+    for (const [identity, journal] of this.#journals) {
+      if (present.has(identity) || journal.endedAt !== undefined) continue;
+      journal.endedAt = this.#clock.now();
+      try {
+        this.#files?.remove(identity);
+      } catch {
+        ignoreError("journal-is-removed-at-the-next-launch");
+      }
+    }
+  }
+
+  /** O(addresses). */
+  expire(): void {
+    const now = this.#clock.now();
+    for (const [identity, { resolutions, endedAt = now }] of this.#journals) {
+      if (now - endedAt > keptAfterEndMs) this.#journals.delete(identity);
+      else resolutions.expire(now);
+    }
+  }
+
+  #append(identity: string, journal: Journal, response: Resolved): void {
+    journal.written += response.addresses.length;
+    if (journal.written > 2 * resolutionsMax) {
+      this.#files?.replace(identity, journal.resolutions.responses().map(lineOf).join(""));
+      journal.written = journal.resolutions.all().length;
+    } else this.#files?.append(identity, lineOf(response));
+  }
+
+  #journalOf(identity: string): Journal {
+    return getOrCreate(this.#journals, identity, () => ({ resolutions: new Resolutions(), written: 0 }));
+  }
+}
+
+function lineOf({ name, ttlSeconds, addresses }: Resolved): string {
+  return `${name} ${ttlSeconds} ${addresses.join(" ")}\n`;
+}
+
+function parseLine(line: string): Resolved | undefined {
+  const [text = "", ttl = "", ...rest] = line.split(" ");
+  const [name, addresses] = [parseDomainPattern(text), rest.flatMap((address) => parseIp(address) ?? [])];
+  return name === undefined || !/^\d+$/.test(ttl) ? undefined : { name, addresses, ttlSeconds: Number(ttl) };
+}

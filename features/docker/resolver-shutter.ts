@@ -1,0 +1,122 @@
+/**
+ * Shuts Docker's resolver in a container with an allowlist, before the container's first instruction (decision 0175). If that is not
+ * possible, the container does not start.
+ *
+ * A Docker that starts restarts its containers before its API reports their labels. The router then finds the container's id by itself,
+ * and takes the labels from its store.
+ */
+import { formatIpv4 } from "../../base/address.ts";
+import { event } from "../../base/machine.ts";
+import { type Sandbox, sandboxOf } from "../../host/attachment.ts";
+import { pathInDocker } from "../../host/docker-daemon.ts";
+import { readText } from "../../host/text-file.ts";
+import { allowlistOf, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
+import { shutResolver } from "../containers/allowlist-guards.ts";
+import type { Namespace } from "../containers/container-kernel.ts";
+import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { Overlay } from "../containers/overlay.ts";
+import type { FeatureContext } from "../feature.ts";
+import type { DockerAdapter } from "./adapter.ts";
+import { refusal } from "./error.ts";
+import { type Paused, raiseBarrier } from "./start-barrier.ts";
+
+export class ResolverShutter {
+  readonly #overlay: Pick<Overlay, "containers" | "endpoints">;
+  readonly #adapter: DockerAdapter;
+  readonly #event: FeatureContext["event"];
+  /** The sandboxes whose start waits at a barrier. */
+  readonly #held = new Set<string>();
+
+  constructor(overlay: Overlay, adapter: DockerAdapter, report: FeatureContext["event"]) {
+    this.#overlay = overlay;
+    this.#adapter = adapter;
+    this.#event = report;
+  }
+
+  /** Call it during Docker's call `Join`. `waitingName`: the interface's name in the host. @throws DOCKER_REFUSED */
+  async beforeStart(row: EndpointRow, sandbox: Sandbox, waitingName: string): Promise<void> {
+    const { kernel, stored } = this.#overlay.containers;
+    const mayHaveAllowlist = row.description ? allowlistOf(row) !== undefined : stored.existing().some(allowlistOf);
+    if (!mayHaveAllowlist || this.#held.has(sandbox.key)) return;
+    try {
+      const namespace = await kernel.namespaceOfSandbox(sandbox.key);
+      if (namespace === undefined) await this.#holdStart(row, sandbox.key, waitingName);
+      else await this.#shut(row, { id: row.description?.id ?? (await this.#containerIn(namespace)), ...namespace });
+    } catch (error) {
+      throw refusal(problemOf(row, error as Error));
+    }
+  }
+
+  /** About running containers whose label has no effect, or that could open the resolver again. O(containers). */
+  warnings(): readonly string[] {
+    const restricted = new Set(this.#overlay.endpoints.all().filter(allowlistOf).map(idOf));
+    return [...this.#adapter.containers.values()].flatMap(
+      ({ id, name, isRunning, labels, mayChangeRules, ...container }) => {
+        if (!isRunning || labels[egressLabel] === undefined) return [];
+        const isOnWeave = container.networks.length > container.ownMemberships.length;
+        if (!isOnWeave && !restricted.has(id)) return unenforcedWarning(name);
+        if (!isOnWeave || !mayChangeRules) return [];
+        return `the container ${name} has the label ${egressLabel}, but can open Docker's resolver again and send data in DNS queries. Create it without --privileged and without the capability NET_ADMIN`;
+      },
+    );
+  }
+
+  async #holdStart(row: EndpointRow, key: string, interfaceName: string): Promise<void> {
+    const sandboxFile = pathInDocker(key);
+    if (sandboxFile === undefined)
+      throw new Error(
+        "the router cannot see the process dockerd. Run the router in the host's PID namespace, or use Docker 28 or later",
+      );
+    const { passed } = await raiseBarrier({
+      sandboxFile,
+      interfaceName,
+      hiddenName: `wh${interfaceName.slice(2)}`,
+      isStarting: () => sandboxOf(this.#overlay.endpoints.get(row.hostInterface) ?? {}) === key,
+      prepare: (paused) => this.#shut(row, this.#among(paused, row)),
+    });
+    this.#held.add(key);
+    void passed
+      .catch((error: Error) => this.#event(event("error", "egress-not-enforced", { reason: problemOf(row, error) })))
+      .finally(() => this.#held.delete(key));
+  }
+
+  async #shut(row: EndpointRow, { id, netns }: Paused): Promise<void> {
+    const { kernel, stored } = this.#overlay.containers;
+    if (allowlistOf(row) ?? allowlistOf(stored.get(id))) await kernel.writeInside(netns, egressLabel, shutResolver);
+  }
+
+  /** Without labels the row is known only by its address, which Docker has written into the container's /etc/hosts. */
+  #among(paused: readonly Paused[], { description, addresses }: EndpointRow): Paused {
+    const hasAddress = (id: string) => {
+      const lines = readText(`${this.#adapter.files.containersFolder()}/${id}/hosts`)?.split("\n") ?? [];
+      return addresses.some(({ address }) => lines.some((line) => line.startsWith(`${formatIpv4(address)}\t`)));
+    };
+    const found = paused.filter(({ id }) => (description ? id === description.id : hasAddress(id)));
+    // `--add-host` can put the same address into the file of another container.
+    const { stored } = this.#overlay.containers;
+    const restricted = found.filter(({ id }) => allowlistOf(stored.get(id)));
+    const [container, ...others] = restricted.length > 0 ? restricted : found.slice(0, 1);
+    if (container === undefined || others.length > 0)
+      throw new Error(
+        "the router does not find the container's first process. Use the runtime runc, or Docker 28 or later",
+      );
+    return container;
+  }
+
+  /** The control group of a container's process is named after the container. */
+  async #containerIn({ identity }: Namespace): Promise<string> {
+    const path = (await this.#overlay.containers.kernel.namespacesByIdentity()).get(identity) ?? "";
+    const id = readText(path.replace(/ns\/net$/, "cgroup"))
+      ?.match(/[0-9a-f]{64}/g)
+      ?.at(-1);
+    if (id !== undefined) return id;
+    throw new Error(
+      "the router does not find the container's first process. Run the router in the host's PID namespace",
+    );
+  }
+}
+
+function problemOf({ description }: EndpointRow, { message }: Error): string {
+  const subject = description ? `${description.name}, which has` : "a container that may have";
+  return `cannot shut Docker's resolver for ${subject} the label ${egressLabel}: ${message}`;
+}

@@ -1,0 +1,186 @@
+/**
+ * The host's rules for containers with an allowlist (decision 0174). Pure. A section can only drop, so policies apply in addition.
+ *
+ * Each container has a chain and sets of its own, and a map leads from its source addresses there. The rules judge the address and the
+ * port that the container connected to, before destination NAT.
+ */
+import { familyOf, type IpFamily, ipFamilies, type Prefix } from "../../base/ip.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import {
+  type ChainSpec,
+  type SetSpec,
+  sectionOf,
+  setOf,
+  stageChains,
+  type TableSpec,
+} from "../../host/kernel/state.ts";
+import { anyBridge, egressBridge } from "../../host/network-devices.ts";
+import { accept, decide, drop, type Element, goto, match, type Rule, set } from "../../host/nftables/rules.ts";
+import { addressType } from "../../host/nftables/types.ts";
+
+/** Where one container may connect to. Without a port, all protocols and ports are permitted. */
+export interface Permissions {
+  readonly networks: readonly { readonly network: Prefix; readonly port?: number }[];
+  readonly addresses: readonly Permit[];
+}
+
+export interface Permit {
+  readonly address: string;
+  readonly port?: number | undefined;
+}
+
+/** The ends of one container on this host's bridges. */
+export interface Sender {
+  /** Unique on this host, and valid in the name of a chain. */
+  readonly key: string;
+  readonly ports: readonly string[];
+  /** Without link-local ones, from which it may send only neighbour discovery. */
+  readonly addresses: readonly string[];
+}
+
+/** The chain and the sets of one container. */
+export interface OwnRules {
+  readonly chain: ChainSpec;
+  readonly sets: readonly SetSpec[];
+}
+
+const fields = {
+  IPv4: { version: 4, source: "ip saddr", dialled: "ct original ip daddr" },
+  IPv6: { version: 6, source: "ip6 saddr", dialled: "ct original ip6 daddr" },
+} as const;
+const dialledPort = "ct original proto-dst";
+const hasPorts = match("meta l4proto", "==", ["tcp", "udp"]);
+const refuse = drop("egress_label");
+const sendersOf = (family: IpFamily) => `senders${fields[family].version}`;
+
+/** Without these a container has no IPv6, and gets no multicast. No router forwards them. */
+const linkMaintenance: readonly Rule[] = [
+  // The hop limit shows that the packet has not been routed (RFC 4861, 7.1).
+  [match("icmpv6 type", "==", ["nd-neighbor-solicit", "nd-neighbor-advert"]), match("ip6 hoplimit", "==", 255), accept],
+  [
+    match("icmpv6 type", "==", ["mld-listener-report", "mld-listener-done", "mld2-listener-report"]),
+    match("ip6 daddr", "==", "ff00::/8"),
+    accept,
+  ],
+  [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
+];
+
+/** The reconciler compares elements by identity first, so each permit keeps its element. */
+const elements = new WeakMap<Permit, Element>();
+
+function elementOf(permit: Permit): Element {
+  const element = elements.get(permit) ?? {
+    key: permit.port === undefined ? permit.address : [permit.address, permit.port],
+  };
+  elements.set(permit, element);
+  return element;
+}
+
+/** `key`: as `Sender.key`. */
+export function ownRules(key: string, { networks, addresses }: Permissions): OwnRules {
+  const nameOf = (family: IpFamily, hasPort: boolean) =>
+    `${key}_${hasPort ? "ports" : "addresses"}${fields[family].version}`;
+  const bySet = Map.groupBy(addresses, ({ address, port }) => nameOf(familyOf(address), port !== undefined));
+  const sets = ipFamilies.flatMap((family) =>
+    [false, true].map((hasPort): SetSpec => {
+      const name = nameOf(family, hasPort);
+      const type = hasPort ? ([addressType[family], "inet_service"] as const) : addressType[family];
+      return { name, key: type, elements: (bySet.get(name) ?? []).map(elementOf) };
+    }),
+  );
+  const rules: readonly Rule[] = [
+    ...ipFamilies.flatMap((family) => [
+      [match(fields[family].dialled, "==", set(nameOf(family, false))), accept],
+      [hasPorts, match([fields[family].dialled, dialledPort], "==", set(nameOf(family, true))), accept],
+    ]),
+    ...networks.map(({ network, port }) => [
+      match(fields[familyOf(network)].dialled, "==", network),
+      ...(port === undefined ? [] : [hasPorts, match(dialledPort, "==", port)]),
+      accept,
+    ]),
+    [refuse],
+  ];
+  return { chain: { name: key, rules }, sets };
+}
+
+/** Without containers the sections have no chains, so other hosts' packets pay nothing. */
+export function allowlistTables(containers: readonly (Sender & OwnRules)[]): readonly TableSpec[] {
+  const [packets, frames] = [sectionOf("inet", "allowlist"), sectionOf("bridge", "allowlist")];
+  if (containers.length === 0) return [packets, frames].map((section) => ({ ...section, chains: [] }));
+  const holders = Map.groupBy(
+    containers.flatMap(({ key, addresses }) => [...new Set(addresses)].map((address) => ({ address, key }))),
+    ({ address }) => address,
+  );
+  const addressesOf = (family: IpFamily) => [...holders.keys()].filter((address) => familyOf(address) === family);
+  const senders = ipFamilies.map((family) =>
+    setOf({ name: sendersOf(family), key: addressType[family] }, addressesOf(family)),
+  );
+  const chainMaps = ipFamilies.map(
+    (family): SetSpec => ({
+      name: `chains${fields[family].version}`,
+      key: addressType[family],
+      data: "verdict",
+      // Docker reuses an address at once, so for a moment two rows may have it. It then permits nothing.
+      elements: addressesOf(family).flatMap((address) => {
+        const [only, ...others] = holders.get(address) ?? [];
+        return only === undefined || others.length > 0 ? [] : { key: address, data: goto(only.key) };
+      }),
+    }),
+  );
+  const ports = setOf(
+    { name: "ports", key: "ifname" },
+    containers.flatMap((container) => container.ports),
+  );
+  return [
+    {
+      ...packets,
+      sets: [...senders, ...chainMaps, ...containers.flatMap(({ sets }) => sets)],
+      chains: [...packetChains, ...containers.map(({ chain }) => chain)],
+    },
+    { ...frames, sets: [ports, ...senders], chains: frameChains },
+  ];
+}
+
+const fromSenders = (next: string): readonly Rule[] =>
+  [anyBridge, egressBridge].flatMap((bridge) =>
+    ipFamilies.map((family) => [
+      match("iifname", "==", bridge),
+      match(fields[family].source, "==", set(sendersOf(family))),
+      goto(next),
+    ]),
+  );
+
+const packetChains: readonly ChainSpec[] = [
+  ...stageChains({ forward_access: fromSenders("judged"), input_access: fromSenders("to_host") }),
+  {
+    name: "to_host",
+    rules: [
+      // The DNS server knows a container only by its addresses in the mesh. spoof-rules.ts lets only queries reach this address.
+      [match("iifname", "==", anyBridge), match("ct original ip daddr", "==", linkLocalAddress), accept],
+      [goto("judged")],
+    ],
+  },
+  {
+    name: "judged",
+    rules: [
+      [match("ct state", "==", ["established", "related"]), accept],
+      ...linkMaintenance,
+      ...ipFamilies.map((family) => [decide(fields[family].source, set(`chains${fields[family].version}`))]),
+      [refuse],
+    ],
+  },
+];
+
+/** Anti-spoofing also lets a port send from link-local addresses and from none, and the rules above would not recognize such packets. */
+const frameChains: readonly ChainSpec[] = [
+  ...stageChains({ frame_access: [[match("iifname", "==", set("ports")), goto("sources")]] }),
+  {
+    name: "sources",
+    rules: [
+      ...ipFamilies.map((family) => [match(fields[family].source, "==", set(sendersOf(family))), accept]),
+      [match("ether type", "==", "arp"), accept],
+      ...linkMaintenance,
+      [refuse],
+    ],
+  },
+];

@@ -1,0 +1,31 @@
+// Leases on files (fcntl(2)), for features/docker/start-barrier.ts.
+#include <fcntl.h>
+
+#include <cerrno>
+#include <csignal>
+
+#include "addon.h"
+
+namespace weave {
+namespace {
+
+// The kernel announces a waiting writer with a signal. Its default, SIGIO, would end this process; SIGURG is ignored.
+napi_value takeReadLease(napi_env env, napi_callback_info info) {
+  const int file = argument(env, info);
+  const bool isTaken = fcntl(file, F_SETSIG, SIGURG) == 0 && fcntl(file, F_SETLEASE, F_RDLCK) == 0;
+  return integer(env, isTaken ? 0 : errno);
+}
+
+// While a writer waits, the kernel reports the type to which the lease must be downgraded.
+napi_value isLeaseBroken(napi_env env, napi_callback_info info) {
+  return integer(env, fcntl(argument(env, info), F_GETLEASE) == F_RDLCK ? 0 : 1);
+}
+
+}  // namespace
+
+void defineLeases(napi_env env, napi_value exports) {
+  define(env, exports, "takeReadLease", takeReadLease);
+  define(env, exports, "isLeaseBroken", isLeaseBroken);
+}
+
+}  // namespace weave
