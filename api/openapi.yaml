@@ -3664,6 +3664,13 @@ components:
               required: [cluster]
               description: "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left
                 out. Null: those of the mesh."
+            hasOtherNames:
+              type: boolean
+              description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
+                them.
+            hasEgressLabel:
+              type: boolean
+              description: "Only at the source, on its own host: its label `weave.egress` must permit the connection too."
             here:
               type: boolean
               description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
@@ -3707,6 +3714,13 @@ components:
               required: [cluster]
               description: "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left
                 out. Null: those of the mesh."
+            hasOtherNames:
+              type: boolean
+              description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
+                them.
+            hasEgressLabel:
+              type: boolean
+              description: "Only at the source, on its own host: its label `weave.egress` must permit the connection too."
             here:
               type: boolean
               description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
@@ -3872,6 +3886,13 @@ components:
               required: [cluster]
               description: "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left
                 out. Null: those of the mesh."
+            hasOtherNames:
+              type: boolean
+              description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
+                them.
+            hasEgressLabel:
+              type: boolean
+              description: "Only at the source, on its own host: its label `weave.egress` must permit the connection too."
             here:
               type: boolean
               description: "The pod is on this host. Outside Kubernetes also: the address is this host's."
@@ -3915,6 +3936,13 @@ components:
               required: [cluster]
               description: "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left
                 out. Null: those of the mesh."
+            hasOtherNames:
+              type: boolean
+              description: A rule has `domainNames`, and this host has not given the container the other end's address for one of
+                them.
+            hasEgressLabel:
+              type: boolean
+              description: "Only at the source, on its own host: its label `weave.egress` must permit the connection too."
             here:
               type: boolean
               description: "The pod is on this host. Outside Kubernetes also: the address is this host's."

@@ -101,6 +101,15 @@ const PolicyEndView = v.object({
       "Other policies than those of `source` decide at this end. Those of a cluster are unknown here, and left out. Null: those of the mesh.",
     ),
   ),
+  hasOtherNames: v.optional(
+    about(
+      v.boolean(),
+      "A rule has `domainNames`, and this host has not given the container the other end's address for one of them.",
+    ),
+  ),
+  hasEgressLabel: v.optional(
+    about(v.boolean(), "Only at the source, on its own host: its label `weave.egress` must permit the connection too."),
+  ),
   here: about(v.boolean(), "The pod is on this host. Outside Kubernetes also: the address is this host's."),
   ownNetworks: v.optional(ownNetworks),
   floating: v.optional(

@@ -79,6 +79,13 @@ export function featuresOf(
     datapathSocket: paths.datapathSocket,
     journals: journalFilesIn(paths.resolved),
   });
+  const { resolvedNames, beforeResponse } = names.server;
+  policy.follow({
+    of: (row) => resolvedNames.of(row).all(),
+    isPublic: (address) => names.isPublic(address),
+    retain: (row, addresses) => resolvedNames.of(row).retain(context.clock.now(), addresses),
+  });
+  beforeResponse.push(() => policy.enforceResponses());
   // Beside another pod network, the host is a gateway like any other.
   const isNode = config.expectPolicy;
   const ingress = new Ingress(
@@ -112,7 +119,11 @@ export function featuresOf(
       names: names.problem() ?? docker.namesProblem(),
     });
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, ingress, policy, ready });
-  const docker = new HostDocker(context, paths.socket, { overlay, names });
+  const docker = new HostDocker(context, paths.socket, {
+    overlay,
+    names,
+    needsFirstQueries: () => policy.hasDomainNames,
+  });
   const isProbe = ({ client, server, protocol, port }: FlowKey) =>
     protocol === IPPROTO_TCP &&
     port === probePort &&
@@ -121,6 +132,7 @@ export function featuresOf(
   const egress = new HostEgress({
     ...context,
     names,
+    filterBridgedFrames: () => policy.filterBridgedFrames(),
     domain: config.dns.domain,
     hadAllowlists: stored.existing().some(allowlistOf),
     refusedName: (row, name) => flows.refusedName(row, name),

@@ -7,6 +7,7 @@ import { gatewaySetUps } from "../features/containers/testing/gateway-trials.ts"
 import { dnsPortSetUps } from "../features/dns/testing/port-trials.ts";
 import { sandboxSetUps } from "../features/dns/testing/sandbox-trials.ts";
 import { dockerDnsSetUps } from "../features/docker/testing/dns-trials.ts";
+import { allowlistSetUps } from "../features/egress/testing/allowlist-trials.ts";
 import { reversePathSetUps } from "../features/networks/testing/reverse-path-trials.ts";
 import { compiledSetUps } from "../features/policy/testing/compiled-trials.ts";
 import { clientSetUps } from "../features/subnet-routes/testing/client-trials.ts";
@@ -24,6 +25,7 @@ test.each([
   ...dockerDnsSetUps,
   ...sandboxSetUps,
   ...dnsPortSetUps,
+  ...allowlistSetUps,
 ])("$name", async ({ open, trials }) => {
   await using bench = await open();
   expect(await bench.failures(trials)).toEqual([]);

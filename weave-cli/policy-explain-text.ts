@@ -154,6 +154,16 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
     ...(view.state === "unused" && ends.some(({ otherDomain }) => otherDomain) ? [] : stateNotes(view)),
     ...new Set(ends.flatMap(ownNetworkNotes)),
     ...floating,
+    ...(isAllowed && view.from.hasEgressLabel
+      ? [
+          `  ! the label weave.egress of ${view.from.pod ?? view.from.address} must list this destination too. weave trace tests both`,
+        ]
+      : []),
+    ...(!isAllowed && view.from.hasOtherNames && view.to.pod === null
+      ? [
+          `  ! a rule with domainNames matches ${view.to.address} only after the container has got it for one of these names. Only the container's own host knows that`,
+        ]
+      : []),
     ...(!isAllowed && ends.every(({ pod }) => pod) && view.from.otherDomain?.cluster !== view.to.otherDomain?.cluster
       ? [domainsNote]
       : []),

@@ -8,9 +8,10 @@ import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { formatCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Ip, Prefix } from "../../base/ip.ts";
+import { type Ip, type Prefix, parseIpOrPrefix } from "../../base/ip.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
+import { isPublicAddress } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
 import type { FromProcess } from "../../datapath/process-messages.ts";
 import type { Attachment } from "../../host/attachment.ts";
@@ -18,8 +19,8 @@ import { sandboxOf } from "../../host/attachment.ts";
 import { dockersResolver } from "../../host/dns-ports.ts";
 import type { JournalFiles } from "../../host/journal-files.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { listOwnAddresses } from "../../host/own-addresses.ts";
 import type { Task } from "../../host/periodic.ts";
+import { ownAddresses } from "../../host/underlay-devices.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -37,7 +38,6 @@ import {
 import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
 import { HeldSockets } from "./held-sockets.ts";
 import type { NameRecord } from "./name-index.ts";
-import { isPublicAddress } from "./public-address.ts";
 import { ResolvedNames } from "./resolved-names.ts";
 import { sendHeartbeat } from "./sandbox.ts";
 import { DnsServer } from "./server.ts";
@@ -209,7 +209,7 @@ export class MeshNames {
   isPublic(address: Ip): boolean {
     const now = this.#deps.clock.now();
     if (this.#ownAddresses === undefined || now - this.#ownAddresses.readAt > ownAddressesFreshMs)
-      this.#ownAddresses = { readAt: now, prefixes: listOwnAddresses() };
+      this.#ownAddresses = { readAt: now, prefixes: ownAddresses().flatMap((text) => parseIpOrPrefix(text) ?? []) };
     return isPublicAddress(address, [...this.#ranges(), ...this.#ownAddresses.prefixes]);
   }
 

@@ -76,6 +76,14 @@ export class Resolutions {
     return hasChanged;
   }
 
+  /** Treats the superseded pairs with these addresses as if they had been superseded now. */
+  retain(now: Millis, addresses: ReadonlySet<string>): void {
+    for (const [key, former] of [...this.#former].filter(([, { resolution }]) => addresses.has(resolution.address))) {
+      this.#former.delete(key);
+      this.#former.set(key, { ...former, expiresAt: Math.max(former.expiresAt, now + graceMs) });
+    }
+  }
+
   expire(now: Millis): void {
     for (const [key, { expiresAt }] of this.#former) {
       if (expiresAt > now) continue;

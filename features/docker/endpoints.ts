@@ -140,7 +140,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   if (before.description) void overlay.follower.refresh(idOf(before));
   const row = existingRowOf(request, overlay);
   if (container !== undefined) assertRoutesTakeEffect(row, container);
-  await overlay.shutter.beforeStart(row, sandbox, waitingName(ownerBy(row)));
+  await overlay.firstQueries.beforeStart(row, sandbox, waitingName(ownerBy(row)));
   await Promise.all([
     // For the DNS server, and for the routes of the container's other interfaces.
     overlay.routes.whileDockerWaits(sandbox.key, () => containers.lifeCycle.run({ kind: "configure", port })),

@@ -53,11 +53,11 @@ export class HostDocker implements Feature {
   #hasReadAll = false;
   #isClosed = false;
 
-  /** `socket`: the path of the router's API. */
+  /** `socket`: the path of the router's API. `needsFirstQueries`: rules depend on the DNS server's responses. */
   constructor(
     context: FeatureContext,
     socket: string,
-    parts: { readonly overlay: Overlay; readonly names: MeshNames },
+    parts: { readonly overlay: Overlay; readonly names: MeshNames; needsFirstQueries(): boolean },
   ) {
     this.#context = context;
     this.#socket = socket;
@@ -69,6 +69,10 @@ export class HostDocker implements Feature {
       const redirection = new HostRedirection({ ...context, endpoints, resolvers, domain });
       resolvers.onFailure = () => void redirection.reconcile();
       containers.namespaces.declare(resolvers);
+      this.#overlay.firstQueries.server = {
+        isNeeded: parts.needsFirstQueries,
+        enter: (key, namespace) => resolvers.enter(key, namespace),
+      };
       this.#dns = { resolvers, redirection };
     }
     adapter.onUp = () => {
@@ -115,7 +119,7 @@ export class HostDocker implements Feature {
       adapter.isUp ? adapter.files.warnings() : [],
       follower.warnings(),
       egressPorts.warnings(),
-      this.#overlay.shutter.warnings(),
+      this.#overlay.firstQueries.warnings(),
       this.#network.problem ?? [],
       this.#dns?.resolvers.warnings() ?? [],
     ].flat();

@@ -5,11 +5,11 @@ import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import type { FeatureContext } from "../feature.ts";
 import { DockerAdapter } from "./adapter.ts";
 import { type EgressKernel, EgressPorts } from "./egress-ports.ts";
+import { FirstQueries } from "./first-queries.ts";
 import { MulticastRoutes } from "./multicast-routes.ts";
 import { neighbourSettings } from "./neighbour-settings.ts";
 import { NetworkRoutes } from "./network-routes.ts";
 import { PoolLock } from "./pool-lock.ts";
-import { ResolverShutter } from "./resolver-shutter.ts";
 
 export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "random"> {
   readonly adapter: DockerAdapter;
@@ -17,7 +17,7 @@ export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "
   readonly egressPorts: EgressPorts;
   readonly routes: NetworkRoutes;
   readonly pools: PoolLock;
-  readonly shutter: ResolverShutter;
+  readonly firstQueries: FirstQueries;
   /** The last IPv6 address of each pool. Docker's request for it does not name the IPv4 address that it follows. */
   readonly latestIpv6: Map<string, string>;
 }
@@ -42,7 +42,7 @@ export function dockerOverlay(
     follower: overlay.containers.follow(adapter),
     egressPorts: new EgressPorts({ ...context, overlay, adapter }, kernel),
     routes,
-    shutter: new ResolverShutter(overlay, adapter, context.event),
+    firstQueries: new FirstQueries(overlay, adapter, context.event),
     pools: new PoolLock(),
     latestIpv6: new Map(),
   };

@@ -8,6 +8,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { dockerPartOf, sandboxOf } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
+import { succeeds } from "../../host/kernel/table-changes.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { queuesByName } from "../../host/serialize.ts";
 import { allowlistOf } from "../containers/allowlist.ts";
@@ -64,6 +65,13 @@ export class DockerResolvers implements NamespaceOwner<string> {
       if (namespace !== undefined && this.#sandboxes().has(key) && !this.#failures.has(key))
         await this.states(key, namespace).catch(() => ignoreError("dns-redirection-is-retried"));
     }
+  }
+
+  /** Serves in a namespace that Docker has not mounted yet. A failure shows when the container has started, and the rules are written again. */
+  async enter(key: string, namespace: Namespace): Promise<void> {
+    const { kernel } = this.#overlay.containers;
+    const states = await this.states(key, namespace).catch(() => []);
+    for (const state of states) if (await succeeds(kernel.writeInside(namespace.netns, this.name, state))) return;
   }
 
   /** While this is false, containers on Docker's own networks get no responses from the mesh, because a name there may be missing. */

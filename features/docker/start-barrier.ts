@@ -16,11 +16,11 @@ import { loadAddon } from "../../host/addon.ts";
 import { renameLink } from "../../host/netlink/link.ts";
 import { describeErrno } from "../../host/netlink/socket.ts";
 import { netnsIdentityIfAny, netnsOfProcess, ownNetnsIdentity } from "../../host/netns.ts";
+import type { Namespace } from "../containers/container-kernel.ts";
 
 /** A container whose namespace exists, and whose first instruction has not run. */
-export interface Paused {
+export interface Paused extends Namespace {
   readonly id: string;
-  readonly netns: string;
 }
 
 interface Barrier {
@@ -43,7 +43,6 @@ const pollMs: Millis = 5;
  */
 export async function raiseBarrier(barrier: Barrier): Promise<{ readonly passed: Promise<void> }> {
   const { sandboxFile, interfaceName, hiddenName } = barrier;
-  await renameLink(interfaceName, hiddenName);
   mkdirSync(dirname(sandboxFile), { recursive: true, mode: 0o755 });
   const file = openSync(sandboxFile, constants.O_RDONLY | constants.O_CREAT, 0o644);
   const errno = loadAddon().takeReadLease(file);
@@ -54,6 +53,10 @@ export async function raiseBarrier(barrier: Barrier): Promise<{ readonly passed:
       `cannot take a lease on ${sandboxFile}: ${describeErrno(errno).text}. Check the sysctl fs.leases-enable`,
     );
   }
+  await renameLink(interfaceName, hiddenName).catch((error: Error) => {
+    closeSync(file);
+    throw error;
+  });
   async function pass(): Promise<void> {
     while (loadAddon().isLeaseBroken(file) === 0) {
       if (!barrier.isStarting()) return rmSync(sandboxFile, { force: true });
@@ -89,7 +92,8 @@ async function pausedContainers(): Promise<readonly Paused[]> {
     if (id === undefined || (await netnsIdentityIfAny(netnsOfProcess(hook.pid))) !== ownNetnsIdentity) continue;
     for (const { pid } of processes.filter(({ parent }) => parent === hook.parent)) {
       const identity = await netnsIdentityIfAny(netnsOfProcess(pid));
-      if (identity !== undefined && identity !== ownNetnsIdentity) paused.push({ id, netns: netnsOfProcess(pid) });
+      if (identity !== undefined && identity !== ownNetnsIdentity)
+        paused.push({ id, identity, netns: netnsOfProcess(pid) });
     }
   }
   return paused;

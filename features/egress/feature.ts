@@ -5,7 +5,6 @@ import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import { filterBridgedFrames } from "../../host/bridged-frames.ts";
 import type { Task } from "../../host/periodic.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
 import { type Allowlist, allowlistOf, egressLabel } from "../containers/allowlist.ts";
@@ -20,6 +19,8 @@ import { allowlistTables, type OwnRules, ownRules, type Permissions, type Sender
 
 interface Deps extends Pick<FeatureContext, "kernel" | "event">, ScreenDeps {
   readonly names: MeshNames;
+  /** Connections between two containers pass the rules of IP once this has resolved. @throws HOST_REQUIREMENT_MISSING */
+  filterBridgedFrames(): Promise<void>;
 }
 
 /** A container with an allowlist. */
@@ -92,7 +93,7 @@ export class HostEgress implements Feature {
   /** @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING */
   async prepare(row: Attachment): Promise<void> {
     if (this.#allowlistAt(row) === undefined) return;
-    await Promise.all([filterBridgedFrames(), this.#reconcile()]);
+    await Promise.all([this.#deps.filterBridgedFrames(), this.#reconcile()]);
     // An earlier holder of an address may have left connections, which the rules would take for established ones.
     const addresses = this.#restricted.get(idOf(this.#rowOf(row) as EndpointRow))?.addresses ?? [];
     await Promise.all(addresses.filter((address) => !this.#cleared.has(address)).map(forgetConnections));
@@ -141,7 +142,7 @@ export class HostEgress implements Feature {
     }
     // The reconciler reports the rules that the kernel refuses.
     await this.#reconcile().catch(() => ignoreError("kernel-state-is-retried"));
-    this.#problem = await filterBridgedFrames().then(
+    this.#problem = await this.#deps.filterBridgedFrames().then(
       () => undefined,
       ({ message }: Error) => `the label ${egressLabel} does not keep containers from others in the mesh: ${message}`,
     );

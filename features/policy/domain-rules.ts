@@ -11,6 +11,7 @@ import type { PolicyDeps, PolicyKernel } from "./deps.ts";
 import { guardedFactsOf } from "./group-guard.ts";
 import { type Snapshot, snapshotOf } from "./judge.ts";
 import { policyTables } from "./listing.ts";
+import type { Cluster } from "./objects/cluster.ts";
 import type { PolicyDomain } from "./policy-domain.ts";
 
 const alignAfterMs: Millis = 100;
@@ -35,6 +36,7 @@ export class DomainRules {
   /** The rules in force, and the objects from which they were compiled. */
   compiled: Compiled | undefined;
   snapshot: Snapshot;
+  resolved: Cluster["resolved"];
   /** Why the last reconciliation failed. */
   problem: string | undefined;
   readonly #domain: PolicyDomain;
@@ -126,9 +128,10 @@ export class DomainRules {
   async #write(): Promise<void> {
     const domain = this.#domain;
     const compiled = this.#compiler.compile(domain.objects);
-    const snapshot = snapshotOf(domain.objects);
+    const [snapshot, { resolved }] = [snapshotOf(domain.objects), domain.objects];
     await this.#enforcement.enforce(compiled.rules);
     this.snapshot = snapshot;
+    this.resolved = resolved;
     this.#listener.enforced();
     const ports = domain.guarded(compiled);
     // Comparing the tables would take longer, and most changes of a row do not concern them.

@@ -18,6 +18,7 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { Task } from "../../host/periodic.ts";
+import { allowlistOf } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointChange } from "../feature.ts";
 import { ClusterDomain } from "./cluster-domain.ts";
@@ -37,6 +38,7 @@ import {
   policyStatusView,
   policyVerdictView,
 } from "./policy-view.ts";
+import type { Responses } from "./resolved-addresses.ts";
 import type { Service } from "./verdict.ts";
 import { readViewpoints, type Services, type Viewpoints } from "./viewpoint.ts";
 
@@ -48,10 +50,15 @@ export interface PolicyOptions {
 }
 
 const retryEveryMs: Millis = 1_000;
+/** Well within the time for which the DNS server keeps a superseded address. */
+const retainEveryMs: Millis = 60_000;
 
 export class HostPolicy {
   readonly name = "policy";
-  readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#inBoth((rules) => rules.retry()) }];
+  readonly tasks: readonly Task[] = [
+    { everyMs: retryEveryMs, run: () => this.#inBoth((rules) => rules.retry()) },
+    { everyMs: retainEveryMs, run: () => this.#followExpiry() },
+  ];
   /** For verdicts: the Service ranges that clusters offer, and this node's anonymous client. Subnet routes know them. */
   services = (): Services => ({ offers: [], client: undefined });
   /** Called when new rules are in force. `judge` decides as they do. */
@@ -106,6 +113,29 @@ export class HostPolicy {
     await this.#inBoth((rules) => rules.reconcileOrRetry());
     // The last router may have ended between new rules and their effect on established connections.
     if (this.#mesh.shared.hasPolicies) this.#established.judgeSoon();
+  }
+
+  /** Lets rules with `domainNames` match the addresses in the DNS server's responses. Call it before `begin`. */
+  follow(responses: Responses): void {
+    this.#mesh.resolved.responses = responses;
+  }
+
+  get hasDomainNames(): boolean {
+    return this.#mesh.resolved.areNeededBy(this.#mesh.objects.policies);
+  }
+
+  /** Resolves when rules with `domainNames` have the addresses of all responses so far. Undefined: they have them already. */
+  enforceResponses(): Promise<void> | undefined {
+    if (!this.#hasBegun || !this.hasDomainNames) return undefined;
+    const resolved = this.#mesh.resolved.read(this.#mesh.rows(), this.#mesh.objects.policies);
+    // A failure is retried, and must not keep containers from resolving names.
+    return resolved === this.#meshRules.resolved ? undefined : this.#meshRules.reconcileOrRetry();
+  }
+
+  /** For other features that need bridged frames to pass the rules of IP. @throws as `filterBridgedFrames` */
+  async filterBridgedFrames(): Promise<void> {
+    await this.#established.adopt();
+    await this.#kernel.filterBridgedFrames();
   }
 
   /** Hosts shared these values. */
@@ -237,13 +267,13 @@ export class HostPolicy {
   /** Between addresses or pods. @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID */
   verdict(from: string, to: string, service: Service): PolicyVerdictView {
     const { objects, ends, host } = this.#connectionMeant(from, to);
-    return { ...this.state(), ...policyVerdictView(objects, ends, service, host) };
+    return this.#withLabelNote({ ...this.state(), ...policyVerdictView(objects, ends, service, host) });
   }
 
   /** As `verdict`, for all ports. */
   openings(from: string, to: string): PolicyOpeningsView {
     const { objects, ends, host } = this.#connectionMeant(from, to);
-    return { ...this.state(), ...policyOpeningsView(objects, ends, host) };
+    return this.#withLabelNote({ ...this.state(), ...policyOpeningsView(objects, ends, host) });
   }
 
   close(): void {
@@ -254,6 +284,17 @@ export class HostPolicy {
 
   get #hasOnlyPods(): boolean {
     return this.#cluster.hasAgent && this.#mesh.rows().length === 0;
+  }
+
+  #withLabelNote<View extends Pick<PolicyVerdictView, "from">>(view: View): View {
+    const sender = this.#deps.endpoints.all().find((row) => judgedAddresses(row).includes(view.from.address));
+    return allowlistOf(sender) === undefined ? view : { ...view, from: { ...view.from, hasEgressLabel: true } };
+  }
+
+  async #followExpiry(): Promise<void> {
+    if (!this.hasDomainNames) return;
+    await this.#mesh.resolved.retainConnected(this.#mesh.rows());
+    await this.enforceResponses();
   }
 
   async #inBoth(run: (rules: DomainRules) => Promise<void>): Promise<void> {

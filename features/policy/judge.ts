@@ -14,7 +14,7 @@ export type Snapshot = (ends: Ends) => Cluster;
 
 /** Copies the list of pods; all else is replaced when it changes. Most snapshots are never read, so the other work waits for that. */
 export function snapshotOf(cluster: Cluster): Snapshot {
-  const { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies } = cluster;
+  const { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved } = cluster;
   const all = [...cluster.pods.values()];
   const byAddress = new Map<string, typeof all>();
   return ({ from, to }) => {
@@ -22,7 +22,7 @@ export function snapshotOf(cluster: Cluster): Snapshot {
       for (const pod of all) for (const { text } of pod.addresses) getOrCreate(byAddress, text, () => []).push(pod);
     const concerned = new Set([from, to].flatMap(({ text }) => byAddress.get(text) ?? []));
     const pods = new Map(Array.from(concerned, (pod, at) => [String(at), pod]));
-    return { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, pods };
+    return { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved, pods };
   };
 }
 

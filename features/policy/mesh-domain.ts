@@ -16,12 +16,14 @@ import { addressesByTag, isAmong, withFloating } from "./pod-interface.ts";
 import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 import { proxyGuard } from "./proxy-guard.ts";
 import { egressAddressesOfAll, readHost } from "./published-ports.ts";
+import { ResolvedAddresses } from "./resolved-addresses.ts";
 
 export class MeshDomain implements PolicyDomain {
   readonly source = "mesh";
   readonly objects = new Objects(this.source);
   readonly alwaysFiltersBridge = false;
   readonly shared: MeshObjects;
+  readonly resolved = new ResolvedAddresses();
   readonly #deps: PolicyDeps;
   readonly #hasAgent: () => boolean;
   readonly #others: OtherDomains;
@@ -57,6 +59,7 @@ export class MeshDomain implements PolicyDomain {
     const rows = this.rows();
     const here = addressesByTag(rows.map((row) => [uidOf(this.#deps.self, idOf(row)), withFloating(row)]));
     this.objects.place(here, egressAddressesOfAll(rows));
+    this.objects.resolved = this.resolved.read(rows, this.objects.policies);
   }
 
   guarded({ closed, restricted }: Compiled): Guarded {

@@ -195,7 +195,7 @@ function relationView(ends: EndsMeant, relation: Relation, rules: Verdict["appli
   const end = (
     ip: NumberedIp,
     pod: Pod | undefined,
-    { isolatedBy, otherDomain }: DirectionRelation,
+    { isolatedBy, otherDomain, hasOtherNames }: DirectionRelation,
     those: readonly Rule[],
   ): PolicyEndView => ({
     address: ip.text,
@@ -203,6 +203,7 @@ function relationView(ends: EndsMeant, relation: Relation, rules: Verdict["appli
     here: pod?.isHere ?? (isMesh && host.addresses.includes(ip.text)),
     isolatedBy,
     ...(otherDomain && { otherDomain }),
+    ...(hasOtherNames && { hasOtherNames }),
     ...(exempt === undefined && clusterRulesView(those)),
     ...(pod?.ownNetworks?.length ? { ownNetworks: pod.ownNetworks.map(({ name }) => name) } : {}),
     ...(isMesh && pod && !identifies(ip, pod) && !host.egressAddresses.includes(ip.text) && { floating: true }),

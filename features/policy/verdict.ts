@@ -3,6 +3,7 @@ import type { FlowView } from "../../api/mesh-map.ts";
 import type { Protocol } from "../../api/policy-types.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { isOf } from "./compiler/blocks.ts";
+import { hasName } from "./compiler/domain-names.ts";
 import { resolverPort } from "./compiler/frame.ts";
 import { decidedPorts, spansOf } from "./compiler/ports.ts";
 import { contestedBy, isolates, policiesOn, rulesOf } from "./compiler/subjects.ts";
@@ -42,7 +43,8 @@ export interface DirectionRelation {
   readonly isolatedBy: readonly string[];
   /** Rules that match the other end, on some port, in the order in which they decide. */
   readonly rules: readonly Rule[];
-  /** As in `PolicyEndView`. */
+  /** This and the next are as in `PolicyEndView`. */
+  readonly hasOtherNames?: boolean;
   readonly otherDomain?: { readonly cluster: string | null; readonly isService?: boolean };
 }
 
@@ -89,12 +91,14 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
     const peer = identifies(address, other) ? other : undefined;
     const { selecting, all, resolvers } = rulesAt(cluster, direction, at);
     const isStranger = selecting.length > 0 && ![...cluster.pods.values()].some((pod) => identifies(address, pod));
-    const rules = all.filter(
-      (rule) => (isStranger || !rule.isForStrangers) && matchesPeer(cluster, rule, peer, address),
-    );
+    const names = cluster.resolved?.get(at.text)?.filter((named) => named.address === address.text) ?? [];
+    const matches = (rule: Rule) =>
+      matchesPeer(cluster, rule, peer, address) || names.some((named) => hasName(rule, named));
+    const rules = all.filter((rule) => (isStranger || !rule.isForStrangers) && matches(rule));
+    const hasOtherNames = all.some((rule) => rule.domainNames !== undefined && !rules.includes(rule));
     const isDnsQuery = direction === "egress" && resolvers.includes((ends.dialled ?? ends.to).text);
     const isolatedBy = [...new Set(selecting.filter(isolates).map(({ id }) => id))];
-    return { isolatedBy, rules: isDnsQuery ? [dnsRule, ...rules] : rules };
+    return { isolatedBy, rules: isDnsQuery ? [dnsRule, ...rules] : rules, ...(hasOtherNames && { hasOtherNames }) };
   };
   const relation = { exempt: undefined, from, to, egress: on("egress"), ingress: on("ingress") };
   const isOwn = ({ text }: NumberedIp) => own.some((address) => readIp(address)?.text === text);

@@ -3,9 +3,10 @@
  * counts like its successor. The verdicts are those of `policy/verdict.ts`. Pure.
  */
 import type { RefusedConnectionView } from "../../api/policy-suggestion.ts";
-import { type IpFamily, ipFromValue } from "../../base/ip.ts";
+import { type IpFamily, ipFromValue, parseIp, parsePrefix } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import type { Cluster } from "../policy/objects/cluster.ts";
+import { isPublicAddress } from "../../base/public-address.ts";
+import type { Cluster, NamedAddress } from "../policy/objects/cluster.ts";
 import { type NumberedIp, parseBlock, readIp } from "../policy/objects/ip.ts";
 import { noNamespace, type Pod } from "../policy/objects/pod.ts";
 import { namespaceOf } from "../policy/objects/read-objects.ts";
@@ -69,6 +70,7 @@ function decide(objects: Cluster, connection: Connection, ends: Ends): Decision 
     podRanges,
     podGroups,
     policies,
+    resolved: new Map([[ends.from.text, namesOf(connection, podRanges)]]),
     egressAddresses: [],
     here: new Set(pods),
     namespaces: new Map(namespaces),
@@ -79,6 +81,19 @@ function decide(objects: Cluster, connection: Connection, ends: Ends): Decision 
     sides.flatMap(({ end, address }) => (address.text === text ? (clusterOf(end) ?? []) : []))[0];
   const host = { addresses: [], domains: { at, serving: () => undefined } };
   return decisionOn(relationAcross(cluster, ends, host), serviceOf(connection));
+}
+
+/** The name under which the client knew the server, if a rule with `domainNames` can match it. */
+function namesOf({ to: { type, name, address } }: Connection, meshRanges: readonly string[]): readonly NamedAddress[] {
+  const ip = parseIp(address ?? "");
+  const isNamed = type === "name" && name !== null && ip !== undefined;
+  return isNamed &&
+    isPublicAddress(
+      ip,
+      meshRanges.flatMap((text) => parsePrefix(text) ?? []),
+    )
+    ? [{ name, address: ip }]
+    : [];
 }
 
 /** As `mesh-objects.ts` and `other-domains.ts` make it from the directory. Undefined: policies know only the address. */

@@ -18,7 +18,7 @@ import threading
 folder = sys.argv[1]
 NAME_SERVER, LAN = "192.168.5.53", "192.168.5.10"
 FORBIDDEN = {4: "198.51.100.66", 6: "2001:db8:66::66"}
-ROTATING = {4: "203.0.113.%d", 6: "2001:db8:1::%x"}
+ROTATING = {4: ipaddress.ip_address("198.18.0.1"), 6: ipaddress.ip_address("2001:db8:1::1")}
 rounds = itertools.count()
 queries = open(f"{folder}/queries", "a", buffering=1)
 forbidden = open(f"{folder}/forbidden", "a", buffering=1)
@@ -40,7 +40,7 @@ def addresses_of(name, version):
     if not name.endswith((".example.com", ".example.org")):
         return [FORBIDDEN[version]]
     # The response for this name needs TCP.
-    return [ROTATING[version] % (1 + next(rounds) % 250) for _ in range(120 if first == "many" else 1)]
+    return [ROTATING[version] + next(rounds) % 65_000 for _ in range(120 if first == "many" else 1)]
 
 
 def respond(query, room):

@@ -63,7 +63,7 @@ export function egressLab() {
         "link add name switch address 02:00:00:00:05:fe up type bridge",
         ...["192.168.5.254", nameServer, forbidden.lan].map((address) => `address add ${address}/24 dev switch`),
         "address add 2001:db8:5::fe/64 dev switch nodad",
-        ...["203.0.113.0/24", "2001:db8:1::/64", forbidden.ipv4, forbidden.ipv6].map(
+        ...["198.18.0.0/16", "2001:db8:1::/64", forbidden.ipv4, forbidden.ipv6].map(
           (to) => `route add local ${to} dev lo`,
         ),
       ],

@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
-import { type Box, isFull, networkPolicy, soon } from "./container-lab.ts";
-import { giveOwnRun } from "./docker-host.ts";
+import { type Box, clusterPolicy, isFull, networkPolicy, soon } from "./container-lab.ts";
+import { dockerClient, giveOwnRun } from "./docker-host.ts";
 import { egressLab, forbidden, hostAddresses, nameServer, withPrograms } from "./egress-lab.ts";
 import { type LabProgram, until } from "./mesh-lab.ts";
 import { busyboxImage, podman5Configure, podmanClear } from "./podman-host.ts";
@@ -177,6 +177,34 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     await soon(status).not.toContain("weave.egress");
     await soon(() => gets("api.example.com", 2)).toBe(true);
     await lab.takeLeaks();
+  });
+
+  test("domainNames of a policy open the same addresses from the first query, filter no query, and end with their rule", async () => {
+    const subject = { pods: { podSelector: { matchLabels: { app: "agent" } } } };
+    const denyAll = { action: "Deny", to: [{ networks: ["0.0.0.0/0", "::/0"] }] };
+    const allow = (...domainNames: string[]) =>
+      lab.apply(clusterPolicy("sites", { subject, egress: [{ action: "Accept", to: [{ domainNames }] }, denyAll] }));
+    await allow("api.example.com", "*.example.org");
+    const flags = `--network weave -l app=agent ${withPrograms} busybox`;
+    expect(await sh("h1", `docker run --rm ${flags} wget -T20 -qO- api.example.com`)).toBe("hello");
+
+    await sh("h1", `docker run -d --name agent ${flags}`);
+    onTestFinished(async () => void (await sh("h1", "docker rm -f agent")));
+    expect(await sh("h1", "docker exec agent nslookup -type=a example.net")).toContain(forbidden.ipv4);
+    const urls = ["example.net", `to-${forbidden.lan.replaceAll(".", "-")}.example.org`];
+    expect(await Promise.all(urls.map((url) => gets(url, 2, "agent")))).toEqual([false, false]);
+    const talk = (name: string) =>
+      lab.start("h1", dockerClient, "exec", "agent", "sh", "-c", `while sleep 0.1; do echo; done | nc ${name} 7`);
+    const [kept, ended] = [talk("api.example.com"), talk("chat.example.org")];
+    for (const program of [kept, ended]) await program.printed("\n");
+    await allow("api.example.com");
+    const lengths = () => [kept, ended].map((program) => program.stdout().length);
+    await kept.printed("\n".repeat(kept.stdout().length + 5));
+    const [keptBefore = 0, endedBefore] = lengths();
+    await kept.printed("\n".repeat(keptBefore + 10));
+    expect(lengths()[1]).toBe(endedBefore);
+    expect(await lab.takeLeaks()).toEqual([]);
+    await sh("h1", "weave policy rm sites");
   });
 
   test("a container whose router ends during its start does not run with an open resolver", async () => {

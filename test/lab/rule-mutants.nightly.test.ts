@@ -12,6 +12,7 @@ import { dnsPortSetUps } from "../../features/dns/testing/port-trials.ts";
 import { sandboxSetUps } from "../../features/dns/testing/sandbox-trials.ts";
 import { dockerDnsSetUps } from "../../features/docker/testing/dns-trials.ts";
 import { swarmSetUp } from "../../features/docker/testing/swarm-trials.ts";
+import { allowlistSetUps } from "../../features/egress/testing/allowlist-trials.ts";
 import { lanSetUps } from "../../features/lan/testing/port-trials.ts";
 import { reversePathSetUps } from "../../features/networks/testing/reverse-path-trials.ts";
 import { compiledSetUps } from "../../features/policy/testing/compiled-trials.ts";
@@ -264,6 +265,16 @@ const subjects: readonly Subject[] = [
     setUps: dnsPortSetUps,
     harmless: {
       "the match only keeps other protocols from a port that no socket of theirs has": [/\[meta l4proto tcp,udp\] /],
+    },
+  },
+  {
+    name: "allowlists",
+    setUps: allowlistSetUps,
+    harmless: {
+      "only SCTP differs, which the bench does not send": [/^job: .*\[meta l4proto tcp,udp\] ct original /],
+      "a receiver ignores neighbour discovery with another hop limit, and no router forwards these sources": [
+        /^sources: .*\[ip6 hoplimit 255\]/,
+      ],
     },
   },
   { name: "DNS in a container", setUps: sandboxSetUps, harmless: {} },

@@ -15,6 +15,10 @@ interface Area {
 const all = { except: [] };
 
 export const areas: Readonly<Record<string, Area>> = {
+  allowlists: {
+    code: { "features/egress/permissions.ts": all, "features/egress/query-screen.ts": all },
+    tests: ["features/egress/permissions.access.test.ts"],
+  },
   leases: {
     code: {
       "features/containers/stored-containers.ts": [

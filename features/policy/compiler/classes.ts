@@ -10,6 +10,7 @@ import { counterNamed, decide, goto, match, set } from "../../../host/nftables/r
 import { addressType } from "../../../host/nftables/types.ts";
 import { addressOf, version } from "../objects/ip.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
+import { domainNameRules } from "./domain-names.ts";
 import { unmatched } from "./frame.ts";
 import { nameOf } from "./names.ts";
 import { portRules } from "./ports.ts";
@@ -58,6 +59,13 @@ interface Member {
   readonly elements: Readonly<Record<IpFamily, ReadonlyMap<string, string>>>;
 }
 
+/** A subject's rules for one peer, in the order in which they decide. */
+interface Candidates {
+  readonly matching: readonly Rule[];
+  /** These, and the rules that match if the subject has got the peer's address for one of their domain names. */
+  readonly possible: readonly Rule[];
+}
+
 /** The decision by port, for known subject and peer. Many classes share one. */
 export interface PortVerdict {
   /** A chain. */
@@ -103,8 +111,9 @@ export class Classes {
     const before = this.#before.get(key);
     const come = (before === undefined ? [...this.#subjectGroups] : this.#come).flatMap((group) => {
       const matching = group.rules.filter((rule) => rule.peers === undefined || isNamedBy(rule));
-      if (matching.length === 0) return [];
-      const ports = this.#ports(matching, this.#direction === "ingress" ? group.named : named);
+      const possible = withDomainNames(matching, group);
+      if (possible.length === 0) return [];
+      const ports = this.#ports({ matching, possible }, this.#direction === "ingress" ? group.named : named);
       return ports.verdict === portsOf(broader, group)?.verdict ? [] : [[group, this.#memberOf(group, ports)] as const];
     });
     const gone = this.#gone.filter((group) => before?.members.has(group));
@@ -146,12 +155,12 @@ export class Classes {
     return getOrCreate(known, group, () => ({ ports, elements: elementsOf(group, ports.verdict) }));
   }
 
-  #ports(matching: readonly Rule[], named: readonly NamedPort[]): PortVerdict {
-    const key = JSON.stringify([matching.map(({ id }) => id), named]);
-    return getOrCreate(this.#ofPorts, key, () => this.#makePorts(matching, named));
+  #ports(rules: Candidates, named: readonly NamedPort[]): PortVerdict {
+    const key = JSON.stringify([rules.matching.map(({ id }) => id), named, rules.possible.map(({ id }) => id)]);
+    return getOrCreate(this.#ofPorts, key, () => this.#makePorts(rules, named));
   }
 
-  #makePorts(matching: readonly Rule[], named: readonly NamedPort[]): PortVerdict {
+  #makePorts({ matching, possible }: Candidates, named: readonly NamedPort[]): PortVerdict {
     const counting = new Map<string, RuleGroup>();
     const chainOf = (rule: Rule | undefined) => {
       if (rule === undefined) return unmatched[this.#direction];
@@ -162,13 +171,30 @@ export class Classes {
       counting.set(counter, { counters: [counter], chains: [[counter, chain]] });
       return counter;
     };
-    const rules = portRules(matching, named, chainOf);
+    const certain = new Set(matching);
+    const byName = possible
+      .filter((rule) => !certain.has(rule))
+      .flatMap((rule) =>
+        domainNameRules(
+          rule,
+          possible.filter((other) => other === rule || certain.has(other)),
+          chainOf(rule),
+        ),
+      );
+    const rules = [...byName, ...portRules(matching, named, chainOf)];
     const otherwise = chainOf(decidingWithoutPort(matching));
     if (rules.length === 0) return { verdict: otherwise, ruleGroups: [...counting] };
     const chain = [...rules, [goto(otherwise)]];
     const name = nameOf(`${this.#direction}_ports`, JSON.stringify(chain));
     return { verdict: name, ruleGroups: [...counting, [name, { chains: [[name, chain]] }]] };
   }
+}
+
+/** Returns `matching` itself if the group has no rule with domain names. */
+function withDomainNames(matching: readonly Rule[], { rules }: SubjectGroup): readonly Rule[] {
+  if (rules.every(({ domainNames }) => domainNames === undefined)) return matching;
+  const certain = new Set(matching);
+  return rules.filter((rule) => rule.domainNames !== undefined || certain.has(rule));
 }
 
 function portsOf(of: PeerClass | undefined, group: SubjectGroup): PortVerdict | undefined {

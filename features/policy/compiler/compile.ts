@@ -13,6 +13,7 @@ import { version } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
+import { resolvedSets } from "./domain-names.ts";
 import { frameOf, fromHost, fromHostRules, toHost, toHostRules, toNodeOf } from "./frame.ts";
 import type { RuleGroup, RuleSet, Table } from "./rule-set.ts";
 import { areSame, type Subject, type Subjects, subjectsOf, withContested } from "./subjects.ts";
@@ -51,6 +52,8 @@ export class Compiler {
       rules.set("frame", this.#frames[cluster.judgesHost ? "mesh" : "kubernetes"]).set("subjects", ruleGroup);
       if (cluster.judgesHost) rules.set(fromHost, fromHostRules);
       if (hostRules !== undefined) rules.set(toHost, hostRules);
+      const resolved = cluster.judgesHost ? resolvedSets(subjects.egress, cluster.resolved) : undefined;
+      if (resolved !== undefined) rules.set("resolved", resolved);
       for (const direction of directions) this.#rulesOf(direction, subjects, cluster).compile(cluster, rules);
     } else this.#directions.clear();
     return { rules, closed, restricted, cut };

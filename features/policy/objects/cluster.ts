@@ -1,8 +1,15 @@
 /** Everything that verdicts depend on. */
 import type { Labels } from "../../../api/policy-types.ts";
+import type { Ip } from "../../../base/ip.ts";
 import type { Pod } from "./pod.ts";
 import type { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
+
+/** A public address that a container has got for a DNS name. */
+export interface NamedAddress {
+  readonly name: string;
+  readonly address: Ip;
+}
 
 export interface Cluster {
   /** Policies apply between this host and its own pods. Kubernetes exempts these connections, for the kubelet's probes. */
@@ -20,4 +27,6 @@ export interface Cluster {
   readonly here: ReadonlySet<Pod>;
   /** The policies of all tiers, by id. Every change makes a new map. */
   readonly policies: ReadonlyMap<string, Policy>;
+  /** For `Rule.domainNames`: by each address of this host's containers, what that container has got. Another map after every change. */
+  readonly resolved?: ReadonlyMap<string, readonly NamedAddress[]> | undefined;
 }

@@ -4,12 +4,15 @@
  */
 import type { LabelSelector, PolicySpec } from "../../../api/policy-types.ts";
 import { type Fields, isFields, shown } from "../../../base/fields.ts";
+import { type Prefix, rangeOf } from "../../../base/ip.ts";
 import { differenceOf } from "../../../base/ip-ranges.ts";
 import { fieldError } from "../../../base/json-schema.ts";
 import { weavePrefix } from "../../../host/container-labels.ts";
 import { clusterLabel, hostLabel, namesOnlyHosts } from "./owner-labels.ts";
-import { deniedPeerOf, directions, type Policy, type Port, type Rule } from "./policy.ts";
+import { blockPeerOf, deniedPeerOf, directions, type Policy, type Port, type Rule } from "./policy.ts";
 import { type Selector, selectorOf } from "./selector.ts";
+
+const everyAddress = (["0.0.0.0/0", "::/0"] as Prefix[]).map((prefix) => blockPeerOf(rangeOf(prefix)).text);
 
 /** By key, how to write what Kubernetes reads into a missing value. */
 const remedies = new Map([
@@ -93,6 +96,9 @@ function refuseUnreachableRules(policy: Policy): void {
 }
 
 function covers(earlier: Rule, later: Rule): boolean {
+  const texts = earlier.peers?.map(({ text }) => text) ?? [];
+  const hasAllAddresses = everyAddress.every((text) => texts.includes(text));
+  if (!hasAllAddresses && later.domainNames?.some((pattern) => !earlier.domainNames?.includes(pattern))) return false;
   const hasPeers = later.peers?.every((peer) =>
     earlier.peers?.some((other) => {
       if (peer.kind !== "block" || other.kind !== "block")

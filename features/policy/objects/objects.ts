@@ -48,6 +48,7 @@ export class Objects implements Cluster {
   policies: ReadonlyMap<string, Policy> = new Map();
   podRanges: readonly string[] = [];
   egressAddresses: readonly string[] = [];
+  resolved: Cluster["resolved"];
   /** The signed name of the cluster whose objects these are. */
   cluster: string | undefined;
   /** Returns the members with their addresses: the same list until they change. Call `followHosts` when they may have. */
@@ -189,7 +190,8 @@ export class Objects implements Cluster {
 
   #podNetwork() {
     const nodes = [...this.#nodes.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    return { nodes, ranges: this.podRanges.flatMap((text) => parseBlock(text) ?? []), hosts: () => this.hosts() };
+    const ranges = this.podRanges.flatMap((text) => parseBlock(text) ?? []);
+    return { nodes, ranges, hosts: () => this.hosts(), seesDns: this.#source === "mesh" };
   }
 
   #changePolicies({ set, removed }: PolicyChanges): readonly RefusedObject[] {

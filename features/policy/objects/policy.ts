@@ -1,6 +1,7 @@
 /** A parsed policy, with its defaults filled in. Made by `read.ts` and `read-cluster-policy.ts`. */
 
 import type { Labels, Protocol } from "../../../api/policy-types.ts";
+import type { DomainPattern } from "../../../base/domain-pattern.ts";
 import type { IpRange } from "../../../base/ip.ts";
 import { requiresOwner } from "./owner-labels.ts";
 import type { Pod } from "./pod.ts";
@@ -40,6 +41,8 @@ export interface Rule {
   readonly action: "Accept" | "Deny" | "Pass";
   /** Undefined: all peers. */
   readonly peers: readonly Peer[] | undefined;
+  /** Further peers of an Accept rule for egress: the public addresses that the subject itself has got for these names. */
+  readonly domainNames?: readonly DomainPattern[];
   /** The second half of a Deny rule, with the same id. Its blocks match only addresses that no pod of the cluster has. */
   readonly isForStrangers?: true;
   /** Undefined: whatever is sent, ports or not. */

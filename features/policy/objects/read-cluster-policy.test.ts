@@ -47,7 +47,7 @@ test.each([
   [to(""), "spec.egress[0].to: needs at least one item"],
   [to("{ networks: [10.0.0.1] }"), "to[0].networks[0]: must be a block of addresses"],
   [to("{ nodes: {} }"), "there are no nodes without Kubernetes"],
-  [to("{ domainNames: [example.com] }"), "domain names are not supported"],
+  [to("{ domainNames: [example.com] }"), "only an Accept rule can have domainNames"],
   [to("{ namespaces: {} }", `name: ${"n".repeat(101)}`), "name: must be a string of up to 100 characters"],
   [to("{ networks: [10.0.0.0/8] }", "protocols: [{ destinationNamedPort: web }]"), "have no named ports"],
   [on(""), "protocols: needs at least one item"],

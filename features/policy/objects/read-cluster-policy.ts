@@ -5,6 +5,7 @@
  */
 import * as v from "valibot";
 import type { ClusterPolicyObject, NodeObject, Protocol } from "../../../api/policy-types.ts";
+import { parseDomainPattern } from "../../../base/domain-pattern.ts";
 import { isFields } from "../../../base/fields.ts";
 import type { IpRange } from "../../../base/ip.ts";
 import { unionOf } from "../../../base/ip-ranges.ts";
@@ -48,15 +49,16 @@ const pods = {
     ({ namespaceSelector, podSelector }) => podPeerOf(namespaceSelector, podSelector),
   ),
 };
+const isDomainName = (text: string) => parseDomainPattern(text)?.replace("*.", "").includes(".") === true;
+const DomainName = mapped(
+  json.textThat(isDomainName, "a name such as api.example.com or *.example.org"),
+  (text) => parseDomainPattern(text) as string,
+);
 const Destination = oneFieldOf({
   ...pods,
   nodes: mapped(LabelSelector, (selector) => ({ kind: "nodes" as const, selector })),
   networks: mapped(someOf(Block), (blocks) => ({ kind: "networks" as const, blocks })),
-  domainNames: v.pipe(
-    v.any(),
-    v.check(() => false, "domain names are not supported. Use networks"),
-    v.never(),
-  ),
+  domainNames: mapped(someOf(DomainName), (patterns) => ({ kind: "names" as const, patterns })),
 });
 
 const Numbers = oneFieldOf({
@@ -90,7 +92,11 @@ const Rules = {
     v.check(
       (rule) =>
         rule.to.every(({ kind }) => kind === "pods") || !rule.protocols?.some(({ port }) => typeof port === "string"),
-      "nodes and networks have no named ports",
+      "nodes, networks and domain names have no named ports",
+    ),
+    v.check(
+      (rule) => rule.action === "Accept" || rule.to.every(({ kind }) => kind !== "names"),
+      "only an Accept rule can have domainNames. Accept the permitted names, and deny the networks 0.0.0.0/0 and ::/0 in a later rule",
     ),
   ),
 };
@@ -112,6 +118,8 @@ interface PodNetwork {
   readonly nodes: readonly NodeObject[];
   /** Where pods get their addresses from. */
   readonly ranges: readonly IpRange[];
+  /** Weave answers the DNS queries of containers. Pods ask their cluster's server. */
+  readonly seesDns?: boolean;
   /** Called only for a rule that denies whole hosts. */
   readonly hosts?: () => readonly HostAddresses[];
 }
@@ -144,6 +152,19 @@ export function readClusterPolicy(
       const rule = isUnderstood && values && json.readOr(tolerate, Rules[direction], value, `spec.${direction}[${at}]`);
       if (rule && network === undefined && "to" in rule && rule.to.some(({ kind }) => kind === "nodes"))
         tolerate(json.fieldError("spec.egress", "there are no nodes without Kubernetes. Use networks"));
+      else if (
+        rule &&
+        network !== undefined &&
+        !network.seesDns &&
+        "to" in rule &&
+        rule.to.some(({ kind }) => kind === "names")
+      )
+        tolerate(
+          json.fieldError(
+            "spec.egress",
+            "domain names are not supported in a cluster, because pods do not ask weave's DNS server. Use networks",
+          ),
+        );
       else if (rule) return withStrangers({ ...place, ...ruleOf(rule, network?.nodes ?? [], hosts) }, network);
       return isFields(value) && value["action"] === "Accept"
         ? { ...place, action: "Accept", peers: [], ports: undefined }
@@ -166,7 +187,14 @@ function ruleOf(
   const peers =
     action === "Deny" ? [...read.map(deniedPeerOf), ...read.flatMap((peer) => wholeHostsOf(peer, hosts))] : read;
   if (action === "Deny" && given.some(({ kind }) => kind !== "networks")) peers.push(linkLocal);
-  return { ...(name && { name: printable(name, 4 * ruleNameLengthMax) }), action, peers, ports };
+  const domainNames = given.flatMap((peer) => (peer.kind === "names" ? peer.patterns : []));
+  return {
+    ...(name && { name: printable(name, 4 * ruleNameLengthMax) }),
+    action,
+    peers,
+    ports,
+    ...(domainNames.length > 0 && { domainNames }),
+  };
 }
 
 /**
@@ -196,6 +224,7 @@ function withStrangers(rule: Rule, network: PodNetwork | undefined): Rule[] {
 
 function peersOf(peer: v.InferOutput<typeof Destination>, nodes: PodNetwork["nodes"]): readonly Peer[] {
   if (peer.kind === "pods") return [peer];
+  if (peer.kind === "names") return [];
   if (peer.kind === "nodes") {
     return nodes
       .filter(({ labels }) => selects(peer.selector, labels))

@@ -11,7 +11,7 @@ import {
   prefixContains,
   privatePrefixes,
   publicIpv6,
-} from "../../base/ip.ts";
+} from "./ip.ts";
 
 const special = [
   // RFC 6890: this network, loopback, link-local, protocol assignments, and multicast with the reserved block after it.

@@ -1,6 +1,8 @@
 /**
- * Shuts Docker's resolver in a container with an allowlist, before the container's first instruction (decision 0175). If that is not
- * possible, the container does not start.
+ * Takes control of a container's DNS queries before its first instruction, where rules depend on that (decision 0175).
+ *
+ * - With an allowlist, Docker's resolver is shut. If that is not possible, the container does not start.
+ * - While a policy has `domainNames`, the DNS server enters the container. Since Docker 28 it always does so in time (resolvers.ts).
  *
  * A Docker that starts restarts its containers before its API reports their labels. The router then finds the container's id by itself,
  * and takes the labels from its store.
@@ -20,7 +22,15 @@ import type { DockerAdapter } from "./adapter.ts";
 import { refusal } from "./error.ts";
 import { type Paused, raiseBarrier } from "./start-barrier.ts";
 
-export class ResolverShutter {
+interface Server {
+  isNeeded(): boolean;
+  /** Never fails. `key`: as `Sandbox.key`. */
+  enter(key: string, namespace: Namespace): Promise<void>;
+}
+
+export class FirstQueries {
+  /** Undefined: this host has no DNS server. */
+  server: Server | undefined;
   readonly #overlay: Pick<Overlay, "containers" | "endpoints">;
   readonly #adapter: DockerAdapter;
   readonly #event: FeatureContext["event"];
@@ -35,15 +45,14 @@ export class ResolverShutter {
 
   /** Call it during Docker's call `Join`. `waitingName`: the interface's name in the host. @throws DOCKER_REFUSED */
   async beforeStart(row: EndpointRow, sandbox: Sandbox, waitingName: string): Promise<void> {
-    const { kernel, stored } = this.#overlay.containers;
-    const mayHaveAllowlist = row.description ? allowlistOf(row) !== undefined : stored.existing().some(allowlistOf);
-    if (!mayHaveAllowlist || this.#held.has(sandbox.key)) return;
+    if (this.#held.has(sandbox.key)) return;
     try {
-      const namespace = await kernel.namespaceOfSandbox(sandbox.key);
-      if (namespace === undefined) await this.#holdStart(row, sandbox.key, waitingName);
-      else await this.#shut(row, { id: row.description?.id ?? (await this.#containerIn(namespace)), ...namespace });
+      if (sandbox.isDnsLate) {
+        if (this.#mayHaveAllowlist(row) || this.server?.isNeeded())
+          await this.#holdStart(row, sandbox.key, waitingName);
+      } else if (this.#mayHaveAllowlist(row)) await this.#shutNow(row, sandbox.key);
     } catch (error) {
-      throw refusal(problemOf(row, error as Error));
+      this.#fail(row, error as Error);
     }
   }
 
@@ -72,17 +81,48 @@ export class ResolverShutter {
       interfaceName,
       hiddenName: `wh${interfaceName.slice(2)}`,
       isStarting: () => sandboxOf(this.#overlay.endpoints.get(row.hostInterface) ?? {}) === key,
-      prepare: (paused) => this.#shut(row, this.#among(paused, row)),
+      prepare: (paused) => this.#prepare(row, key, paused).catch((error: Error) => this.#fail(row, error)),
     });
     this.#held.add(key);
     void passed
-      .catch((error: Error) => this.#event(event("error", "egress-not-enforced", { reason: problemOf(row, error) })))
+      .catch(({ message: reason }: Error) => this.#event(event("error", "container-start-failed", { reason })))
       .finally(() => this.#held.delete(key));
   }
 
-  async #shut(row: EndpointRow, { id, netns }: Paused): Promise<void> {
+  #mayHaveAllowlist(row: EndpointRow): boolean {
+    return row.description
+      ? allowlistOf(row) !== undefined
+      : this.#overlay.containers.stored.existing().some(allowlistOf);
+  }
+
+  /** A container without an allowlist starts anyway. Rules with `domainNames` may then refuse its first connection. */
+  #fail(row: EndpointRow, { message }: Error): void {
+    const subject = row.description ? `${row.description.name}, which has` : "a container that may have";
+    if (this.#mayHaveAllowlist(row))
+      throw refusal(`cannot shut Docker's resolver for ${subject} the label ${egressLabel}: ${message}`);
+    this.#event(event("warn", "docker-dns-incomplete", { reason: message }));
+  }
+
+  async #shutNow(row: EndpointRow, key: string): Promise<void> {
+    const namespace = await this.#overlay.containers.kernel.namespaceOfSandbox(key);
+    if (namespace === undefined) throw new Error("its network namespace has ended");
+    await this.#shutIfRestricted(row, {
+      id: row.description?.id ?? (await this.#containerIn(namespace)),
+      ...namespace,
+    });
+  }
+
+  async #prepare(row: EndpointRow, key: string, paused: readonly Paused[]): Promise<void> {
+    const container = this.#among(paused, row);
+    if (!(await this.#shutIfRestricted(row, container))) await this.server?.enter(key, container);
+  }
+
+  /** Returns whether the container has an allowlist. */
+  async #shutIfRestricted(row: EndpointRow, { id, netns }: Paused): Promise<boolean> {
     const { kernel, stored } = this.#overlay.containers;
-    if (allowlistOf(row) ?? allowlistOf(stored.get(id))) await kernel.writeInside(netns, egressLabel, shutResolver);
+    const isRestricted = (allowlistOf(row) ?? allowlistOf(stored.get(id))) !== undefined;
+    if (isRestricted) await kernel.writeInside(netns, egressLabel, shutResolver);
+    return isRestricted;
   }
 
   /** Without labels the row is known only by its address, which Docker has written into the container's /etc/hosts. */
@@ -114,9 +154,4 @@ export class ResolverShutter {
       "the router does not find the container's first process. Run the router in the host's PID namespace",
     );
   }
-}
-
-function problemOf({ description }: EndpointRow, { message }: Error): string {
-  const subject = description ? `${description.name}, which has` : "a container that may have";
-  return `cannot shut Docker's resolver for ${subject} the label ${egressLabel}: ${message}`;
 }

@@ -1,0 +1,111 @@
+/** What an allowlist permits, and which queries it answers. Each case differs from a permitted one in one field. */
+import { expect, test } from "vitest";
+import type { Ip } from "../../base/ip.ts";
+import { isPublicAddress } from "../../base/public-address.ts";
+import { parseAllowlist } from "../containers/allowlist.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
+import type { Service } from "../policy/verdict.ts";
+import { permissionsOf, permits } from "./permissions.ts";
+import { AllowlistScreen } from "./query-screen.ts";
+
+const allowlist = parseAllowlist([
+  "api.example.com:443",
+  "*.example.org",
+  "db:5432",
+  "cache.weave.internal",
+  "192.168.5.0/24:22",
+]);
+
+test.each([
+  ["203.0.113.1", "TCP 443", true],
+  ["203.0.113.1", "UDP 443", true],
+  ["203.0.113.1", "SCTP 443", false],
+  ["203.0.113.1", "TCP 80", false],
+  ["203.0.113.1", "", false],
+  ["203.0.113.2", "", true],
+  ["203.0.113.3", "TCP 443", false],
+  ["192.168.5.10", "TCP 22", true],
+  ["192.168.5.10", "TCP 80", false],
+  ["192.168.6.10", "TCP 22", false],
+  ["10.32.0.5", "TCP 5432", true],
+  ["10.32.0.5", "TCP 22", false],
+  ["10.32.0.6", "TCP 80", false],
+])("%s %s: %s", (to, text, isPermitted) => {
+  const resolutions = [
+    ["api.example.com", "203.0.113.1"],
+    ["a.b.example.org", "203.0.113.2"],
+    ["example.org", "203.0.113.3"],
+    ["rebound.example.org", "192.168.5.10"],
+  ].map(([name = "", address]) => ({ name, address: address as Ip }));
+  const inMesh = (name: string) => ({ db: ["10.32.0.5"], "*.example.org": ["10.32.0.6"] })[name] ?? [];
+  const permissions = permissionsOf(allowlist)({
+    resolutions,
+    inMesh,
+    isPublic: (address) => isPublicAddress(address, []),
+  });
+  const [protocol, port] = text.split(" ");
+  expect(permits(permissions, to, protocol ? ({ protocol, port: Number(port) } as Service) : undefined)).toBe(
+    isPermitted,
+  );
+});
+
+function screenOf(hadAllowlists = false) {
+  const rows = [
+    { hostInterface: "job", description: { fromLabels: { allowlist } } },
+    { hostInterface: "free" },
+  ] as unknown as readonly [EndpointRow, EndpointRow];
+  const state = { now: 0, refused: [] as string[] };
+  const endpoints = {
+    all: () => rows,
+    get: (port: string) => rows.find((row) => row.hostInterface === port),
+    watch() {},
+  };
+  const refusedName = (_: EndpointRow, name: string) => void state.refused.push(name);
+  const deps = { clock: { now: () => state.now }, endpoints, domain: "weave.internal", hadAllowlists, refusedName };
+  return { screen: new AllowlistScreen(deps, (address) => address === "10.32.0.9"), rows, state };
+}
+
+test.each([
+  ...[
+    "api.example.com",
+    "a.example.org",
+    "a.b.example.org",
+    "db",
+    "db.weave.internal",
+    "cache",
+    "cache.weave.internal",
+  ].map((name) => [name, true] as const),
+  ...[
+    "x.api.example.com",
+    "example.org",
+    "badexample.org",
+    "a.example.org.example.net",
+    "a.example.org.weave.internal",
+    "db.example.net",
+    "web",
+    undefined,
+  ].map((name) => [name, false] as const),
+])("a query for %s: %s", (name, isPermitted) => {
+  const { screen, rows } = screenOf();
+  expect(rows.map((row) => screen.permits(row, name))).toEqual([isPermitted, true]);
+  expect(screen.permits({ ...rows[0], hostInterface: "gone" }, name)).toBe(false);
+});
+
+test("refused names are reported as a user would add them", () => {
+  const { screen, rows, state } = screenOf();
+  for (const name of ["web.weave.internal", "example.net", "example.net.corp.example", "1.2.0.192.in-addr.arpa"])
+    screen.permits(rows[0], name);
+  state.now = 1_000;
+  screen.permits(rows[0], "example.net.example.com");
+  expect(state.refused).toEqual(["web", "example.net", "example.net.example.com"]);
+});
+
+test("the query of a container that has ended is nobody's, also if it ended before the launch", () => {
+  const [first, later] = [screenOf(), screenOf(true)];
+  expect(["10.32.0.9", "10.32.0.8"].map((client) => first.screen.isUnattributable(client))).toEqual([true, false]);
+  later.state.now = 9_000;
+  later.screen.begin();
+  expect(later.screen.isUnattributable("10.32.0.8")).toBe(true);
+  later.state.now += 5_000;
+  expect(later.screen.isUnattributable("10.32.0.8")).toBe(false);
+});

@@ -1,0 +1,209 @@
+/** Trials for the host's rules for allowlists (rules.ts), and for those inside a container (containers/allowlist-guards.ts). */
+import type { Prefix } from "../../../base/ip.ts";
+import { linkLocalAddress } from "../../../host/bridge.ts";
+import { dockersResolver } from "../../../host/dns-ports.ts";
+import { egressBridge } from "../../../host/network-devices.ts";
+import {
+  droppedWith,
+  type Layout,
+  type Packet,
+  replyTo,
+  type SetUp,
+  setUpOf,
+  trials,
+} from "../../../host/testing/packet-bench.ts";
+import { interfaceTable, resolverTable } from "../../containers/allowlist-guards.ts";
+import { allowlistTables, ownRules } from "../rules.ts";
+
+/** The prefixes of each family's addresses. The number of a machine ends its address. */
+const families = [
+  { mesh: "10.32.0.", egress: "172.18.0.", outside: "203.0.113.", lan: "192.168.5.", bits: 24, all: 32 },
+  { mesh: "fd00::", egress: "fd18::", outside: "2001:db8::", lan: "fd05::", bits: 64, all: 128 },
+] as const;
+type Family = (typeof families)[number];
+const both = (network: "mesh" | "egress" | "outside" | "lan", ...machines: readonly number[]) =>
+  families.flatMap((family) => machines.map((machine) => `${family[network]}${machine}`));
+const hostIn = (network: Parameters<typeof both>[0]) => families.map((family) => `${family[network]}1/${family.bits}`);
+
+/** `job` is 2, and `other` 3; both have an allowlist, and a row of each has 6. `free` is 4, and has none. */
+const layout: Layout = {
+  links: {
+    job: { bridge: "weave", machines: both("mesh", 2) },
+    free: { bridge: "weave", machines: both("mesh", 3, 4, 5, 6) },
+    gateway: { bridge: egressBridge, machines: both("egress", 2, 4) },
+    eth0: { machines: [...both("outside", 7, 8, 9), ...both("lan", 7, 8, 9)] },
+  },
+  addresses: {
+    weave: [...hostIn("mesh"), `${linkLocalAddress}/32`],
+    [egressBridge]: hostIn("egress"),
+    eth0: [...hostIn("outside"), ...hostIn("lan")],
+  },
+  script: "sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1",
+};
+
+const job = ownRules("job", {
+  addresses: [
+    ...[...both("outside", 7), ...both("mesh", 4)].map((address) => ({ address })),
+    ...both("outside", 8).map((address) => ({ address, port: 80 })),
+  ],
+  networks: families.flatMap(({ lan, all }) => [
+    { network: `${lan}7/${all}` as Prefix },
+    { network: `${lan}8/${all}` as Prefix, port: 80 },
+  ]),
+});
+const other = ownRules("other", { addresses: [], networks: [] });
+const tables = allowlistTables([
+  { key: "job", ports: ["job"], addresses: [...both("mesh", 2, 6), ...both("egress", 2)], ...job },
+  { key: "other", ports: [], addresses: both("mesh", 3, 6), ...other },
+]);
+
+function trialsIn({ mesh, egress, outside, lan, bits }: Family) {
+  const call: Packet = { from: "job", source: `${mesh}2`, target: `${outside}7`, port: 80 };
+  const byEgress: Packet = { ...call, from: "gateway", source: `${egress}2`, target: `${outside}9` };
+  const visit: Packet = { from: "eth0", source: `${outside}9`, target: `${mesh}2` };
+  const inPlace = (source: string, fate: string) =>
+    trials(`${source} calls what job may`, { ...call, from: "free", source }, fate);
+  return [
+    ...[outside, lan].flatMap((network) => [
+      ...trials(
+        `job calls ${network}7`,
+        { ...call, target: `${network}7`, type: bits === 24 ? 8 : 128 },
+        "eth0",
+        [{ port: 81 }, "eth0"],
+        [{ protocol: "icmp" }, "eth0"],
+        ...droppedWith({ target: `${network}9` }, { target: `${network}1` }, { source: `${mesh}5` }),
+      ),
+      ...trials(
+        `job calls a port of ${network}8`,
+        { ...call, target: `${network}8`, type: bits === 24 ? 8 : 128 },
+        "eth0",
+        [{ protocol: "tcp" }, "eth0"],
+        ...droppedWith({ port: 81 }, { protocol: "udplite" }, { protocol: "icmp" }),
+      ),
+    ]),
+    ...trials(
+      `job calls ${mesh}4`,
+      { ...call, nextHop: "free", target: `${mesh}4` },
+      "free",
+      ...droppedWith({ target: `${mesh}5` }),
+    ),
+    ...trials(
+      `job calls from ${egress}2`,
+      byEgress,
+      "dropped",
+      [{ target: `${outside}7` }, "eth0"],
+      [{ source: `${egress}4` }, "eth0"],
+    ),
+    ...trials(`job calls its host from ${egress}2`, { ...byEgress, target: `${egress}1` }, "dropped", [
+      { source: `${egress}4` },
+      "host",
+    ]),
+    ...trials(`${mesh}4 calls its host`, { from: "free", source: `${mesh}4`, target: `${mesh}1` }, "host"),
+    ...trials(
+      `job answers ${outside}9`,
+      { ...replyTo(visit, "job"), after: [visit] },
+      "eth0",
+      ...droppedWith({ after: [] }),
+    ),
+    ...trials(
+      `a machine outside has the address ${egress}2`,
+      { from: "eth0", source: `${egress}2`, target: `${mesh}5` },
+      "free",
+      [{ target: `${lan}1` }, "host"],
+    ),
+    ...inPlace(`${mesh}3`, "dropped"),
+    ...inPlace(`${mesh}6`, "dropped"),
+    ...inPlace(`${mesh}4`, "eth0"),
+  ];
+}
+
+const query: Packet = { from: "job", source: "10.32.0.2", target: linkLocalAddress, port: 53 };
+const solicitation: Packet = {
+  from: "job",
+  nextHop: "free",
+  source: "fd00::2",
+  target: "fd00::5",
+  protocol: "icmp",
+  type: 135,
+  subject: "fd00::5",
+};
+const report: Packet = { ...solicitation, nextHop: "group", target: "ff02::16", type: 143 };
+const igmp: Packet = {
+  from: "job",
+  nextHop: "group",
+  source: "10.32.0.2",
+  target: "224.0.0.22",
+  protocol: "igmp",
+  type: 0x22,
+};
+
+const onLink = [
+  ...trials("job asks the DNS server", query, "host"),
+  ...trials("job asks it from Docker's bridge", { ...query, from: "gateway", source: "172.18.0.2" }, "dropped"),
+  ...trials(
+    "job asks for a MAC",
+    { from: "job", nextHop: "all", source: "10.32.0.2", target: "10.32.0.5", protocol: "arp" },
+    "free",
+  ),
+  ...trials(
+    "job sends without an address",
+    { from: "job", nextHop: "free", source: "0.0.0.0", target: "10.32.0.4", sourcePort: 68, port: 67 },
+    "dropped",
+  ),
+  ...["fd00::2", "fe80::2"].flatMap((source) => [
+    ...trials(`${source} solicits a neighbour`, { ...solicitation, source }, "free", ...droppedWith({ type: 128 })),
+    ...trials(`${source} reports a group`, { ...report, source }, "free", ...droppedWith({ type: 128 })),
+    ...trials(`${source} reports to a neighbour`, { ...solicitation, source, type: 143 }, "dropped"),
+  ]),
+  ...trials("job solicits a distant address", { ...solicitation, nextHop: "host", target: "2001:db8::9" }, "dropped"),
+  ...["10.32.0.2", "0.0.0.0"].flatMap((source) => [
+    ...trials(`${source} joins a group`, { ...igmp, source }, "free", ...droppedWith({ protocol: "udp" })),
+    ...trials(
+      `${source} sends IGMP to a neighbour`,
+      { ...igmp, source, nextHop: "free", target: "10.32.0.5" },
+      "dropped",
+    ),
+  ]),
+];
+
+/** The bench's host is the container. */
+const container: Layout = {
+  links: { eth0: { machines: [linkLocalAddress, "10.32.0.4"] }, eth1: { machines: ["172.17.0.1"] } },
+  addresses: { eth0: ["10.32.0.2/24"], eth1: ["172.17.0.2/24"] },
+  script: `sysctl -qw net.ipv4.conf.all.route_localnet=1; ip route add ${linkLocalAddress} dev eth0`,
+};
+const toResolver: Packet = { from: "host", source: "127.0.0.1", target: dockersResolver, port: 53 };
+const redirected = `eth0 from 10.32.0.2 to ${linkLocalAddress}`;
+const inside = [
+  ...trials(
+    "a query for Docker's resolver",
+    toResolver,
+    redirected,
+    [{ protocol: "tcp" }, redirected],
+    [{ target: "127.0.0.12" }, "host"],
+    ...droppedWith({ port: 40_000 }, { protocol: "udplite" }),
+  ),
+  ...trials(
+    "a packet for its real port",
+    { ...toResolver, port: 40_000 },
+    "dropped",
+    ...droppedWith({ mark: 0x6783 }, { source: "127.0.67.83" }),
+  ),
+  ...trials("a query from another address", { ...toResolver, source: "172.17.0.2", target: linkLocalAddress }, "eth0"),
+  ...trials("a packet from the loopback address", { ...toResolver, target: "10.32.0.4" }, "eth0"),
+  ...trials(
+    "a neighbour's packet",
+    { from: "eth0", source: "10.32.0.4", target: "10.32.0.2" },
+    "host",
+    ...droppedWith({ target: "127.0.0.1" }, { source: "127.0.0.9" }),
+  ),
+  ...trials("a packet by another network", { from: "host", source: "172.17.0.2", target: "172.17.0.1" }, "dropped"),
+];
+
+export const allowlistSetUps: readonly SetUp[] = [
+  {
+    ...setUpOf("allowlists", layout, tables, [...families.flatMap(trialsIn), ...onLink]),
+    isJudged: (rule) => !other.chain.rules.includes(rule),
+  },
+  setUpOf("a container with an allowlist", container, [resolverTable, interfaceTable(["eth0"])], inside),
+];
