@@ -25,7 +25,12 @@ export interface ClientOptions {
 
 const changeMs = 60_000;
 /** These also wait for other hosts, and longer on slow links. */
-const probingReads: ReadonlySet<RouteName> = new Set(["GET /v1/hosts", "GET /v1/hosts/containers", "GET /v1/trace"]);
+const probingReads: ReadonlySet<RouteName> = new Set([
+  "GET /v1/hosts",
+  "GET /v1/hosts/containers",
+  "GET /v1/trace",
+  "GET /v1/flows/week",
+]);
 const answerBytesMax = 64 * 1024 * 1024;
 
 type CallArguments<Request> =

@@ -144,7 +144,7 @@ const table = {
   flows: {
     value: "HOW",
     default: "on",
-    help: "count the connections of containers for weave flows and the map: on or off",
+    help: "count the connections of containers, and keep a week of them on disk, for weave flows, weave policy and the map: on, or off, which deletes the record",
   },
   // Local only, because metrics name every host of the mesh.
   "metrics-addr": {

@@ -3,7 +3,7 @@
  * Hosts are identified by their `id`.
  */
 import * as v from "valibot";
-import { about, integer, type Json, labels } from "./schema.ts";
+import { about, integer, ip, type Json, labels, listOf, wholeNumber } from "./schema.ts";
 
 const texts = v.array(v.string());
 
@@ -170,7 +170,7 @@ export const FlowRecordView = v.object({
   ),
   watchedMs: about(
     integer,
-    "For how long the host has counted flows in the last week, without the times in which its router did not run.",
+    "The time that the record covers, at most a week. Times in which the router did not count are not part of it.",
   ),
   incomplete: about(texts, "Why connections of that time may be missing, a sentence for each reason. Empty: none is."),
   flows: about(
@@ -179,7 +179,24 @@ export const FlowRecordView = v.object({
   ),
 });
 
+export type ProbesRequest = Json<typeof ProbesRequest>;
+export const ProbesRequest = v.object({
+  probes: listOf(
+    v.object({
+      from: ip,
+      to: ip,
+      protocol: v.picklist(["tcp", "udp", "icmp"], "tcp, udp or icmp"),
+      port: about(wholeNumber(0, 65_535), "Ignored for ICMP."),
+      delivered: about(
+        v.boolean("true or false"),
+        "The probe may leave this host, so the router tells the receiver's host.",
+      ),
+    }),
+  ),
+});
+
 export const FlowRecordsRequest = v.object({
+  ...FlowsRequest.entries,
   hosts: about(v.optional(v.picklist(["self", "all"], "self or all")), "Whose records. Default: self."),
 });
 

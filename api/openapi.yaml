@@ -825,6 +825,11 @@ paths:
     get:
       summary: List the distinct connections of the last week, as this host or all hosts have recorded them
       parameters:
+        - name: ends
+          in: query
+          required: false
+          description: Only flows with one of these texts in the name or address of an end.
+          schema: {type: array, items: {type: string}}
         - name: hosts
           in: query
           required: false
@@ -834,6 +839,20 @@ paths:
         "200":
           description: Success
           content: {application/json: {schema: {$ref: "#/components/schemas/FlowRecordsView"}}}
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/flows/probes:
+    post:
+      summary: Announce test packets of the next 10 s, so that they are not listed as connections
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/ProbesRequest"}}}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -2008,8 +2027,8 @@ paths:
                             admin may read another host's flows. In these cases the other fields are empty."
                         watchedMs:
                           type: integer
-                          description: For how long the host has counted flows in the last week, without the times in which its router did not
-                            run.
+                          description: The time that the record covers, at most a week. Times in which the router did not count are not part of
+                            it.
                         incomplete:
                           type: array
                           items: {type: string}
@@ -2110,8 +2129,8 @@ paths:
                             admin may read another host's flows. In these cases the other fields are empty."
                         watchedMs:
                           type: integer
-                          description: For how long the host has counted flows in the last week, without the times in which its router did not
-                            run.
+                          description: The time that the record covers, at most a week. Times in which the router did not count are not part of
+                            it.
                         incomplete:
                           type: array
                           items: {type: string}
@@ -2841,7 +2860,7 @@ components:
             admin may read another host's flows. In these cases the other fields are empty."
         watchedMs:
           type: integer
-          description: For how long the host has counted flows in the last week, without the times in which its router did not run.
+          description: The time that the record covers, at most a week. Times in which the router did not count are not part of it.
         incomplete:
           type: array
           items: {type: string}
@@ -2925,7 +2944,12 @@ components:
       required: [id, name, state, watchedMs, incomplete, flows]
     FlowRecordsRequest:
       type: object
-      properties: {hosts: {enum: [self, all], type: string, description: "Whose records. Default: self."}}
+      properties:
+        ends:
+          type: array
+          items: {type: string}
+          description: Only flows with one of these texts in the name or address of an end.
+        hosts: {enum: [self, all], type: string, description: "Whose records. Default: self."}
       required: []
     FlowRecordsView:
       type: object
@@ -4017,6 +4041,24 @@ components:
                 description: "New connections that the rule accepted or denied on this host; null: unknown, or a Pass rule."
             required: [rule, connections]
       required: [namespace, name, directions, pods, rules]
+    ProbesRequest:
+      type: object
+      properties:
+        probes:
+          type: array
+          items:
+            type: object
+            properties:
+              from: {type: string, minLength: 1, maxLength: 4096}
+              to: {type: string, minLength: 1, maxLength: 4096}
+              protocol: {enum: [tcp, udp, icmp], type: string}
+              port: {type: integer, minimum: 0, maximum: 65535, description: Ignored for ICMP.}
+              delivered:
+                type: boolean
+                description: The probe may leave this host, so the router tells the receiver's host.
+            required: [from, to, protocol, port, delivered]
+          maxItems: 1000
+      required: [probes]
     ReadyView:
       type: object
       properties:

@@ -49,6 +49,7 @@ import {
   FlowsView,
   MapLinkView,
   MapView,
+  ProbesRequest,
 } from "./mesh-map.ts";
 import { MulticastView } from "./multicast.ts";
 import { namesRoutes } from "./name-routes.ts";
@@ -307,6 +308,11 @@ export const routes = {
     summary: "List the distinct connections of the last week, as this host or all hosts have recorded them",
     request: FlowRecordsRequest,
     answer: FlowRecordsView,
+  },
+  "POST /v1/flows/probes": {
+    summary: "Announce test packets of the next 10 s, so that they are not listed as connections",
+    request: ProbesRequest,
+    answer: done,
   },
   "GET /v1/multicast": {
     summary: "List multicast groups with their listeners and rates",

@@ -5,6 +5,7 @@
 import * as v from "valibot";
 import { parseCidr, parseIpv4 } from "../base/address.ts";
 import { type Frozen, isFields } from "../base/fields.ts";
+import { parseIp } from "../base/ip.ts";
 
 /** The JSON type that a schema accepts. */
 export type Json<S extends v.GenericSchema> = Frozen<v.InferInput<S>>;
@@ -55,6 +56,7 @@ export function wholeNumber(least: number, most: number) {
 
 export const subnet = parsed(parseCidr, "a subnet, such as 10.2.1.0/24");
 export const ipv4 = parsed(parseIpv4, "an IPv4 address, such as 10.2.1.3");
+export const ip = parsed<string>(parseIp, "an IPv4 or IPv6 address");
 
 function parsed<T>(parse: (text: string) => T | undefined, wanted: string) {
   return v.pipe(

@@ -8,7 +8,7 @@ import type { DatapathInput, DatapathOptions, DatapathOutput } from "../datapath
 import type { ToProcess } from "../datapath/process-messages.ts";
 import type { DecodeCache } from "../gossip/decode-cache.ts";
 import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../gossip/shared-values.ts";
-import type { SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
+import type { FlowInput, FlowOutput, SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
 import type { IpamOptions, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
@@ -58,6 +58,7 @@ export type RouterInput =
   /** See `MeshContext.check`. */
   | { readonly kind: "check"; readonly hosts: readonly PeerKey[] }
   | Extract<SurveyInput, { readonly kind: "look" | "description" }>
+  | FlowInput
   | Extract<MeshInput, { readonly kind: "own-addresses" | "spare-addresses" | "redial" | "unix-time" }>
   | Extract<
       DatapathInput,
@@ -80,5 +81,6 @@ export type RouterOutput =
   | Extract<IpamOutput, { readonly kind: "owners-changed" }>
   | Extract<MembersOutput, { readonly kind: "members-changed" }>
   | Extract<SurveyOutput, { readonly kind: "describe" }>
+  | FlowOutput
   | PersistOutput
   | EventOutput;

@@ -41,6 +41,9 @@ const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "request"
   cancel: ["ipam"],
   look: ["survey"],
   description: ["survey"],
+  "ask-flow-page": ["survey"],
+  "flow-page": ["survey"],
+  "announce-probe": ["survey"],
   check: checksOf,
   "unix-time": (input, machines) => [
     ...(["members", "mesh", "values", "ipam", "datapath"] as const).map((to) => ({ to, input })),

@@ -25,7 +25,6 @@ import { HostDocker } from "../features/docker/host-docker.ts";
 import { HostEgress } from "../features/egress/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
-import type { FlowKey } from "../features/flows/flow-counters.ts";
 import { lanFeature } from "../features/lan/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
 import { addressReserveFeature } from "../features/networks/address-reserve.ts";
@@ -46,6 +45,7 @@ import type { RouterConfig } from "./config/config.ts";
 import { restAfterWork } from "./heap.ts";
 import { hostNameFeature } from "./host-name.ts";
 import { ownTrafficFeature } from "./own-traffic.ts";
+import { flowRecordIn } from "./state-dir.ts";
 import { containerReport } from "./status/container-report.ts";
 import { Overview } from "./status/overview.ts";
 import { bridgeProblem, readiness } from "./status/readiness.ts";
@@ -53,7 +53,6 @@ import type { RouterStatus } from "./status/router-status.ts";
 
 export type Features = ReturnType<typeof featuresOf>;
 
-const IPPROTO_TCP = 6;
 const refusedFreshMs = 1_000;
 
 /** Returns the list, and the features that the router's own handlers read. */
@@ -124,11 +123,19 @@ export function featuresOf(
     names,
     needsFirstQueries: () => policy.hasDomainNames,
   });
-  const isProbe = ({ client, server, protocol, port }: FlowKey) =>
-    protocol === IPPROTO_TCP &&
-    port === probePort &&
-    [client, server].every((one) => directory.at(one)?.kind === "host");
-  const flows = new HostFlows({ ...context, directory, isProbe }, config.countFlows);
+  const overview = new Overview({ ...context, status, directory, networks });
+  const flows = new HostFlows(
+    {
+      ...context,
+      directory,
+      hosts: () => overview.hosts(),
+      routes: () => routes.elections().map(({ network, gateway }) => ({ network, gateway: gateway.host })),
+      resolvedName: (id, address) => names.server.resolvedNames.nameOf(id, address),
+      gatewayProbePort: probePort,
+      file: flowRecordIn(config.stateDirectory),
+    },
+    config.countFlows,
+  );
   const egress = new HostEgress({
     ...context,
     names,
@@ -149,7 +156,6 @@ export function featuresOf(
   const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
-  const overview = new Overview({ ...context, status, directory, networks });
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.
   const list: readonly Feature[] = [

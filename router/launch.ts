@@ -291,6 +291,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       datapath: path.process,
       leaveDocker: () => features.docker.leave(),
       unmapPort: async () => portMapping?.end(),
+      saveFlows: () => features.flows.end(),
       closeFastPath: () => path.kernelPath.end(),
       closeTransport: () => transport.stop(),
       closeApi: () => servers.end(),

@@ -11,6 +11,7 @@ function running(more: Partial<Running> = {}) {
     datapath: { end: vi.fn() } as unknown as Running["datapath"],
     leaveDocker: async () => {},
     closeFastPath: async () => {},
+    saveFlows: async () => {},
     unmapPort: async () => {},
     closeTransport: async () => {},
     closeApi: async () => {},

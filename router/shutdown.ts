@@ -24,6 +24,8 @@ export interface Running {
   closeFastPath(): Promise<void>;
   /** Removes the port mapping from the home router. Never fails. */
   unmapPort(): Promise<void>;
+  /** Writes the record of flows. Never fails. */
+  saveFlows(): Promise<void>;
   /** Flushes and closes control connections. */
   closeTransport(): Promise<void>;
   /** Stops accepting API requests, and finishes those under way. */
@@ -68,7 +70,7 @@ export function endsOf(running: Running, exit: () => void): Ends {
     try {
       await Promise.all([endProcess?.(running.paths.datapathSocket), running.closeTransport()]);
     } finally {
-      await running.unmapPort();
+      await Promise.all([running.unmapPort(), running.saveFlows()]);
       running.closeState(endProcess !== undefined);
     }
   };

@@ -1,7 +1,8 @@
 /**
  * The state directory, by default `/var/lib/weave`: `identity.json` (the secret seed, the host's role and the facts of the
- * machine that made it, 0600), `weave.db` (the durable store: ring, addresses, targets, incarnation), and `lock`. Only one router
- * can use it at a time: the lock (`host/file-lock.ts`) ends with its process. On another machine the directory is
+ * machine that made it, 0600), `weave.db` (the durable store: ring, addresses, targets, incarnation), `flows.jsonl` (the week's
+ * connections, 0600), and `lock`. Only one router can use it at a time: the lock (`host/file-lock.ts`) ends with its process.
+ * On another machine the directory is
  * refused until the user declares whether the host moved or was cloned.
  */
 
@@ -64,7 +65,7 @@ export function openStateDirectory(options: OpenStateOptions): StateDirectory {
 export function removeState(path: string): void {
   usable(path, () => {
     const ours = readdirSync(path).filter((name) =>
-      [storeFile, lockFile, identityFile, kubeFiles].some((beginning) => name.startsWith(beginning)),
+      [storeFile, flowsFile, lockFile, identityFile, kubeFiles].some((beginning) => name.startsWith(beginning)),
     );
     for (const name of ours) rmSync(`${path}/${name}`, { force: true });
     // The next launch would show it as the phrase of the mesh that the host joins then.
@@ -74,6 +75,7 @@ export function removeState(path: string): void {
 
 const identityFile = "identity.json";
 const storeFile = "weave.db";
+const flowsFile = "flows.jsonl";
 const lockFile = "lock";
 /** The prefix of the Kubernetes agent's files, which are valid only for the router that they were written for. */
 const kubeFiles = "kube-";
@@ -90,6 +92,11 @@ const storedIdentity = v.object({
 /** The durable store's file in a state directory. */
 export function storeIn(path: string): string {
   return `${path}/${storeFile}`;
+}
+
+/** The file of the week's connections in a state directory. */
+export function flowRecordIn(path: string): string {
+  return `${path}/${flowsFile}`;
 }
 
 /** Changes nothing. @throws STATE_UNUSABLE, STATE_CORRUPT, IDENTITY_MACHINE_CHANGED, as a launch without `identity` would */
@@ -111,7 +118,7 @@ function openIdentity(options: OpenStateOptions): Pick<StateDirectory, "identity
   const fresh = found === undefined || (hasMoved && identity === "new");
   // The store first: an identity without store is a new peer, a store without identity would be refused.
   if (found && fresh)
-    for (const name of readdirSync(path).filter((one) => one.startsWith(storeFile)))
+    for (const name of readdirSync(path).filter((file) => file.startsWith(storeFile) || file.startsWith(flowsFile)))
       rmSync(`${path}/${name}`, { force: true });
   const seed = fresh ? randomBytes(32).toString("hex") : found.seed;
   const role = fresh ? options.role : found.role;

@@ -158,8 +158,8 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["features/containers", "features/networks"],
   },
   "features/flows": {
-    job: "counts which addresses communicate",
-    imports: ["features/containers", "features/policy", "features/policy/objects"],
+    job: "counts and records which containers communicate",
+    imports: ["gossip/survey", "features/containers", "features/policy", "features/policy/objects"],
   },
   "features/suggest": {
     job: "suggests policies from the recorded flows, and judges these flows for a dry run",

@@ -1,21 +1,30 @@
-/** `weave flows`: the connections of this host's containers in the last hour, most traffic first. */
+/** `weave flows`: the connections of this host's containers in the last hour, most traffic first, or those of the last week. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
-import type { FlowEndView, FlowsView, FlowView } from "../api/mesh-map.ts";
+import type { FlowEndView, FlowRecordsView, FlowsView, RecordedFlowView } from "../api/mesh-map.ts";
+import { gapLines, serviceText, watchedLines } from "./flow-records-text.ts";
 import { print, printNext } from "./output.ts";
 import { bytes, duration, table } from "./render.ts";
 
 export interface FlowsOptions {
   readonly json?: boolean;
   readonly follow?: boolean;
+  readonly week?: boolean;
+  /** The week of all hosts. */
+  readonly all?: boolean;
 }
 
 const everyMs = 2_000;
 const hourMs = 3_600_000;
 
 /** `ends`: only flows with one of these in a name or address. */
-export async function flows(ends: readonly string[], { json = false, follow = false }: FlowsOptions): Promise<void> {
+export async function flows(ends: readonly string[], options: FlowsOptions): Promise<void> {
+  const { json = false, follow = false, week = false, all = false } = options;
   const client = new WeaveClient();
+  if (week || all) {
+    const records = await client.call("GET /v1/flows/week", { ends: [...ends], hosts: all ? "all" : "self" });
+    return print({ json }, records, (view) => weekText(view, ends));
+  }
   const read = () => client.call("GET /v1/flows", { ends: [...ends] });
   const text = (view: FlowsView) => flowsText(view, ends);
   if (!follow) return print({ json }, await read(), text);
@@ -39,13 +48,12 @@ function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: 
     bytes(flow.bytesOut),
     bytes(flow.bytesIn),
     duration(flow.lastMs),
-    ...(isJudged ? [flow.verdict === "unjudged" ? "-" : verdictText(flow)] : []),
+    ...(isJudged ? [verdictText(flow)] : []),
   ]);
   const head = ["FROM", "TO", "SERVICE", "SENT", "RETURNED", "LAST", ...(isJudged ? ["POLICY"] : [])];
   const isWholeHour = countedMs >= hourMs;
   const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
-  const sought = ends.length === 0 ? "" : ` that match ${ends.map((end) => `"${end}"`).join(" or ")}`;
-  const none = `this host's containers had no connections${sought} ${period}`;
+  const none = `this host's containers had no connections${soughtText(ends)} ${period}`;
   const lines = [rows.length === 0 ? none : table([head, ...rows])];
   if (rows.length > 0 && !isWholeHour) lines.push(`these are the connections ${period}`);
   const remedy = ends.length === 0 ? ". For those of one container: weave flows NAME" : "";
@@ -54,14 +62,37 @@ function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: 
   return lines.join("\n");
 }
 
-function verdictText({ verdict, policies }: FlowView): string {
+/**
+ * @example
+ * FROM  TO  SERVICE   ANSWERED  FIRST  LAST  POLICY
+ * web   db  tcp/5432  yes       6d     3s    allowed by default/db
+ */
+function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
+  const recorded = hosts.flatMap((host) => host.flows).toSorted((a, b) => a.lastMs - b.lastMs);
+  // The hosts of both ends record a connection.
+  const same = Map.groupBy(recorded, ({ from, to, protocol, port, verdict }) =>
+    JSON.stringify([from.host, endText(from), to.host, endText(to), protocol, port, verdict]),
+  );
+  const rows = Array.from(same.values(), (copies) => {
+    const latest = copies[0] as RecordedFlowView;
+    const answered = copies.some((flow) => flow.answered) ? "yes" : "no";
+    const ages = [Math.max(...copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
+    return [endText(latest.from), endText(latest.to), serviceText(latest), answered, ...ages, verdictText(latest)];
+  });
+  const head = ["FROM", "TO", "SERVICE", "ANSWERED", "FIRST", "LAST", "POLICY"];
+  const list = rows.length === 0 ? `no connections${soughtText(ends)} are recorded` : table([head, ...rows]);
+  return [list, ...watchedLines(hosts), ...gapLines(hosts)].join("\n");
+}
+
+function soughtText(ends: readonly string[]): string {
+  return ends.length === 0 ? "" : ` that match ${ends.map((end) => `"${end}"`).join(" or ")}`;
+}
+
+function verdictText({ verdict, policies }: RecordedFlowView): string {
+  if (verdict === "unjudged") return "-";
   return policies.length === 0 ? verdict : `${verdict} by ${policies.join(", ")}`;
 }
 
 function endText({ address, name }: FlowEndView): string {
-  return name ?? address ?? "visitors";
-}
-
-function serviceText({ protocol, port }: FlowView): string {
-  return port === null ? protocol : `${protocol}/${port}`;
+  return name ?? address ?? "(visitors)";
 }

@@ -12,6 +12,9 @@ export namespace weave_survey {
         $unknowns?: Uint8Array[];
         question?: (weave_survey.Question.$Properties|null);
         answer?: (weave_survey.Answer.$Properties|null);
+        pageQuestion?: (weave_survey.PageQuestion.$Properties|null);
+        pageAnswer?: (weave_survey.PageAnswer.$Properties|null);
+        probe?: (weave_survey.Probe.$Properties|null);
         static encode(message: weave_survey.Message.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Message & weave_survey.Message.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -21,6 +24,9 @@ export namespace weave_survey {
         interface $Properties {
             question?: (weave_survey.Question.$Properties|null);
             answer?: (weave_survey.Answer.$Properties|null);
+            pageQuestion?: (weave_survey.PageQuestion.$Properties|null);
+            pageAnswer?: (weave_survey.PageAnswer.$Properties|null);
+            probe?: (weave_survey.Probe.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Message.$Properties;
@@ -70,6 +76,80 @@ export namespace weave_survey {
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Answer.$Properties;
+    }
+
+    interface IPageQuestion extends weave_survey.PageQuestion.$Properties {
+    }
+
+    class PageQuestion {
+        constructor(properties?: weave_survey.PageQuestion.$Properties);
+        $unknowns?: Uint8Array[];
+        nonce: Uint8Array;
+        key: Uint8Array;
+        after: string;
+        static encode(message: weave_survey.PageQuestion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.PageQuestion & weave_survey.PageQuestion.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace PageQuestion {
+        interface $Properties {
+            nonce?: (Uint8Array|null);
+            key?: (Uint8Array|null);
+            after?: (string|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.PageQuestion.$Properties;
+    }
+
+    interface IPageAnswer extends weave_survey.PageAnswer.$Properties {
+    }
+
+    class PageAnswer {
+        constructor(properties?: weave_survey.PageAnswer.$Properties);
+        $unknowns?: Uint8Array[];
+        nonce: Uint8Array;
+        key: Uint8Array;
+        page: Uint8Array;
+        static encode(message: weave_survey.PageAnswer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.PageAnswer & weave_survey.PageAnswer.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace PageAnswer {
+        interface $Properties {
+            nonce?: (Uint8Array|null);
+            key?: (Uint8Array|null);
+            page?: (Uint8Array|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.PageAnswer.$Properties;
+    }
+
+    interface IProbe extends weave_survey.Probe.$Properties {
+    }
+
+    class Probe {
+        constructor(properties?: weave_survey.Probe.$Properties);
+        $unknowns?: Uint8Array[];
+        from: string;
+        to: string;
+        protocol: string;
+        port: number;
+        static encode(message: weave_survey.Probe.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Probe & weave_survey.Probe.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Probe {
+        interface $Properties {
+            from?: (string|null);
+            to?: (string|null);
+            protocol?: (string|null);
+            port?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.Probe.$Properties;
     }
 
     interface IDescription extends weave_survey.Description.$Properties {

@@ -1,198 +1,329 @@
 /**
  * Connections of this host's containers. The kernel counts them (`flow-counters.ts`). The router reads its counters once a minute, for
  * each request, and when an address or the policies' rules change, so that one reading does not mix the packets before and after.
+ * Each reading goes to the table of the last hour, and to the week's record.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../../api/error.ts";
-import type { FlowRecordsView, FlowsView } from "../../api/mesh-map.ts";
+import type { FlowRecordsView, FlowRecordView, FlowsView, ProbesRequest } from "../../api/mesh-map.ts";
+import type { Handlers } from "../../api/routes.ts";
+import { cidrContains, formatCidr, parseIpv4 } from "../../base/address.ts";
+import { utf8Encode } from "../../base/bytes.ts";
 import { cached } from "../../base/cached.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { parseIp } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { countAttachedPackets } from "../../host/attachment.ts";
-import { areBridgedFramesFiltered } from "../../host/bridged-frames.ts";
+import type { FlowInput, FlowOutput } from "../../gossip/survey/survey-types.ts";
+import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import { dnsPort, serverPorts } from "../../host/dns-ports.ts";
 import type { Task } from "../../host/periodic.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
 import { unjudged } from "../policy/verdict.ts";
-import { countFlows, endCountingFlows, type FlowKey, hookFlows } from "./flow-counters.ts";
-import { type Version, versions } from "./flow-rules.ts";
-import { FlowTable, type Past } from "./flow-table.ts";
-import { flowView, hasEnd, listed, serviceOf } from "./flow-view.ts";
-import { Holders, type HoldersDeps } from "./holders.ts";
+import { AnnouncedProbes } from "./announced-probes.ts";
+import { endCountingFlows, type FlowKey } from "./flow-counters.ts";
+import { FlowReader, type Reading } from "./flow-reader.ts";
+import { type Flow, FlowTable, none, type Past } from "./flow-table.ts";
+import { flowView, hasEnd, listed, recordedView } from "./flow-view.ts";
+import { type End, Holders, type HoldersDeps } from "./holders.ts";
+import { emptyRecord, type NamedHost, OtherRecords, type PageHeading, pageFlowBytesMax } from "./other-records.ts";
+import { protocolName, protocolNumber, serviceOf } from "./protocols.ts";
+import { readRecordFile, removeRecordFile, writePauseMs, writeRecordFile } from "./record-file.ts";
+import { dnsNameText, linesOf } from "./recorded-lines.ts";
+import { WeekRecord } from "./week-record.ts";
 
 /** Well within the time for which the kernel remembers a flow. */
 const readEveryMs: Millis = 60_000;
 const paceMs: Millis = 2_000;
+const keepEveryMs: Millis = 300_000;
 const freshMs: Millis = 1_000;
-/** Counting every packet at this rate takes one percent of a processor. */
-const allCountedMax = 20_000;
-/** On a busy host, packets are counted only for this part of every `paceMs`. */
-const sampleMs: Millis = 150;
 /** The pause after a reading for a change, and its part for each counter. It limits their cost to a few percent of a processor. */
 const pauseMs: Millis = 100;
 const pausePerCounterMs: Millis = 0.5;
 const shownMax = 1_000;
 
-interface Deps extends HoldersDeps, Pick<FeatureContext, "event"> {
-  /** A flow of weave's own, which is not shown. */
-  isProbe(flow: FlowKey): boolean;
+interface Deps extends HoldersDeps, Pick<FeatureContext, "event" | "clock" | "present" | "settings"> {
+  /** All hosts of the mesh, also those that are down. */
+  hosts(): readonly NamedHost[];
+  /** The name for which a container last got an address from the DNS server. */
+  resolvedName(containerId: string, address: string): string | undefined;
+  /** The TCP port at which hosts probe the gateways of routes. */
+  readonly gatewayProbePort: number;
+  /** The path of the week's record. */
+  readonly file: string;
 }
 
 export class HostFlows {
   readonly name = "flows";
   readonly tasks: readonly Task[] = [
     { everyMs: readEveryMs, run: () => this.#readIfCounting() },
-    { everyMs: paceMs, run: () => this.#pace() },
+    { everyMs: paceMs, run: () => this.#reader.pace() },
+    { everyMs: keepEveryMs, run: () => this.#keep() },
   ];
-  readonly handlers = {
-    "GET /v1/flows": ({ ends }: { readonly ends?: readonly string[] | undefined }) => this.busiest(shownMax, ends),
-    "GET /v1/flows/week": ({ hosts = "self" }: { readonly hosts?: "self" | "all" | undefined }) => this.week(hosts),
+  readonly handlers: Pick<Handlers, Extract<keyof Handlers, `${string} /v1/flows${string}`>> = {
+    "GET /v1/flows": ({ ends }) => this.busiest(shownMax, ends),
+    "GET /v1/flows/week": ({ hosts = "self", ends }) => this.week(hosts, ends),
+    "POST /v1/flows/probes": ({ probes }) => this.#announce(probes),
   };
+  /** Feeds the survey. The router sets it. */
+  survey = (_input: FlowInput): void => {};
   readonly #deps: Deps;
   readonly #isCounting: boolean;
+  readonly #reader: FlowReader;
+  readonly #holders: Holders;
+  readonly #others: OtherRecords;
   readonly #table = new FlowTable();
-  readonly #serialize = oneAtATime();
+  readonly #week = new WeekRecord({
+    hasEnded: (end) => this.#holders.hasEnded(end),
+    isInRange: (address) => this.#holders.isInRange(address),
+  });
+  readonly #probes = new AnnouncedProbes();
   readonly #read = cached(
     freshMs,
     () => performance.now(),
-    () => this.#serialize(() => this.#take()),
+    () => this.#reader.read(),
   );
-  readonly #holders: Holders;
   readonly #readForChange = coalesced(async () => {
-    if (this.#problem === "")
-      await this.#serialize(() => this.#take()).catch(() => ignoreError("flows-are-read-again"));
-    await sleep(pauseMs + pausePerCounterMs * this.#counters, undefined, { ref: false });
+    if (this.#reader.problem === "") await this.#reader.read().catch(() => ignoreError("flows-are-read-again"));
+    await sleep(pauseMs + pausePerCounterMs * this.#reader.counters, undefined, { ref: false });
   });
+  readonly #serializeWrites = oneAtATime();
   /** The policies that were in force since the last reading, oldest first. */
   #judges: readonly { readonly since: Millis; readonly judge: Judge }[] = [{ since: 0, judge: () => unjudged }];
-  readonly #past: Past = {
-    holder: (address, time) => this.#holders.at(address, time),
-    decision: (flow, time) => {
-      const then = this.#judges.findLast(({ since }, at) => since <= time || at === 0);
-      return then?.judge(flow.client, flow.server, serviceOf(flow)) ?? unjudged;
-    },
-  };
-  /** The number of counters in the last reading. */
-  #counters = 0;
-  /** As in `flowRules`. */
-  #switched: readonly Version[] = versions;
-  #isSampling = false;
-  /** When the last sample ended. */
-  #sampledAt: Millis = 0;
-  #passed: { readonly at: Millis; readonly packets: number } | undefined;
-  /** When the counting began, or resumed after a failure. */
-  #beganAt: Millis = 0;
-  /** Why nothing is counted. */
-  #problem = "the router is launched with --flows off";
+  /** As in `FlowCounts`, at the last reading. */
+  #lost = 0;
+  /** The record has the file's content, and no later router has started, so this one may replace the file. */
+  #ownsFile = false;
+  #writtenAt: Millis | undefined;
+  /** Why the file could not be read, written or removed. */
+  #fileProblem: string | undefined;
 
   constructor(deps: Deps, isCounting: boolean) {
     this.#deps = deps;
     this.#isCounting = isCounting;
     this.#holders = new Holders(deps, () => void this.#readForChange());
+    const range = () => formatCidr(deps.settings().range);
+    this.#reader = new FlowReader({ event: deps.event, range, take: (reading) => this.#take(reading) });
+    this.#others = new OtherRecords({
+      ...deps,
+      ask: (host, after) => this.survey({ kind: "ask-flow-page", host, after }),
+    });
+  }
+
+  async begin(): Promise<void> {
+    const { file } = this.#deps;
+    if (!this.#isCounting) {
+      await this.#useFile("delete", () => removeRecordFile(file));
+      return endCountingFlows();
+    }
+    await this.#useFile("read", async () => {
+      const text = await readRecordFile(file);
+      if (text !== undefined) this.#week.restore(text);
+    });
+    this.#ownsFile = true;
+    await this.#reader.begin();
+  }
+
+  /** Writes the record with the last packets, before the router ends. Never fails. */
+  async end(): Promise<void> {
+    if (this.#reader.problem === "")
+      await this.#reader.readLast().catch(() => ignoreError("last-flows-are-not-watched"));
+    const written = this.#write();
+    this.#ownsFile = false;
+    await written;
+  }
+
+  warnings(): readonly string[] {
+    return this.#fileProblem === undefined ? [] : [this.#fileProblem];
   }
 
   /** New rules of policies are in force. */
   enforced(judge: Judge): void {
-    this.#judges = [...(this.#problem === "" ? this.#judges : []), { since: performance.now(), judge }];
+    this.#judges = [...(this.#reader.problem === "" ? this.#judges : []), { since: performance.now(), judge }];
     void this.#readForChange();
   }
 
   /** The label `weave.egress` refused a container's DNS query for this name. */
-  refusedName(_row: EndpointRow, _name: string): void {}
-
-  /** The distinct connections that this host, or `all` hosts, have recorded. */
-  async week(_hosts: "self" | "all"): Promise<FlowRecordsView> {
-    const { mac: id, host, self } = this.#deps;
-    const empty = { id, name: host(self)?.name ?? id, watchedMs: 0, incomplete: [], flows: [] };
-    if (this.#problem !== "") return { hosts: [{ ...empty, state: "off" }] };
-    const { flows, countedMs } = await this.busiest(Number.POSITIVE_INFINITY);
-    return { hosts: [{ ...empty, state: "answered", watchedMs: Math.min(countedMs, 3_600_000), flows }] };
+  refusedName(row: EndpointRow, name: string): void {
+    if (this.#reader.problem !== "") return;
+    const now = performance.now();
+    const flow: Flow = {
+      from: this.#holders.endOf(row),
+      to: { id: undefined, type: "name", name: dnsNameText(name), address: null, host: null },
+      protocol: "dns",
+      port: null,
+      verdict: "denied",
+      policies: ["weave.egress"],
+      answered: false,
+      out: { packets: 1, bytes: 0 },
+      in: none,
+      firstAt: now,
+      lastAt: now,
+    };
+    this.#table.add(now, flow);
+    this.#week.add(recordedView(flow, now));
   }
 
-  async begin(): Promise<void> {
-    await (this.#isCounting ? this.#begin() : endCountingFlows());
+  /** Takes a message of another host. */
+  surveyed(output: FlowOutput): void {
+    if (output.kind === "flow-page-received") this.#others.received(output.host, output.page);
+    else if (output.kind === "flow-page-wanted")
+      this.#answer(output.host, output.question).catch(() => ignoreError("flow-page-is-asked-again"));
+    else {
+      // A host can excuse only the packets of its own addresses.
+      const sender = this.#deps.host(output.host)?.id;
+      const { client } = keyOf(output.probe);
+      if (sender !== undefined && this.#holders.now(client)?.host === sender) this.#expect(sender, output.probe);
+    }
+  }
+
+  /** The flows of the last hour, or the `limit` busiest. `ends`: as in `hasEnd`. @throws FLOWS_NOT_COUNTED */
+  async busiest(limit: number, ends: readonly string[] = []): Promise<FlowsView> {
+    await this.#readIfCounting();
+    const { problem, beganAt } = this.#reader;
+    if (problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${problem}`);
+    const now = performance.now();
+    const flows = this.#table.list(now).filter((flow) => hasEnd(flow, ends));
+    const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
+    const omitted = flows.length - shown.length;
+    return { flows: shown, omitted, missed: this.#table.missed, countedMs: Math.round(now - beganAt) };
+  }
+
+  /** The distinct connections that this host, or all hosts, have recorded. It may take 50 s. `ends`: as in `hasEnd`. */
+  async week(whose: "self" | "all", ends: readonly string[] = []): Promise<FlowRecordsView> {
+    const { self, mac } = this.#deps;
+    const others = whose === "all" ? this.#deps.hosts().filter(({ key }) => key !== self) : [];
+    const [{ heading, flows }, fetched] = await Promise.all([this.#page(""), this.#others.fetch(others)]);
+    const { state, watchedMs, incomplete } = heading;
+    const named = { id: mac, name: this.#deps.host(self)?.name ?? mac };
+    const own: FlowRecordView = { ...emptyRecord(named, state), watchedMs, incomplete, flows };
+    const matching = (record: FlowRecordView) => record.flows.filter((flow) => hasEnd(flow, ends));
+    return { hosts: [own, ...fetched].map((record) => ({ ...record, flows: matching(record) })) };
+  }
+
+  async #page(after: string, bytesMax?: number) {
+    // The cached reading may lack a connection that the user has just made, and a policy would then refuse it.
+    if (after === "" && this.#isCounting) await this.#reader.read();
+    const isOff = this.#reader.problem !== "";
+    const { flows, next } = isOff ? { flows: [], next: undefined } : this.#week.page(Date.now(), after, bytesMax);
+    const { watchedMs, incomplete } = this.#week;
+    const heading: PageHeading = isOff
+      ? { state: "off", watchedMs: 0, incomplete: [] }
+      : { state: "answered", watchedMs, incomplete, next };
+    return { heading, flows };
+  }
+
+  async #answer(host: PeerKey, question: PageQuestion): Promise<void> {
+    const { heading, flows } = await this.#page(question.after, pageFlowBytesMax);
+    this.survey({ kind: "flow-page", host, question, page: utf8Encode(linesOf(heading, flows)) });
+  }
+
+  #announce(probes: ProbesRequest["probes"]): { readonly done: true } {
+    for (const { delivered, ...probe } of probes) {
+      this.#expect(this.#deps.mac, probe);
+      const host = delivered ? this.#hostAt(keyOf(probe).server) : undefined;
+      if (host !== undefined && host !== this.#deps.self) this.survey({ kind: "announce-probe", host, probe });
+    }
+    return { done: true };
+  }
+
+  #expect(sender: string, probe: AnnouncedProbe): void {
+    if (this.#reader.problem === "") this.#probes.add(performance.now(), sender, keyOf(probe));
+  }
+
+  /** The host that has an address, or the gateway to it. */
+  #hostAt(address: string): PeerKey | undefined {
+    const id = this.#holders.now(address)?.host;
+    if (id !== undefined) return this.#deps.hosts().find((host) => host.id === id)?.key;
+    const ipv4 = parseIpv4(address);
+    const routes = this.#deps.routes().filter(({ network }) => ipv4 !== undefined && cidrContains(network, ipv4));
+    return routes.toSorted((a, b) => b.network.prefixLength - a.network.prefixLength)[0]?.gateway;
   }
 
   async #readIfCounting(): Promise<void> {
     if (this.#isCounting) await this.#read();
   }
 
-  /** On a busy host, counts the packets of a short time as a sample of all (RFC 5475, 5.1). */
-  async #pace(): Promise<void> {
-    if (this.#problem !== "") return;
-    const passed = { at: performance.now(), packets: countAttachedPackets() };
-    const before = this.#passed;
-    this.#passed = passed;
-    if (before === undefined) return;
-    const perSecond = (1_000 * (passed.packets - before.packets)) / (passed.at - before.at);
-    // Hysteresis, so that the mode does not change at each check.
-    const isBusy = perSecond > (this.#isSampling ? allCountedMax / 2 : allCountedMax);
-    if (!(await this.#hasFilteringChanged()) && !isBusy && !this.#isSampling) return;
-    await this.#serialize(() => (isBusy ? this.#sample() : this.#countAll()).catch(() => this.#begin()));
+  #take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams }: Reading): void {
+    const [now, week, { mac }] = [performance.now(), this.#week, this.#deps];
+    const past: Past = {
+      ends: this.#holders.endsFinder((client, address) => this.#nameOf(client, address)),
+      decision: (flow, time) => {
+        const then = this.#judges.findLast(({ since }, at) => since <= time || at === 0);
+        return then?.judge(flow.client, flow.server, serviceOf(flow)) ?? unjudged;
+      },
+      isOwn: (key, grown) => grown.some((flow) => this.#isOwnService(flow)) || this.#probes.excuse(key, grown),
+    };
+    week.advance(watchedMs);
+    // The hosts of the ends record the flows that only pass through this one.
+    for (const flow of this.#table.take(now, counts, weight, past))
+      if (flow.from.host === mac || flow.to.host === mac) week.add(recordedView(flow, now));
+    this.#probes.expire(now);
+    this.#judges = this.#judges.slice(
+      Math.max(
+        0,
+        this.#judges.findLastIndex(({ since }) => since <= beganAt),
+      ),
+    );
+
+    for (const { client, lastAt } of counts.excessive) {
+      const { from } = past.ends({ client, server: client, protocol: 0, port: undefined }, lastAt);
+      week.miss(
+        `${from.name ?? "a client outside the mesh"} opened more distinct connections at once than the kernel could count`,
+      );
+    }
+    if (counts.lost > 0 && counts.lost !== this.#lost)
+      week.miss("there were more distinct connections at once than the kernel could count");
+    this.#lost = counts.lost;
+    if (hasSkippedDatagrams)
+      week.miss("under heavy UDP traffic only a sample of the datagrams between containers was counted");
   }
 
-  async #hasFilteringChanged(): Promise<boolean> {
-    const before = this.#switched.join();
-    const areFiltered = await Promise.all(versions.map(areBridgedFramesFiltered));
-    this.#switched = versions.filter((_, at) => !areFiltered[at]);
-    return this.#switched.join() !== before;
+  /** A container gains nothing by imitating these: only weave's DNS server has those ports, and only hosts have hosts' addresses. */
+  #isOwnService({ client, server, protocol, port }: FlowKey): boolean {
+    if (server === linkLocalAddress) return port === dnsPort || serverPorts.includes(port ?? 0);
+    const isHost = (address: string) => this.#deps.directory.at(address)?.kind === "host";
+    return port === this.#deps.gatewayProbePort && protocolName(protocol) === "tcp" && isHost(client) && isHost(server);
   }
 
-  /** The flows of the last hour, or the `limit` busiest. `ends`: as in `hasEnd`. @throws FLOWS_NOT_COUNTED */
-  async busiest(limit: number, ends: readonly string[] = []): Promise<FlowsView> {
-    await this.#readIfCounting();
-    if (this.#problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#problem}`);
-    const now = performance.now();
-    const flows = this.#table.list(now).filter((flow) => !this.#deps.isProbe(flow) && hasEnd(flow, ends));
-    const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
-    const omitted = flows.length - shown.length;
-    return { flows: shown, omitted, missed: this.#table.missed, countedMs: Math.round(now - this.#beganAt) };
+  #nameOf(client: End, address: string): string | undefined {
+    const name = client.id === undefined ? undefined : this.#deps.resolvedName(client.id, address);
+    return name === undefined ? this.#week.recordedName(client, address) : dnsNameText(name);
   }
 
-  async #begin(): Promise<void> {
+  async #keep(): Promise<void> {
+    this.#week.tidy();
+    const pause = writePauseMs(this.#week.bytes, this.#writtenAt === undefined);
+    if (this.#reader.problem === "" && performance.now() - (this.#writtenAt ?? 0) >= pause) await this.#write();
+  }
+
+  async #write(): Promise<void> {
+    if (!this.#ownsFile) return;
+    this.#writtenAt = performance.now();
+    const text = this.#week.saved(Date.now());
+    await this.#serializeWrites(() => this.#useFile("write", () => writeRecordFile(this.#deps.file, text)));
+  }
+
+  /** The record is not worth a router that fails to start or to end. */
+  async #useFile(verb: string, work: () => Promise<void>): Promise<void> {
     try {
-      await endCountingFlows();
-      await this.#hasFilteringChanged();
-      await this.#countAll();
-      if (this.#problem !== "") this.#beganAt = performance.now();
-      this.#problem = "";
+      await work();
+      this.#fileProblem = undefined;
     } catch (error) {
-      const { message } = error as Error;
-      if (message !== this.#problem) this.#deps.event(event("warn", "flows-not-counted", { reason: message }));
-      this.#problem = message;
-      // The kernel may lack an option permanently, so the reconciler must not retry.
-      await endCountingFlows();
+      const reason = (error as Error).message;
+      this.#fileProblem = `cannot ${verb} the week's record of connections: ${reason}. Check the disk of ${this.#deps.file}`;
+      this.#deps.event(event("warn", "flow-record-failed", { reason }));
     }
   }
+}
 
-  async #countAll(): Promise<void> {
-    await hookFlows(this.#switched);
-    this.#isSampling = false;
-  }
-
-  async #sample(): Promise<void> {
-    if (this.#isSampling) await hookFlows(this.#switched);
-    else await this.#take();
-    const beganAt = performance.now();
-    await sleep(sampleMs);
-    await hookFlows(undefined);
-    const endedAt = performance.now();
-    const sinceMs = endedAt - (this.#isSampling ? this.#sampledAt : beganAt);
-    this.#isSampling = true;
-    this.#sampledAt = endedAt;
-    await this.#take(sinceMs / (endedAt - beganAt));
-  }
-
-  /** Takes the counts since the last call. Each packet represents `weight` packets. */
-  async #take(weight = 1): Promise<void> {
-    const outdated = this.#judges.length - 1;
-    const counted = await countFlows();
-    if (counted === undefined) return this.#begin();
-    this.#table.take(performance.now(), counted, weight, this.#past);
-    this.#judges = this.#judges.slice(outdated);
-    this.#counters = counted.flows.length;
-  }
+/** As the kernel counts the probe. */
+function keyOf({ from, to, protocol, port }: AnnouncedProbe): FlowKey {
+  const [client, server] = [parseIp(from) ?? from, parseIp(to) ?? to];
+  return { client, server, protocol: protocolNumber(protocol, to), port: protocol === "icmp" ? undefined : port };
 }

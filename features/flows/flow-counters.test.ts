@@ -3,8 +3,9 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { namePrefix } from "../../host/attachment.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
-import { type CountedFlow, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
-import { versions } from "./flow-rules.ts";
+import { type CountedFlow, countFlows, endCountingFlows, hookFlows, isReturn } from "./flow-counters.ts";
+import type { Counting } from "./flow-rules.ts";
+import { versions } from "./flow-sets.ts";
 
 let host: ScratchNamespace;
 let [a, b]: ScratchNamespace[] = [];
@@ -33,24 +34,51 @@ async function begin(isFiltered = false): Promise<void> {
   const settings = ["ip", "ip6"].map((name) => `net.bridge.bridge-nf-call-${name}tables=${Number(isFiltered)}`);
   await host.run("sysctl", "-w", ...settings);
   await endCountingFlows(host.path);
-  await hookFlows(isFiltered ? [] : versions, host.path);
+  await count("all", isFiltered);
 }
 
-const isReturn = (kind: string) => kind === "returned" || kind === "answered";
+function count(packets: Counting["packets"], isFiltered = false): Promise<void> {
+  return hookFlows({ switched: isFiltered ? [] : versions, range: "10.32.0.0/12", packets }, host.path);
+}
 
-/** Datagrams of 72 bytes with their headers, from a port of a container to one of the other's. */
-async function send(from: ScratchNamespace, port: number, to: string, toPort: number, count = 1): Promise<void> {
-  const family = to.includes(":") ? "AF_INET6" : "AF_INET";
-  const program = `import socket
-s=socket.socket(socket.${family},socket.SOCK_DGRAM);s.setsockopt(socket.SOL_SOCKET,socket.SO_REUSEADDR,1);s.bind(("",${port}))
-for _ in range(${count}): s.sendto(b"x"*44,("${to}",${toPort}))`;
-  const { status, stderr } = await from.run("python3", "-c", program);
+async function python(namespace: ScratchNamespace, program: string): Promise<void> {
+  const { status, stderr } = await namespace.run("python3", "-c", `import socket\n${program}`);
   expect([status, stderr]).toEqual([0, ""]);
 }
 
+/** A TCP connection with a megabyte, from a to a port of b. */
+async function connect(port: number): Promise<void> {
+  await python(
+    b!,
+    `import os,ctypes,threading
+server=socket.create_server(("10.32.0.2",${port}))
+assert ctypes.CDLL(None).setns(os.open("${a!.path}",os.O_RDONLY),0)==0
+client=socket.create_connection(("10.32.0.2",${port}))
+accepted=server.accept()[0]
+threading.Thread(target=lambda:(client.sendall(b"x"*1000000),client.close())).start()
+while accepted.recv(1000): pass`,
+  );
+}
+
+/** The kinds of the counters of a server's port, with their packets. */
+async function countersOf(port: number): Promise<Record<string, number>> {
+  const { flows } = (await countFlows(host.path))!;
+  return Object.fromEntries(flows.filter((flow) => flow.port === port).map(({ kind, packets }) => [kind, packets]));
+}
+
+/** Datagrams of 72 bytes with their headers, from a port of a container to one of the other's. */
+async function send(from: ScratchNamespace, port: number, to: string, toPort: number, datagrams = 1): Promise<void> {
+  const family = to.includes(":") ? "AF_INET6" : "AF_INET";
+  await python(
+    from,
+    `s=socket.socket(socket.${family},socket.SOCK_DGRAM);s.setsockopt(socket.SOL_SOCKET,socket.SO_REUSEADDR,1);s.bind(("",${port}))
+for _ in range(${datagrams}): s.sendto(b"x"*44,("${to}",${toPort}))`,
+  );
+}
+
 const udp = async () => {
-  const text = ({ client, server, port, kind, packets, bytes }: CountedFlow) =>
-    `${client} ${isReturn(kind) ? "<-" : "->"} ${server} ${port}: ${packets} of ${bytes / packets}`;
+  const text = (flow: CountedFlow) =>
+    `${flow.client} ${isReturn(flow) ? "<-" : "->"} ${flow.server} ${flow.port}: ${flow.packets} of ${flow.bytes / flow.packets}`;
   const { flows } = (await countFlows(host.path))!;
   return flows
     .filter(({ protocol }) => protocol === 17)
@@ -87,10 +115,44 @@ test.each([false, true])(
 test("counting rests and goes on; and when nothing counts, that is known", async () => {
   await begin();
   for (const isCounting of [true, false, false, true, true]) {
-    await hookFlows(isCounting ? versions : undefined, host.path);
+    await count(isCounting ? "all" : "tracked openings");
     await send(a!, 40_000, "10.32.0.2", 53, 10);
   }
   expect(await udp()).toEqual(["10.32.0.1 -> 10.32.0.2 53: 30 of 72"]);
   await endCountingFlows(host.path);
   expect(await countFlows(host.path)).toBeUndefined();
+});
+
+test.each([false, true])("between the samples only the first packets count; br_netfilter: %s", async (isFiltered) => {
+  await begin(isFiltered);
+  await count("openings", isFiltered);
+  const port = 700 + Number(isFiltered);
+  await connect(port);
+  expect(await countersOf(port)).toEqual({ asked: 1, replied: 1 });
+  await send(a!, 40_000, "10.32.0.2", port + 10, 5);
+  expect(await countersOf(port + 10)).toEqual({ asked: isFiltered ? 1 : 5 });
+  await python(a!, `socket.socket().connect_ex(("10.32.0.2",${port + 20}))`);
+  expect(await countersOf(port + 20)).toEqual({ asked: 1 });
+});
+
+test("neither a port scan nor 20,000 visitors keep another client's connection from being counted", async () => {
+  await begin();
+  await python(
+    b!,
+    `import struct
+raw=socket.socket(socket.AF_INET,socket.SOCK_RAW,socket.IPPROTO_RAW)
+def send(source,port,flags):
+  header=struct.pack("!BBHHHBBH4s4s",0x45,0,40,0,0,64,6,0,socket.inet_aton(source),socket.inet_aton("10.32.0.1"))
+  raw.sendto(header+struct.pack("!HHIIBBHHH",40000,port,0,0,0x50,flags,1,0,0),("10.32.0.1",0))
+socket.socket().connect_ex(("10.32.0.1",1000))
+for flags in (2,16):
+  for port in range(1000,11000): send("10.32.0.2",port,flags)
+  for at in range(20000): send(f"198.18.{at>>8}.{at&255}",443,flags)`,
+  );
+  await connect(80);
+  const { flows, lost, excessive } = (await countFlows(host.path))!;
+  expect(await countersOf(80)).toEqual({ asked: expect.any(Number), returned: expect.any(Number) });
+  expect(flows.filter(({ kind }) => kind === "asked").length).toBeLessThan(1_024);
+  expect(await countersOf(443)).toHaveProperty("asked");
+  expect([lost, excessive.map(({ client }) => client)]).toEqual([0, ["10.32.0.2"]]);
 });

@@ -7,7 +7,9 @@ import type { Millis } from "../../base/time.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
-import { flowRules, flowSets, flowTables, type Kind, timeoutMs, type Version } from "./flow-rules.ts";
+import { type Counting, flowRules, flowTables } from "./flow-rules.ts";
+import { type FlowSet, type Kind, mainSets, spareSets, timeoutMs } from "./flow-sets.ts";
+import { excessSets } from "./spare-rules.ts";
 
 export interface FlowKey {
   readonly client: string;
@@ -25,7 +27,7 @@ export interface CountedFlow extends FlowKey {
   /** Counted since the kernel first saw this flow in that table. */
   readonly packets: number;
   readonly bytes: number;
-  /** The time of its last packet, by `performance.now`. */
+  /** The time of its last packet, or in a spare set of its first, by `performance.now`. */
   readonly lastAt: Millis;
 }
 
@@ -33,11 +35,22 @@ export interface FlowCounts {
   readonly flows: readonly CountedFlow[];
   /** Packets that were not counted because a set was full. */
   readonly missed: number;
+  /** Packets whose connections may be missing altogether, and whose clients are unknown. */
+  readonly lost: number;
+  /** The clients that opened too many connections for the spare sets, and when they last did. */
+  readonly excessive: readonly { readonly client: string; readonly lastAt: Millis }[];
 }
 
-/** Begins or continues to count, or pauses. The counters stay. `switched`: as in `flowRules`. @throws HOST_NFTABLES_REFUSED */
-export function hookFlows(switched: readonly Version[] | undefined, netns?: string): Promise<void> {
-  return kernelOf(netns).set("flows", { tables: flowRules(switched) });
+export const isReturn = ({ kind }: CountedFlow) => kind === "returned" || kind === "answered" || kind === "replied";
+export const isSpare = ({ kind }: CountedFlow) => kind === "asked" || kind === "replied";
+
+export function textOfKey({ client, server, protocol, port }: FlowKey): string {
+  return `${client} ${server} ${protocol} ${port}`;
+}
+
+/** Begins to count, or changes which packets count. The counters stay. @throws HOST_NFTABLES_REFUSED */
+export function hookFlows(counting: Counting, netns?: string): Promise<void> {
+  return kernelOf(netns).set("flows", { tables: flowRules(counting) });
 }
 
 export function endCountingFlows(netns?: string): Promise<void> {
@@ -46,25 +59,35 @@ export function endCountingFlows(netns?: string): Promise<void> {
 
 /** Undefined: nothing counts; others flush a host's rules. */
 export async function countFlows(netns?: string): Promise<FlowCounts | undefined> {
-  const counts = { flows: [] as CountedFlow[], missed: 0 };
+  const counts = { flows: [] as CountedFlow[], missed: 0, lost: 0, excessive: [] as FlowCounts["excessive"][number][] };
   for (const table of flowTables) {
     const counters = await listCounters(table, netns);
     if (counters === undefined) return undefined;
-    counts.missed += counters.get("missed")?.packets ?? 0;
-    counts.flows.push(...(await Promise.all(flowSets.map((set) => flowsIn(table, set, netns)))).flat());
+    const packetsOf = (name: string) => counters.get(name)?.packets ?? 0;
+    counts.missed += packetsOf("missed");
+    counts.lost += packetsOf("lost");
+    const sets = packetsOf("spared") > 0 ? [...mainSets, ...spareSets] : mainSets;
+    counts.flows.push(...(await Promise.all(sets.map((set) => flowsIn(table, set, netns)))).flat());
+    for (const set of packetsOf("spared") > 0 ? excessSets : [])
+      for (const { key, remainingMs } of (await listElements(table, set, netns)) ?? [])
+        counts.excessive.push({ client: key[0] as string, lastAt: renewedAt(performance.now(), remainingMs) });
   }
   return counts;
 }
 
-async function flowsIn(table: Table, set: (typeof flowSets)[number], netns?: string): Promise<readonly CountedFlow[]> {
+async function flowsIn(table: Table, set: FlowSet, netns?: string): Promise<readonly CountedFlow[]> {
   const elements = (await listElements(table, set, netns)) ?? [];
   const now = performance.now();
-  return elements.flatMap(({ key, counts, remainingMs = 0 }) => {
+  return elements.flatMap(({ key, counts, remainingMs }) => {
     const [client, server, protocol, port] = key as readonly [string, string, number, number?];
     if (counts === undefined || isGroup(server)) return [];
-    const lastAt = now - Math.max(0, timeoutMs - remainingMs);
+    const lastAt = renewedAt(now, remainingMs);
     return { client, server, protocol, port, kind: set.kind, family: table.family, ...counts, lastAt };
   });
+}
+
+function renewedAt(now: Millis, remainingMs = 0): Millis {
+  return now - Math.max(0, timeoutMs - remainingMs);
 }
 
 /** Multicast and broadcast, which have no single receiver. */

@@ -6,40 +6,45 @@
  * For the hooks of IP, connection tracking knows the server. For the bridge it is the end whose port is below the range of clients'
  * ports (Linux: 32768 on). Where both ports are above or below it, `services` remembers the end that received the first packet.
  *
- * Where many packets pass, the chains are taken out of their stages for most of the time (decision 0023).
+ * Where many packets pass, only the first packets of connections are counted for most of the time (decision 0023). These, and the
+ * packets that find a set full, go to the spare sets (`spare-rules.ts`).
  */
 import { namePrefix } from "../../host/attachment.ts";
 import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host/bridge.ts";
 import { type ChainSpec, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { anyBridge, egressBridge } from "../../host/network-devices.ts";
-import {
-  accept,
-  counter,
-  counterNamed,
-  goto,
-  match,
-  type NamedSet,
-  type Rule,
-  set,
-  update,
-} from "../../host/nftables/rules.ts";
+import { accept, counter, counterNamed, goto, match, type Rule, set, update } from "../../host/nftables/rules.ts";
 import type { Selector } from "../../host/nftables/selectors.ts";
+import {
+  filledByPackets,
+  flowCounters,
+  isPortless,
+  keysOf,
+  kinds,
+  type MainKind,
+  mainSets,
+  spareSets,
+  type Version,
+  versions,
+} from "./flow-sets.ts";
+import { quotaSets, spareChains } from "./spare-rules.ts";
 
 export const flowTables = [sectionOf("bridge", "flows"), sectionOf("inet", "flows")] as const;
 
-/** Elements of each set; one takes about 200 bytes of the kernel's memory. */
-const size = 4_096;
-/** A flow expires this long after its last packet. */
-export const timeoutMs = 180_000;
 const clientPorts = 32_768;
 const protocolsWithPorts = ["tcp", "udp", "sctp"];
 
-export const versions = [4, 6] as const;
-export type Version = (typeof versions)[number];
-
-/** Each of these has a set, and a chain that counts in it. `opening`: packets that begin a connection, which policies judge. */
-const kinds = ["opening", "sent", "returned", "portless", "answered"] as const;
-export type Kind = (typeof kinds)[number];
+export interface Counting {
+  /** The versions of IP whose bridged frames do not pass the hooks of IP. */
+  readonly switched: readonly Version[];
+  /** The mesh's IPv4 range, as a prefix. */
+  readonly range: string;
+  /**
+   * `openings`: only the packets that begin a connection or first answer it, all packets without ports, and all switched datagrams, because the bridge cannot tell
+   * the first of these. `tracked openings`: without those datagrams.
+   */
+  readonly packets: "all" | "openings" | "tracked openings";
+}
 
 /** How connection tracking tells the kind of a packet with ports. */
 const trackedKinds = [
@@ -48,64 +53,52 @@ const trackedKinds = [
   ["opening", [match("ct state", "==", ["new", "related"]), match("ct direction", "==", "original")]],
 ] as const;
 
-function keysOf(version: Version): Readonly<Record<Kind, readonly Selector[]>> {
-  const ip = version === 4 ? "ip" : "ip6";
-  const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
-  return {
-    opening: [source, destination, "meta l4proto", "th dport"],
-    sent: [source, destination, "meta l4proto", "th dport"],
-    returned: [destination, source, "meta l4proto", "th sport"],
-    portless: [source, destination, "meta l4proto"],
-    answered: [destination, source, "meta l4proto"],
-  };
-}
-
-export const flowSets: readonly (NamedSet & { readonly kind: Kind })[] = versions.flatMap((version) =>
-  kinds.map((kind) => {
-    const address = `ipv${version}_addr` as const;
-    const port = kind === "portless" || kind === "answered" ? [] : ["inet_service" as const];
-    return { ...filledByPackets(`${kind}${version}`, [address, address, "inet_proto", ...port]), kind };
-  }),
-);
-
-function filledByPackets(name: string, key: NamedSet["key"]): NamedSet {
-  return { name, key, size, flags: ["dynamic", "timeout"], timeoutMs };
-}
-
-/**
- * `switched`: the versions of IP whose bridged frames do not pass the hooks of IP. Without it nothing counts, and no stage leads to the
- * chains, because even an empty one would cost each packet something.
- */
-export function flowRules(switched: readonly Version[] | undefined): readonly TableSpec[] {
+export function flowRules({ switched, range, packets }: Counting): readonly TableSpec[] {
   const services = versions.map((version) =>
     filledByPackets(`services${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
   );
-  const frameShortcuts = switched?.includes(4) ? switchedShortcuts : [];
+  const isAll = packets === "all";
+  const untracked = packets === "tracked openings" ? [[match("meta l4proto", "==", ["udp", "sctp"]), accept]] : [];
+  const firstFrameRules = isAll ? (switched.includes(4) ? switchedShortcuts : []) : [laterSegment, ...untracked];
+  const firstPacketRules = isAll ? trackedShortcuts : laterPackets;
   return flowTables.map((table) => {
     const isBridge = table.family === "bridge";
-    const counted = (isBridge ? (switched ?? []) : versions).map((version) => [
-      isVersion(version),
-      goto(`counted${version}`),
-    ]);
-    const stages = switched === undefined || counted.length === 0 ? [] : isBridge ? frameStages : packetStages;
+    const counted = (isBridge ? switched : versions).map((version) => [isVersion(version), goto(`counted${version}`)]);
+    // Even an empty chain in a stage would cost each packet something.
+    const stages = counted.length === 0 ? [] : isBridge ? frameStages : packetStages;
     const chains = [
-      ...versions.flatMap((version) => countingChains(version, !isBridge)),
-      { name: "counted", rules: [...(isBridge ? frameShortcuts : trackedShortcuts), ...counted] },
-      ...(isBridge ? [] : [ownPacketsChain]),
+      ...versions.flatMap((version) => [
+        ...countingChains(version, !isBridge, isAll),
+        ...spareChains(version, range, isAll),
+      ]),
+      { name: "counted", rules: [...(isBridge ? firstFrameRules : firstPacketRules), ...counted] },
+      ...(isBridge ? [] : [{ name: "own", rules: [...(isAll ? [] : laterPackets), ...ownPacketRules] }]),
       ...stages,
     ];
-    return { ...table, counters: ["missed"], sets: [...flowSets, ...services], chains };
+    return { ...table, counters: flowCounters, sets: [...mainSets, ...spareSets, ...quotaSets, ...services], chains };
   });
 }
 
+const laterSegment: Rule = [match("tcp flags", "!=", "syn"), accept];
+/** Connection tracking confirms a connection after its first packet, and assures it after the handshake. */
+const laterPackets: readonly Rule[] = [
+  [match("ct status", "==", "assured"), accept],
+  [
+    match("ct status", "==", "confirmed"),
+    match("ct direction", "==", "original"),
+    match("meta l4proto", "==", protocolsWithPorts),
+    accept,
+  ],
+];
+
 const isVersion = (version: Version) => match("meta protocol", "==", version === 4 ? "ip" : "ip6");
 const count = goto("counted");
-const countIpv4 = (kind: Kind): Rule => [update(`${kind}4`, keysOf(4)[kind], counter), accept];
+const countIpv4 = (kind: MainKind): Rule => [update(`${kind}4`, keysOf(4)[kind], counter), accept];
 const isUnicast = match("meta pkttype", "==", "host");
 
 /**
  * Count tracked TCP, UDP and SCTP of IPv4 in one rule each, because most packets are of this kind. If a set is full, the packet goes
- * on to the other chains, which count it as missed.
+ * on to the other chains, which take it to the spare sets.
  */
 const trackedShortcuts: readonly Rule[] = trackedKinds.map(([kind, isOfKind]) => [
   ...isOfKind,
@@ -152,33 +145,30 @@ const packetStages = stageChains({
 });
 
 /** The host's own packets are counted after source NAT, so a translated one gets the real ends from connection tracking. */
-const ownPacketsChain: ChainSpec = {
-  name: "own",
-  rules: [
-    [match("meta iif", "!=", 0), accept],
-    [match("fib saddr type", "!=", "local"), accept],
-    [match("ct status", "!=", ["snat", "dnat"]), count],
-    ...versions.flatMap((version) => {
-      const ip = version === 4 ? "ip" : "ip6";
-      const ends: readonly Selector[] = [`ct original ${ip} saddr`, `ct reply ${ip} saddr`, "meta l4proto"];
-      const countAs = (kind: Kind, ...isOfKind: Rule): Rule => {
-        const key = kind === "portless" || kind === "answered" ? ends : [...ends, "ct reply proto-src" as const];
-        return [isVersion(version), ...isOfKind, update(`${kind}${version}`, key, counter), accept];
-      };
-      const hasPorts = match("meta l4proto", "==", protocolsWithPorts);
-      const icmpType = version === 4 ? "icmp type" : "icmpv6 type";
-      return [
-        ...trackedKinds.map(([kind, isOfKind]) => countAs(kind, hasPorts, ...isOfKind)),
-        countAs("portless", match(icmpType, "==", "echo-request")),
-        countAs("answered", match(icmpType, "==", "echo-reply")),
-      ];
-    }),
-    [count],
-  ],
-};
+const ownPacketRules: readonly Rule[] = [
+  [match("meta iif", "!=", 0), accept],
+  [match("fib saddr type", "!=", "local"), accept],
+  [match("ct status", "!=", ["snat", "dnat"]), count],
+  ...versions.flatMap((version) => {
+    const ip = version === 4 ? "ip" : "ip6";
+    const ends: readonly Selector[] = [`ct original ${ip} saddr`, `ct reply ${ip} saddr`, "meta l4proto"];
+    const countAs = (kind: MainKind, ...isOfKind: Rule): Rule => {
+      const key = isPortless(kind) ? ends : [...ends, "ct reply proto-src" as const];
+      return [isVersion(version), ...isOfKind, update(`${kind}${version}`, key, counter), accept];
+    };
+    const hasPorts = match("meta l4proto", "==", protocolsWithPorts);
+    const icmpType = version === 4 ? "icmp type" : "icmpv6 type";
+    return [
+      ...trackedKinds.map(([kind, isOfKind]) => countAs(kind, hasPorts, ...isOfKind)),
+      countAs("portless", match(icmpType, "==", "echo-request")),
+      countAs("answered", match(icmpType, "==", "echo-reply")),
+    ];
+  }),
+  [count],
+];
 
-/** `isTracked`: connection tracking has seen the packets. */
-function countingChains(version: Version, isTracked: boolean): readonly ChainSpec[] {
+/** `isTracked`: connection tracking has seen the packets. `isAll`: the main sets count the packets with ports. */
+function countingChains(version: Version, isTracked: boolean, isAll: boolean): readonly ChainSpec[] {
   const ip = version === 4 ? "ip" : "ip6";
   const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
   const keys = keysOf(version);
@@ -203,10 +193,13 @@ function countingChains(version: Version, isTracked: boolean): readonly ChainSpe
     [goto(name("portless"))],
   ];
   return [
-    ...kinds.map((kind) => ({
-      name: name(kind),
-      rules: [[update(name(kind), keys[kind], counter), accept], [counterNamed("missed")]],
-    })),
+    ...kinds.map((kind) => {
+      const counting = [update(name(kind), keys[kind], counter), accept];
+      if (isPortless(kind))
+        return { name: name(kind), rules: [counting, [counterNamed("missed"), counterNamed("lost")]] };
+      const toSpare = [goto(name(kind === "returned" ? "replied" : "asked"))];
+      return { name: name(kind), rules: isAll ? [counting, toSpare] : [toSpare] };
+    }),
     { name: name("to_server"), rules: toServer },
     { name: name("ports"), rules: ports },
     { name: name("counted"), rules: all },

@@ -18,12 +18,11 @@ const counted = (packets: number, rest: Partial<CountedFlow> = {}): CountedFlow 
 });
 const minute = 60_000;
 const pastWith = (name: string, verdict: "allowed" | "denied", policy: string): Past => ({
-  holder: (address) => ({
-    id: address.endsWith(".1") ? name : "db",
-    name: address.endsWith(".1") ? name : "db",
-    type: "container",
-    host: "aa",
+  ends: ({ client, server }) => ({
+    from: { id: name, type: "container", name, host: "aa", address: client },
+    to: { id: "db", type: "container", name: "db", host: "aa", address: server },
   }),
+  isOwn: () => false,
   decision: () => ({ verdict, policies: [policy] }),
 });
 const past = pastWith("web", "allowed", "open");
@@ -47,11 +46,34 @@ test("all that was counted within the hour is told, whenever it was read, and no
   );
 });
 
-test("a flood of flows finds an end, and is counted", () => {
+test("a flood of flows finds an end, is counted, and leaves room for other clients", () => {
   const table = new FlowTable();
+  table.take(0, counts(counted(1, { client: "10.32.0.3" })), 1, pastWith("early", "allowed", "open"));
   table.take(0, counts(...Array.from({ length: 5_000 }, (_, port) => counted(1, { port }))), 1, past);
+  table.take(0, counts(counted(1, { client: "10.32.0.4" })), 1, pastWith("late", "allowed", "open"));
   expect(table.list(0)).toHaveLength(4_096);
-  expect(table.missed).toBe(5_000 - 4_096);
+  expect(table.list(0).flatMap(({ from }) => (from.name === "web" ? [] : from.name))).toEqual(["early", "late"]);
+  expect(table.missed).toBe(5_002 - 4_096);
+});
+
+const onBridge = (kind: CountedFlow["kind"], bytes: number, rest: Partial<CountedFlow> = {}) =>
+  counted(2, { family: "bridge", kind, bytes: 2 * bytes, ...rest });
+const udp = { protocol: 17 };
+const ipv6 = { client: "fd00::1", server: "fd00::2" };
+
+test.each([
+  ["a SYN without a reply", false, [onBridge("opening", 60)]],
+  ["a SYN and a reset", false, [onBridge("opening", 60), onBridge("returned", 40)]],
+  ["the same with IPv6", false, [onBridge("opening", 80, ipv6), onBridge("returned", 60, ipv6)]],
+  ["an ACK and a padded reset", false, [onBridge("sent", 40), onBridge("returned", 46)]],
+  ["a SYN and a SYN-ACK", true, [onBridge("opening", 60), onBridge("returned", 60)]],
+  ["the same in the spare sets", true, [onBridge("asked", 60), onBridge("replied", 60)]],
+  ["a tracked connection with bare ACKs", true, [counted(2), counted(2, { kind: "returned", bytes: 80 })]],
+  ["datagrams in one direction", false, [onBridge("sent", 40, udp)]],
+  ["datagrams from a low port, without a client", false, [onBridge("returned", 40, udp)]],
+  ["datagrams in both directions", true, [onBridge("sent", 40, udp), onBridge("returned", 40, udp)]],
+])("%s: answered is %s", (_, answered, counters) => {
+  expect(new FlowTable().take(0, counts(...counters), 1, past)).toMatchObject([{ answered }]);
 });
 
 test("of a sample each packet stands for as many as it was drawn from", () => {

@@ -1,44 +1,34 @@
-/** A flow as the API shows it, and as policies see it. */
-import type { FlowEndView, FlowView } from "../../api/mesh-map.ts";
-import type { Protocol } from "../../api/policy-types.ts";
+/** A flow as the API shows it. */
+import type { FlowEndView, FlowView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Service } from "../policy/verdict.ts";
-import type { FlowKey } from "./flow-counters.ts";
 import type { Flow } from "./flow-table.ts";
-import type { Holder, Holders } from "./holders.ts";
+import type { End, Holders } from "./holders.ts";
 
-const protocolNames: Readonly<Record<number, string>> = { 1: "icmp", 6: "tcp", 17: "udp", 58: "icmpv6", 132: "sctp" };
-
-/** Undefined for a protocol without ports. */
-export function serviceOf({ protocol, port }: FlowKey): Service | undefined {
-  return port === undefined ? undefined : { protocol: protocolNames[protocol]?.toUpperCase() as Protocol, port };
+export function recordedView(flow: Flow, now: Millis): RecordedFlowView {
+  const { protocol, port, verdict, policies, answered } = flow;
+  const viewOf = ({ id: _id, ...end }: End): FlowEndView => end;
+  const [firstMs, lastMs] = [Math.round(Math.max(0, now - flow.firstAt)), Math.round(Math.max(0, now - flow.lastAt))];
+  return { from: viewOf(flow.from), to: viewOf(flow.to), protocol, port, firstMs, lastMs, verdict, policies, answered };
 }
 
 export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
-  const endOf = (address: string, { id, ...holder }: Holder): FlowEndView => {
-    const hasEnded = id !== undefined && id !== holders.now(address)?.id;
-    return { ...holder, address, ...(hasEnded && { ended: true }) };
-  };
+  const view = recordedView(flow, now);
+  const endedOf = ({ id, address }: End) =>
+    id !== undefined && address !== null && id !== holders.now(address)?.id && { ended: true };
   return {
-    from: endOf(flow.client, flow.from),
-    to: endOf(flow.server, flow.to),
-    protocol: protocolNames[flow.protocol] ?? String(flow.protocol),
-    port: flow.port ?? null,
+    ...view,
+    from: { ...view.from, ...endedOf(flow.from) },
+    to: { ...view.to, ...endedOf(flow.to) },
     bytesOut: flow.out.bytes,
     bytesIn: flow.in.bytes,
     packetsOut: flow.out.packets,
     packetsIn: flow.in.packets,
-    firstMs: Math.round(Math.max(0, now - flow.firstAt)),
-    lastMs: Math.round(Math.max(0, now - flow.lastAt)),
-    verdict: flow.verdict,
-    policies: flow.policies,
-    answered: flow.in.packets > 0,
   };
 }
 
 /** Whether the name or address of an end contains one of the texts. Without texts: true. */
-export function hasEnd({ client, server, from, to }: Flow, texts: readonly string[]): boolean {
-  const ends = [client, server, from.name, to.name];
+export function hasEnd({ from, to }: Pick<FlowView, "from" | "to">, texts: readonly string[]): boolean {
+  const ends = [from.address, to.address, from.name, to.name];
   return texts.length === 0 || texts.some((text) => ends.some((end) => end?.includes(text)));
 }
 

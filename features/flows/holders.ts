@@ -1,72 +1,135 @@
-/** Which container or host has an address, and which had it at an earlier time. Times are those of `performance.now`. */
+/** The ends of a flow: which container, host or name has an address, or had it at an earlier time. Times are those of `performance.now`. */
+import { isDeepStrictEqual } from "node:util";
 import type { FlowEndView } from "../../api/mesh-map.ts";
-import { formatIpv4 } from "../../base/address.ts";
-import { isPrivate } from "../../base/ip.ts";
+import { type Cidr, cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import { isPrivate, linkLocalIpv6, prefixContains } from "../../base/ip.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
-import { getOrCreate } from "../../base/maps.ts";
+import { getOrCreate, setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { isClosed } from "../../host/attachment.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import { ownAddresses } from "../../host/underlay-devices.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import { isContainer } from "../policy/mesh-objects.ts";
 import { withOwner } from "../policy/objects/owner-labels.ts";
+import type { FlowKey } from "./flow-counters.ts";
+import { identityOf } from "./flow-identity.ts";
 
-/** An end of a flow, without its address. */
-export interface Holder extends Omit<FlowEndView, "address" | "ended"> {
-  /** Undefined: the address is not known as a container's or a host's. */
+export interface End extends Omit<FlowEndView, "ended"> {
+  /** The container's id. Undefined: the address is not a container's, and not a host's in the mesh. */
   readonly id: string | undefined;
 }
+
+export interface Ends {
+  readonly from: End;
+  readonly to: End;
+}
+
+type Holder = Omit<End, "address">;
 
 export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam" | "host" | "clusterOf"> {
   readonly directory: DirectoryView;
   readonly endpoints: EndpointsView<EndpointRow>;
+  /** The networks behind hosts, with the default route. */
+  routes(): readonly { readonly network: Cidr; readonly gateway: PeerKey }[];
 }
 
 const addressesMax = 4_096;
 const formerOfAddressMax = 4;
+const unknown = { id: undefined, name: null, host: null };
+const visitors: End = { ...unknown, type: "internet", address: null };
 
 export class Holders {
   /** Each change of a row reads all rows, so their addresses are formatted once. */
-  readonly #entriesByRow = new WeakMap<EndpointRow, readonly (readonly [string, Holder])[]>();
+  readonly #addressesByRow = new WeakMap<EndpointRow, readonly string[]>();
+  #holdersByRow = new WeakMap<EndpointRow, Holder>();
+  /** This host's name in the label `weave.host` of `#holdersByRow`. */
+  #hostName = "";
   readonly #deps: HoldersDeps;
   /** This host's containers, also at their addresses outside the mesh's range, such as those on Docker's egress interface. */
   #local = new Map<string, Holder>();
+  /** The addresses that containers have or had on Docker's egress interface. */
+  readonly #egressAddresses = new Map<string, true>();
   /** Addresses, and the holders of each, are in the order in which they were given up. */
-  readonly #former = new Map<string, readonly (Holder & { readonly until: Millis })[]>();
+  readonly #former = new Map<string, readonly { readonly holder: Holder; readonly until: Millis }[]>();
 
-  /** `left` is called after a holder has given up an address. */
+  /** `left` is called after a holder has given up an address, or has got other labels. */
   constructor(deps: HoldersDeps, left: () => void) {
     this.#deps = deps;
     const leave = (address: string, holder: Holder) => {
       const earlier = this.#former.get(address)?.slice(1 - formerOfAddressMax) ?? [];
       this.#former.delete(address);
-      this.#former.set(address, [...earlier, { ...holder, until: performance.now() }]);
+      this.#former.set(address, [...earlier, { holder, until: performance.now() }]);
       if (this.#former.size > addressesMax) this.#former.delete(this.#former.keys().next().value as string);
       left();
     };
-    deps.directory.watch(({ host, removed }) => {
+    const readLocal = () => {
+      const before = this.#local;
+      this.#local = this.#readLocal();
+      for (const [address, holder] of before) if (isReplaced(holder, this.#local.get(address))) leave(address, holder);
+    };
+    deps.directory.watch(({ host, added, removed }) => {
+      // Neither the labels of a pod nor the host's name are in a row.
+      const isNews = ({ asPod, hostName }: DirectoryEntry) => asPod !== undefined || hostName !== this.#hostName;
+      if (host === deps.self && added.some(isNews)) readLocal();
       for (const entry of host === deps.self ? [] : removed)
         for (const address of entry.kind === "name" ? [] : entry.addresses) leave(address, this.#holderOf(entry));
     });
-    deps.endpoints.watch(() => {
-      const before = this.#local;
-      this.#local = this.#readLocal();
-      for (const [address, holder] of before) if (this.#local.get(address)?.id !== holder.id) leave(address, holder);
-    });
+    deps.endpoints.watch(readLocal);
     this.#local = this.#readLocal();
   }
 
-  /** An address that nothing had at `time` belongs to its next holder, or else to its last one. */
-  at(address: string, time: Millis): Holder {
-    const former = this.#former.get(address);
-    const holder = former?.find(({ until }) => until >= time) ?? this.now(address) ?? former?.at(-1);
-    if (holder !== undefined) return holder;
-    const { ipv6Prefix, ownerOf } = this.#deps.ipam();
-    const ipv4 = parseAsIpv4(ipv6Prefix, address);
-    const owner = ipv4 === undefined ? undefined : ownerOf(ipv4);
-    const type = owner !== undefined || isPrivate(address) ? "route" : "internet";
-    return { id: undefined, type, name: null, host: (owner && this.#deps.host(owner)?.id) ?? null };
+  /**
+   * Returns a function that gives the ends of flows their types. It reads the host's addresses and routes once, so use it for one reading.
+   * `nameOf`: the DNS name for which one of this host's containers got an address.
+   */
+  endsFinder(nameOf: (client: End, address: string) => string | undefined): (flow: FlowKey, time: Millis) => Ends {
+    let own: ReadonlySet<string> | undefined;
+    let networks: readonly Cidr[] | undefined;
+    const isOwn = (address: string) => {
+      own ??= new Set([...ownAddresses(), linkLocalAddress]);
+      return own.has(address);
+    };
+    const isRouted = (address: string) => {
+      networks ??= this.#deps.routes().flatMap(({ network }) => (network.prefixLength === 0 ? [] : network));
+      const ipv4 = parseIpv4(address);
+      return ipv4 !== undefined && networks.some((network) => cidrContains(network, ipv4));
+    };
+    const endAt = (address: string, time: Millis): End => {
+      const holder = this.#at(address, time) ?? (isOwn(address) ? this.#self() : this.#inRange(address));
+      if (holder !== undefined) return { ...holder, address };
+      const isNear = isPrivate(address) || isLinkLocal(address) || isRouted(address);
+      return { ...unknown, type: isNear ? "route" : "internet", address };
+    };
+    const isOutside = ({ type, host }: End) => (type === "route" || type === "internet") && host === null;
+    return ({ client, server }, time) => {
+      const [from, to] = [endAt(client, time), endAt(server, time)];
+      // Only a published port leads to a container's address on Docker's egress interface.
+      const isPublished = to.type === "container" && this.#egressAddresses.has(server);
+      if (from.type === "internet" || (isOutside(from) && isPublished)) return { from: visitors, to };
+      const isLocal = from.type === "container" && from.host === this.#deps.mac;
+      const name = isLocal && isOutside(to) ? nameOf(from, server) : undefined;
+      return { from, to: name === undefined ? to : { ...to, type: "name", name } };
+    };
+  }
+
+  /** The container as the client of a DNS query. */
+  endOf(row: EndpointRow): End {
+    return { ...this.#holderOfRow(row), address: addressesOn(row)[0] ?? null };
+  }
+
+  /** Whether the end is a container whose address now belongs to no container of the same service. */
+  hasEnded(end: FlowEndView): boolean {
+    if (end.type !== "container" || end.address === null) return false;
+    const holder = this.now(end.address);
+    return holder === undefined || identityOf({ ...holder, address: end.address }) !== identityOf(end);
+  }
+
+  isInRange(address: string): boolean {
+    return this.#inRange(address) !== undefined;
   }
 
   now(address: string): Holder | undefined {
@@ -77,34 +140,70 @@ export class Holders {
     return this.#local.get(address) ?? (entry === undefined || entry.isWithheld ? undefined : this.#holderOf(entry));
   }
 
+  /** An address that nothing had at `time` belongs to its next holder, or else to its last one. */
+  #at(address: string, time: Millis): Holder | undefined {
+    const former = this.#former.get(address);
+    return former?.find(({ until }) => until >= time)?.holder ?? this.now(address) ?? former?.at(-1)?.holder;
+  }
+
+  /** An address of the mesh that no known container has, such as that of a device behind a LAN port. Undefined: it is another one. */
+  #inRange(address: string): Holder | undefined {
+    const { ipv6Prefix, range, ownerOf } = this.#deps.ipam();
+    const ipv4 = parseAsIpv4(ipv6Prefix, address);
+    if (ipv4 === undefined || range === undefined || !cidrContains(range, ipv4)) return undefined;
+    const owner = ownerOf(ipv4);
+    return { ...unknown, type: "route", host: (owner && this.#deps.host(owner)?.id) ?? null };
+  }
+
+  #self(): Holder {
+    const { self, mac } = this.#deps;
+    return { id: undefined, type: "host", name: this.#deps.host(self)?.name ?? mac, host: mac };
+  }
+
   /** Until its runtime has described a container, it has only an id. */
   #readLocal(): Map<string, Holder> {
+    const hostName = this.#deps.directory.of(this.#deps.self)[0]?.hostName ?? this.#hostName;
+    if (hostName !== this.#hostName) [this.#hostName, this.#holdersByRow] = [hostName, new WeakMap()];
     const rows = this.#deps.endpoints.all().filter((row) => !isClosed(row) || row.description);
-    const entriesOf = (row: EndpointRow) => {
-      const { namespace = "default", labels = {} } = row.labelled ?? {};
-      const hostName = this.#deps.host(this.#deps.self)?.name ?? "";
-      const holder: Holder = {
-        id: idOf(row),
-        type: "container",
-        name: row.name,
-        host: this.#deps.mac,
-        namespace,
-        labels: withOwner(labels, { hostName }),
-      };
-      return [...addressesOn(row), ...(row.egressInterface?.addresses ?? [])].map(
-        (address) => [address, holder] as const,
-      );
+    const addressesOf = (row: EndpointRow) => {
+      const egress = row.egressInterface?.addresses ?? [];
+      for (const address of egress) setLatest(this.#egressAddresses, address, true, 4 * addressesMax);
+      return [...addressesOn(row), ...egress];
     };
-    return new Map(rows.flatMap((row) => getOrCreate(this.#entriesByRow, row, () => entriesOf(row))));
+    return new Map(
+      rows.flatMap((row) => {
+        const holder = this.#holderOfRow(row);
+        return getOrCreate(this.#addressesByRow, row, () => addressesOf(row)).map(
+          (address) => [address, holder] as const,
+        );
+      }),
+    );
+  }
+
+  #holderOfRow(row: EndpointRow): Holder {
+    const { directory, mac } = this.#deps;
+    const named = { id: idOf(row), type: "container", name: row.name, host: mac } as const;
+    if (row.isPod) {
+      const entry = directory.at(addressesOn(row)[0] ?? "");
+      return entry?.id === named.id && entry.asPod ? { ...this.#holderOf(entry), ...named } : named;
+    }
+    return getOrCreate(this.#holdersByRow, row, () => {
+      const { namespace = "default", labels = {} } = row.labelled ?? {};
+      const owned = withOwner(labels, { hostName: this.#hostName });
+      return { ...named, namespace, labels: owned, ...(row.resolvers?.length && { resolvers: row.resolvers }) };
+    });
   }
 
   #holderOf(entry: DirectoryEntry): Holder {
     const { kind, id, name = id, hostId, hostName, cluster } = entry;
     if (kind === "host") return { id, type: "host", name: hostName, host: hostId };
     const isNear = cluster === undefined || cluster === this.#deps.clusterOf(this.#deps.self);
-    return { id, type: "container", name: isNear ? name : `${name}@${cluster}`, host: hostId, ...policyFactsOf(entry) };
+    const named = { id, type: "container", name: isNear ? name : `${name}@${cluster}`, host: hostId } as const;
+    return { ...named, ...getOrCreate(policyFacts, entry, () => policyFactsOf(entry)) };
   }
 }
+
+const policyFacts = new WeakMap<DirectoryEntry, Partial<Holder>>();
 
 /** As `podOf` gives them to policies. */
 function policyFactsOf(entry: DirectoryEntry): Partial<Holder> {
@@ -113,4 +212,15 @@ function policyFactsOf(entry: DirectoryEntry): Partial<Holder> {
   if (!isContainer(entry)) return {};
   const { namespace = "default", labels = {} } = labelled ?? {};
   return { namespace, labels: withOwner(labels, entry), ...(resolvers && { resolvers }) };
+}
+
+/** A container's first labels count also for its earlier packets. */
+function isReplaced(before: Holder, after: Holder | undefined): boolean {
+  if (after?.id !== before.id) return true;
+  if (before.labels === undefined || after?.labels === before.labels) return false;
+  return after?.namespace !== before.namespace || !isDeepStrictEqual(after?.labels, before.labels);
+}
+
+function isLinkLocal(address: string): boolean {
+  return address.startsWith("169.254.") || prefixContains(linkLocalIpv6, address);
 }

@@ -6,6 +6,7 @@ import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Description } from "./description.ts";
+import type { AnnouncedProbe, PageQuestion } from "./wire.ts";
 
 export interface SurveyDeps {
   readonly crypto: Crypto;
@@ -16,8 +17,23 @@ export interface SurveyDeps {
   readonly roundTripMs?: () => Millis;
 }
 
+export type FlowInput =
+  /** Asks a host for the page of its flow record that follows `after`, in place of an earlier question. */
+  | { readonly kind: "ask-flow-page"; readonly host: PeerKey; readonly after: string }
+  /** The answer to `flow-page-wanted`. */
+  | { readonly kind: "flow-page"; readonly host: PeerKey; readonly question: PageQuestion; readonly page: Uint8Array }
+  | { readonly kind: "announce-probe"; readonly host: PeerKey; readonly probe: AnnouncedProbe };
+
+export type FlowOutput =
+  /** An admin asks for a page of this host's flow record. */
+  | { readonly kind: "flow-page-wanted"; readonly host: PeerKey; readonly question: PageQuestion }
+  /** The answer to `ask-flow-page`. `page` undefined: the host refuses, because this one is not an admin. */
+  | { readonly kind: "flow-page-received"; readonly host: PeerKey; readonly page: Uint8Array | undefined }
+  | { readonly kind: "probe-announced"; readonly host: PeerKey; readonly probe: AnnouncedProbe };
+
 export type SurveyInput =
   | Wake
+  | FlowInput
   /** A user looks at the mesh now, and probably for a while. `once`: a command needs one answer of each host. */
   | { readonly kind: "look"; readonly once?: boolean }
   /** The peers that can be asked. */
@@ -28,6 +44,7 @@ export type SurveyInput =
   | { readonly kind: "description"; readonly description: Description };
 
 export type SurveyOutput =
+  | FlowOutput
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
   /** Asks the router for this host's description. */
   | { readonly kind: "describe" };

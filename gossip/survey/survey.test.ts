@@ -7,7 +7,7 @@ import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import type { Description } from "./description.ts";
 import { Survey } from "./survey.ts";
-import type { SurveyInput } from "./survey-types.ts";
+import type { FlowOutput, SurveyInput } from "./survey-types.ts";
 import { decodeMessage, encodeMessage } from "./wire.ts";
 
 const flow = {
@@ -31,6 +31,7 @@ class Mesh {
   /** The messages, with sender and receiver. */
   readonly sent: { readonly at: Millis; readonly from: PeerKey; readonly to: PeerKey; readonly payload: Uint8Array }[] =
     [];
+  readonly flowOutputs: FlowOutput[] = [];
   descriptions = 0;
   /** The current version of each host. */
   readonly versions = new Map<PeerKey, string>();
@@ -56,6 +57,7 @@ class Mesh {
     const host = this.hosts.find(({ key }) => key === to)!;
     for (const output of host.survey.step(this.now, input)) {
       if (output.kind === "describe") this.#due.push({ at: this.now + this.#describeMs, of: to });
+      else if (output.kind !== "unicast") this.flowOutputs.push(output);
       else {
         this.sent.push({ at: this.now, from: to, to: output.to, payload: output.payload });
         if (!this.silent.has(output.to)) this.feed(output.to, { kind: "unicast", source: to, payload: output.payload });
@@ -224,4 +226,40 @@ describe("a survey", () => {
     const answers = mesh.sent.filter(({ payload }) => decodeMessage(payload)?.kind === "answer");
     expect(answers.length).toBeLessThanOrEqual(4 * 10 + 1);
   });
+});
+
+describe("a page of the flow record", () => {
+  const page = Uint8Array.of(1, 2, 3);
+
+  it("goes to an admin once, and another host hears that it is refused", () => {
+    const mesh = new Mesh(2);
+    const [admin, member] = mesh.hosts.map(({ key }) => key) as [PeerKey, PeerKey];
+    mesh.feed(member, { kind: "ask-flow-page", host: admin, after: "" });
+    expect(mesh.flowOutputs.splice(0)).toEqual([{ kind: "flow-page-received", host: admin, page: undefined }]);
+    mesh.feed(admin, { kind: "ask-flow-page", host: member, after: "key" });
+    const [wanted] = mesh.flowOutputs.splice(0);
+    if (wanted?.kind !== "flow-page-wanted") return expect.fail("the host was not asked");
+    expect([wanted.host, wanted.question.after]).toEqual([admin, "key"]);
+    for (const _ of [1, 2]) mesh.feed(member, { ...wanted, kind: "flow-page", page });
+    expect(mesh.flowOutputs).toEqual([{ kind: "flow-page-received", host: member, page }]);
+  });
+
+  it("is not taken for the answer to a later question", () => {
+    const mesh = new Mesh(2);
+    const [admin, member] = mesh.hosts.map(({ key }) => key) as [PeerKey, PeerKey];
+    for (const after of ["first", "second"]) mesh.feed(admin, { kind: "ask-flow-page", host: member, after });
+    for (const [at, wanted] of mesh.flowOutputs.splice(0).entries())
+      if (wanted.kind === "flow-page-wanted")
+        mesh.feed(member, { ...wanted, kind: "flow-page", page: Uint8Array.of(at) });
+    expect(mesh.flowOutputs).toMatchObject([{ page: Uint8Array.of(1) }]);
+  });
+});
+
+it("a flood of announced probes finds an end each second", () => {
+  const mesh = new Mesh(2);
+  const [admin, member] = mesh.hosts.map(({ key }) => key) as [PeerKey, PeerKey];
+  const probe = { from: "10.32.0.1", to: "10.32.0.2", protocol: "tcp", port: 80 } as const;
+  for (mesh.now = 0; mesh.now < 2_000; mesh.now++) mesh.feed(member, { kind: "announce-probe", host: admin, probe });
+  expect(mesh.flowOutputs).toHaveLength(40);
+  expect(mesh.flowOutputs[0]).toMatchObject({ host: member, probe });
 });

@@ -11,6 +11,7 @@ import type { Machine } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { Answers } from "./answers.ts";
+import { FlowMessages, unicast } from "./flow-messages.ts";
 import { Questions } from "./questions.ts";
 import type { SurveyDeps, SurveyInput, SurveyOutput, SurveyStatus } from "./survey-types.ts";
 import { decodeMessage } from "./wire.ts";
@@ -19,12 +20,14 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   readonly #identity: Identity;
   readonly #questions: Questions;
   readonly #answers: Answers;
+  readonly #flows: FlowMessages;
   #refused = 0;
 
   constructor(deps: SurveyDeps, identity: Identity) {
     this.#identity = identity;
     this.#questions = new Questions(deps);
     this.#answers = new Answers(deps);
+    this.#flows = new FlowMessages(deps);
   }
 
   step(now: Millis, input: SurveyInput): readonly SurveyOutput[] {
@@ -37,12 +40,19 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         const others = new Set([...input.present].filter((key) => key !== this.#identity.key));
         this.#questions.peers(others);
         this.#answers.peers(others);
+        this.#flows.peers(others);
         return [];
       }
       case "unicast":
         return this.#receive(now, input.source, input.payload);
       case "description":
         return this.#answers.describe(now, input.description);
+      case "ask-flow-page":
+        return this.#flows.ask(input.host, input.after);
+      case "flow-page":
+        return this.#flows.answer(input.host, input.question, input.page);
+      case "announce-probe":
+        return unicast(input.host, { ...input.probe, kind: "probe" });
     }
   }
 
@@ -58,7 +68,9 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   #receive(now: Millis, source: PeerKey, payload: Uint8Array): readonly SurveyOutput[] {
     const message = decodeMessage(payload);
     if (message?.kind === "question") return this.#answers.asked(now, source, message);
-    if (message === undefined || !this.#questions.answered(now, source, message)) this.#refused++;
-    return [];
+    if (message?.kind === "answer" && this.#questions.answered(now, source, message)) return [];
+    const outputs = message && message.kind !== "answer" ? this.#flows.receive(now, source, message) : undefined;
+    if (outputs === undefined) this.#refused++;
+    return outputs ?? [];
   }
 }

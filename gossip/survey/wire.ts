@@ -3,12 +3,16 @@
  *
  *   Question     nonce (24), key (32)
  *   Answer       nonce (24), description (to `descriptionBytesMax`) in a box, key (32)
+ *   PageQuestion nonce (24), key (32), after (to `cursorLengthMax`)
+ *   PageAnswer   nonce (24), key (32), page (to `pageBytesMax`) in a box
+ *   Probe        two addresses, protocol, port
  *   Description  as `description.ts` bounds it
  */
 import * as v from "valibot";
 import { FlowEndView } from "../../api/mesh-map.ts";
 import { decodeSafely } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
+import { isIp } from "../../base/ip.ts";
 import { bytesOf, bytesUpTo, caseOf, decodeAs, encodeAs, listOf, numberIn, readCase } from "../../base/wire-fields.ts";
 import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {
@@ -27,24 +31,39 @@ export const nonceBytes = 24;
 export const boxKeyBytes = 32;
 /** More than a description with full lists. */
 export const descriptionBytesMax = 131_072;
+export const pageBytesMax = 98_304;
+export const cursorLengthMax = 64;
 
 /** The map shows the id as part of a command, which users copy into a shell. */
 const policyId = /^\w[\w./-]*$/;
 
 const question = { nonce: bytesOf(nonceBytes), key: bytesOf(boxKeyBytes) };
+const address = v.pipe(v.string(), v.check(isIp));
 const messages = {
   answer: caseOf("answer", { ...question, description: bytesUpTo(descriptionBytesMax + boxOverheadBytes) }),
   question: caseOf("question", question),
+  pageQuestion: caseOf("pageQuestion", { ...question, after: v.pipe(v.string(), v.maxLength(cursorLengthMax)) }),
+  pageAnswer: caseOf("pageAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
+  probe: caseOf("probe", {
+    from: address,
+    to: address,
+    protocol: v.picklist(["tcp", "udp", "icmp"]),
+    port: numberIn(0, 65_535),
+  }),
 };
 export type Question = v.InferOutput<typeof messages.question>;
 export type Answer = v.InferOutput<typeof messages.answer>;
+export type PageQuestion = v.InferOutput<typeof messages.pageQuestion>;
+export type PageAnswer = v.InferOutput<typeof messages.pageAnswer>;
+export type AnnouncedProbe = Omit<v.InferOutput<typeof messages.probe>, "kind">;
+export type FlowMessage = PageQuestion | PageAnswer | v.InferOutput<typeof messages.probe>;
 
-export function encodeMessage(message: Question | Answer): Uint8Array {
+export function encodeMessage(message: Question | Answer | FlowMessage): Uint8Array {
   return encodeAs(wire.Message, { [message.kind]: message });
 }
 
 /** Undefined: malformed. */
-export function decodeMessage(bytes: Uint8Array): Question | Answer | undefined {
+export function decodeMessage(bytes: Uint8Array): Question | Answer | FlowMessage | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Message.decode(payload));
   const message = decoded.ok ? readCase(messages, decoded.value) : undefined;
   return message?.ok ? message.value : undefined;

@@ -204,6 +204,13 @@ export const add = (name: string, key: Selection, data: Selection): Statement =>
   key,
   data,
 });
+/** As `update`, but the element expires after its first packet's timeout. */
+export const addKey = (name: string, key: Selection, each: Statement): Statement => ({
+  change: "add",
+  set: name,
+  key,
+  each,
+});
 export const remove = (name: string, key: Selection): Statement => ({ change: "delete", set: name, key });
 
 export const masquerade = (how: { readonly isRandom?: boolean; readonly port?: Source } = {}): Statement => ({

@@ -31,7 +31,13 @@ const table = {
     isMask: true,
     names: { invalid: 1, established: 2, related: 4, new: 8, untracked: 64 },
   },
-  ct_status: { number: 28, bytes: 4, order: "host", isMask: true, names: { snat: 16, dnat: 32 } },
+  ct_status: {
+    number: 28,
+    bytes: 4,
+    order: "host",
+    isMask: true,
+    names: { assured: 4, confirmed: 8, snat: 16, dnat: 32 },
+  },
   ether_addr: { number: 9, bytes: 6, order: "big" },
   ether_type: { number: 10, bytes: 2, order: "big", names: networks },
   /** The offset and flags of a fragment header. nft has no name for it. */
@@ -94,7 +100,7 @@ const table = {
   pkt_type: { number: 31, bytes: 1, order: "host", names: { host: 0, broadcast: 1, multicast: 2, other: 3 } },
   /** The session index of the sleeve's datagrams. nft sees an integer. */
   session_index: { number: 4, bytes: 4, order: "big" },
-  tcp_flag: { number: 15, bytes: 1, order: "big", isMask: true, names: { syn: 2, ack: 16 } },
+  tcp_flag: { number: 15, bytes: 1, order: "big", isMask: true, names: { syn: 2, rst: 4, ack: 16 } },
   uid: { number: 24, bytes: 4, order: "host" },
   /** A conntrack zone. nft has no name for it. */
   zone: { number: 4, bytes: 2, order: "host" },

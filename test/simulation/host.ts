@@ -385,6 +385,9 @@ export class Host {
       case "neighbour-up":
       case "neighbour-down":
       case "ring-known":
+      case "flow-page-wanted":
+      case "flow-page-received":
+      case "probe-announced":
         return;
       case "values-changed":
       case "owners-changed":

@@ -77,15 +77,18 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "flows [ends...]",
-    summary: "List the last hour's connections of local containers",
+    summary: "List the connections of containers",
     details:
-      "Shows names, service, bytes in both directions, and the policy that allowed or denied the connection when it began. Most traffic first. A restart of the router clears the list. ENDS are parts of names or addresses. If you give some, only matching connections are shown.",
+      "Shows the last hour's connections of this host's containers, most traffic first: names, service, bytes in both directions, and the policy that allowed or denied the connection when it began. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record that --week shows. ENDS are parts of names or addresses. If you give some, only matching connections are shown.",
     examples: [
       ["flows", ""],
       ["flows db --follow", ""],
+      ["flows db --week", ""],
     ],
   })
     .option("-f, --follow", "repeat every two seconds")
+    .addOption(new Option("--week", "list the distinct connections of the last week, latest first").conflicts("follow"))
+    .addOption(new Option("-a, --all", "as --week, for all hosts; only for an admin").conflicts("follow"))
     .action(lazily(async () => (await import("../flows.ts")).flows));
 
   command(program, {

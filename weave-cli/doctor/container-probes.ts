@@ -12,7 +12,8 @@ import { type Link, listLinks } from "../../host/netlink/link.ts";
 import { deleteMacEntries } from "../../host/netlink/neighbour.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { bridgeOf, tapOf } from "../../host/network-devices.ts";
-import { type Probe, type ProbeResult, probeMac, sendProbes } from "../../host/probe/probe.ts";
+import { type Probe, type ProbeResult, probeMac } from "../../host/probe/probe.ts";
+import { sendAnnouncedProbes } from "../probes.ts";
 import { plural } from "../render.ts";
 import { attachedHere } from "./attached.ts";
 import { type Finding, fail, ok } from "./finding.ts";
@@ -66,7 +67,7 @@ export async function containerFindings(report: ReportView, range: Cidr): Promis
       ? await routedProbes(probed, range)
       : [...Map.groupBy(probed, subnetOfOne).values()].flatMap(bridgedProbes)),
   ];
-  const all = await sendProbes(probes, patienceMs);
+  const all = await sendAnnouncedProbes(probes, patienceMs);
   await deleteMacEntries(firsts.map(({ network }) => ({ kind: "learned", mac: probeMac, device: tapOf(network) })));
   // A container may have ended meanwhile.
   const remaining = new Set((await listLinks()).map(({ name }) => name));

@@ -7,7 +7,7 @@ import { firewalldTable } from "../../host/firewall.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { isOverlayDevice } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
-import { sendProbes } from "../../host/probe/probe.ts";
+import { sendAnnouncedProbes } from "../probes.ts";
 import { type Finding, fail } from "./finding.ts";
 import { firewalldCommand, firewalldIngress, obstacleText } from "./firewall.ts";
 
@@ -28,7 +28,7 @@ export async function ingressFindings(range: Cidr): Promise<readonly Finding[]> 
   const probes = outside.flatMap(({ device, address: from }) =>
     inside.map(({ address: to }) => ({ origin: { device }, protocol: "tcp" as const, from, to, port: 9 })),
   );
-  for (const { fate, origin } of await sendProbes(probes.slice(0, probesMax))) {
+  for (const { fate, origin } of await sendAnnouncedProbes(probes.slice(0, probesMax))) {
     if (fate.kind !== "dropped" || fate.by.table.name !== firewalldTable.name || !/_(FWD|FORWARD)/.test(fate.by.chain))
       continue;
     const what = `IPv4 from ${origin.device} to containers is ${obstacleText(fate)}`;

@@ -8,9 +8,10 @@ import { resolveContainer } from "../../host/container.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { type Route, routeTo } from "../../host/netlink/route.ts";
 import { listNamespaces } from "../../host/netns.ts";
-import { type Fate, type Probe, sendProbes } from "../../host/probe/probe.ts";
+import type { Fate, Probe } from "../../host/probe/probe.ts";
 import type { RulePlace } from "../../host/probe/trace.ts";
 import { run } from "../../host/run.ts";
+import { announceProbes, sendAnnouncedProbes } from "../probes.ts";
 import type { End } from "./ends.ts";
 
 export interface Sender {
@@ -65,6 +66,7 @@ export async function attempt(
   if (route?.source === undefined) return { kind: "silent" };
   const probe = { ...service, from: route.source, to, origin: { netns: netns ?? "" }, isDelivered: true };
   if (service.protocol === "tcp") {
+    await announceProbes([probe]);
     const kind = await connect(netns, to, service, triesMax * tryMs + 2 * roundTripMs);
     const traced = kind === "answered" ? undefined : await send(probe, explainMs);
     return traced?.kind === "dropped" ? traced : { kind };
@@ -101,7 +103,7 @@ async function connect(
 
 async function send(probe: Probe, patienceMs: number): Promise<Attempt> {
   try {
-    const [{ fate, answer } = {}]: readonly { fate?: Fate; answer?: Fate | undefined }[] = await sendProbes(
+    const [{ fate, answer } = {}]: readonly { fate?: Fate; answer?: Fate | undefined }[] = await sendAnnouncedProbes(
       [probe],
       patienceMs,
     );

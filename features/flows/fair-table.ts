@@ -1,0 +1,83 @@
+/**
+ * A table of limited size that its owners share with max-min fairness: when it is full, the owner that uses the most loses an entry.
+ * So an owner can use all free room, but cannot take any from an owner that has less. Pure.
+ */
+import { getOrCreate } from "../../base/maps.ts";
+
+export interface Claim {
+  readonly owner: string;
+  /** In the unit of the table's capacity. */
+  readonly size: number;
+  /** An owner loses its minor entries first. Among equals it loses the one that was set longest ago. */
+  readonly isMinor: boolean;
+}
+
+interface Share {
+  size: number;
+  /** Keys, in the order in which they were last set. */
+  readonly minor: Set<string>;
+  readonly major: Set<string>;
+}
+
+export class FairTable<Value> {
+  readonly #capacity: number;
+  readonly #entries = new Map<string, Claim & { readonly value: Value }>();
+  readonly #shares = new Map<string, Share>();
+  #size = 0;
+
+  constructor(capacity: number) {
+    this.#capacity = capacity;
+  }
+
+  /** The sum of the entries' sizes. */
+  get size(): number {
+    return this.#size;
+  }
+
+  get(key: string): Value | undefined {
+    return this.#entries.get(key)?.value;
+  }
+
+  /** In the order in which they were last set. */
+  entries(): readonly (readonly [key: string, value: Value])[] {
+    return Array.from(this.#entries, ([key, { value }]) => [key, value]);
+  }
+
+  /** Returns the values that were removed to make room, which may include the new one. O(owners) for each of these. */
+  set(key: string, value: Value, claim: Claim): readonly Value[] {
+    this.delete(key);
+    const share = getOrCreate(this.#shares, claim.owner, () => ({
+      size: 0,
+      minor: new Set<string>(),
+      major: new Set<string>(),
+    }));
+    (claim.isMinor ? share.minor : share.major).add(key);
+    share.size += claim.size;
+    this.#size += claim.size;
+    this.#entries.set(key, { ...claim, value });
+    const removed: Value[] = [];
+    while (this.#size > this.#capacity) removed.push(this.#evict(share));
+    return removed;
+  }
+
+  delete(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
+    const share = this.#shares.get(entry.owner) as Share;
+    (entry.isMinor ? share.minor : share.major).delete(key);
+    share.size -= entry.size;
+    if (share.minor.size + share.major.size === 0) this.#shares.delete(entry.owner);
+    this.#size -= entry.size;
+    this.#entries.delete(key);
+  }
+
+  /** `growing` loses a tie. */
+  #evict(growing: Share): Value {
+    let largest = growing;
+    for (const share of this.#shares.values()) if (share.size > largest.size) largest = share;
+    const key = (largest.minor.size > 0 ? largest.minor : largest.major).values().next().value as string;
+    const value = this.get(key) as Value;
+    this.delete(key);
+    return value;
+  }
+}

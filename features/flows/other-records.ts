@@ -1,0 +1,118 @@
+/**
+ * Fetches the week's records of other hosts, page by page (`gossip/survey/flow-messages.ts`). A host may lie, so its pages are limited
+ * in number and size, and it speaks only for the connections that have an end on it.
+ */
+import * as v from "valibot";
+import type { FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { Clock, Millis } from "../../base/time.ts";
+import { listOf } from "../../base/wire-fields.ts";
+import { cursorLengthMax, pageBytesMax } from "../../gossip/survey/wire.ts";
+import { atMost, oneAtATime } from "../../host/serialize.ts";
+import { lineBytesMax, milliseconds, readLines, sentence } from "./recorded-lines.ts";
+import { reasonsMax, recordBytesMax, weekMs } from "./week-record.ts";
+
+export interface NamedHost {
+  readonly key: PeerKey;
+  readonly id: string;
+  readonly name: string;
+}
+
+interface Deps {
+  readonly clock: Pick<Clock, "now" | "after">;
+  present(): ReadonlySet<PeerKey>;
+  /** Asks a host for the page that follows `after`. `received` gets the answer. */
+  ask(host: PeerKey, after: string): void;
+}
+
+export type PageHeading = v.InferOutput<typeof pageHeading>;
+const pageHeading = v.object({
+  state: v.picklist(["answered", "off"]),
+  watchedMs: v.pipe(milliseconds, v.maxValue(weekMs)),
+  incomplete: listOf(sentence, reasonsMax),
+  /** Absent on the last page. */
+  next: v.optional(v.pipe(v.string(), v.maxLength(cursorLengthMax))),
+});
+
+/** For the connections of a page. The rest is for its heading. */
+export const pageFlowBytesMax = pageBytesMax - 32_768;
+/** Twice what a full record needs, because it may change between the pages. */
+const pagesMax = 2 * Math.ceil(recordBytesMax / (pageFlowBytesMax - lineBytesMax));
+/** For all hosts together, and less than a client of the API accepts. */
+const answerBytesMax = 48 * 1_024 * 1_024;
+const hostsAtOnce = 16;
+const patienceMs: Millis = 4_000;
+const triesMax = 3;
+/** With `patienceMs` it is less than a client of the API waits. */
+const fetchMsMax: Millis = 45_000;
+
+interface Budget {
+  readonly endAt: Millis;
+  bytes: number;
+}
+
+type Page = Uint8Array | "refused" | "silent";
+
+export function emptyRecord({ id, name }: Omit<NamedHost, "key">, state: FlowRecordView["state"]): FlowRecordView {
+  return { id, name, state, watchedMs: 0, incomplete: [], flows: [] };
+}
+
+export class OtherRecords {
+  readonly #deps: Deps;
+  readonly #waiting = new Map<PeerKey, (page: Page) => void>();
+  /** The survey keeps one open question for each host. */
+  readonly #serialize = oneAtATime();
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** Never fails. A host that is down costs no time, and one that is silent 12 seconds. */
+  fetch(hosts: readonly NamedHost[]): Promise<readonly FlowRecordView[]> {
+    const budget = { endAt: this.#deps.clock.now() + fetchMsMax, bytes: answerBytesMax };
+    const limited = atMost(hostsAtOnce);
+    return this.#serialize(() => Promise.all(hosts.map((host) => limited(() => this.#recordOf(host, budget)))));
+  }
+
+  /** `page` undefined: the host refuses. */
+  received(host: PeerKey, page: Uint8Array | undefined): void {
+    this.#waiting.get(host)?.(page ?? "refused");
+  }
+
+  async #recordOf(host: NamedHost, budget: Budget): Promise<FlowRecordView> {
+    const flows: RecordedFlowView[] = [];
+    const own = new Set<string>();
+    for (let [after, pages] = ["", 1]; ; pages++) {
+      const page = await this.#pageOf(host.key, after, budget);
+      if (typeof page === "string") return emptyRecord(host, page);
+      const { heading, flows: read, invalid } = readLines(new TextDecoder().decode(page), pageHeading);
+      if (heading?.state !== "answered") return emptyRecord(host, heading?.state ?? "silent");
+      const valid = read.filter(({ from, to }) => from.host === host.id || to.host === host.id);
+      if (invalid > 0 || valid.length < read.length) own.add("the host reported connections that are not valid");
+      budget.bytes -= page.length;
+      if (budget.bytes >= 0) flows.push(...valid);
+      const isCut = budget.bytes < 0 || (heading.next !== undefined && pages === pagesMax);
+      if (isCut) own.add("the answer had no room for all connections of this host");
+      if (isCut || heading.next === undefined) {
+        const { watchedMs, incomplete } = heading;
+        return { ...emptyRecord(host, "answered"), watchedMs, incomplete: [...incomplete, ...own], flows };
+      }
+      after = heading.next;
+    }
+  }
+
+  async #pageOf(host: PeerKey, after: string, { endAt }: Budget): Promise<Page> {
+    const { clock } = this.#deps;
+    for (let tries = 0; tries < triesMax && this.#deps.present().has(host) && clock.now() < endAt; tries++) {
+      const { promise, resolve } = Promise.withResolvers<Page>();
+      const cancel = clock.after(patienceMs, () => resolve("silent"));
+      this.#waiting.set(host, resolve);
+      this.#deps.ask(host, after);
+      const page = await promise;
+      cancel();
+      this.#waiting.delete(host);
+      if (page !== "silent") return page;
+    }
+    return "silent";
+  }
+}

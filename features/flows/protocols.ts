@@ -1,0 +1,20 @@
+/** A flow's protocol as the kernel, the API and policies name it. */
+import type { Protocol } from "../../api/policy-types.ts";
+import type { Service } from "../policy/verdict.ts";
+import type { FlowKey } from "./flow-counters.ts";
+
+const protocolNames: Readonly<Record<number, string>> = { 1: "icmp", 6: "tcp", 17: "udp", 58: "icmpv6", 132: "sctp" };
+
+/** Undefined for a protocol without ports. */
+export function serviceOf({ protocol, port }: FlowKey): Service | undefined {
+  return port === undefined ? undefined : { protocol: protocolNames[protocol]?.toUpperCase() as Protocol, port };
+}
+
+export function protocolName(protocol: number): string {
+  return protocolNames[protocol] ?? String(protocol);
+}
+
+/** `server` decides between the two versions of ICMP. */
+export function protocolNumber(name: "tcp" | "udp" | "icmp", server: string): number {
+  return { tcp: 6, udp: 17, icmp: server.includes(":") ? 58 : 1 }[name];
+}

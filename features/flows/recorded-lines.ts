@@ -1,0 +1,85 @@
+/**
+ * The week's record as text, for its file and for other hosts: a line of JSON with a heading, then a line for each connection. A line
+ * that is damaged or invalid costs only itself. Users copy names from the record into policies and commands, so each text is checked. Pure.
+ */
+import * as v from "valibot";
+import { FlowEndView, FlowView, type RecordedFlowView } from "../../api/mesh-map.ts";
+import { labels, wholeNumber } from "../../api/schema.ts";
+import { fieldsIn } from "../../base/fields.ts";
+import { parseIp } from "../../base/ip.ts";
+import { isLabelKey, isNamespace } from "../../base/labels.ts";
+import { listOf, printableUpTo } from "../../base/wire-fields.ts";
+
+/** For one connection, with the labels of both ends. */
+export const lineBytesMax = 16_384;
+export const nameBytesMax = 512;
+
+export const milliseconds = wholeNumber(0, Number.MAX_SAFE_INTEGER);
+export const sentence = printableUpTo(1_024);
+
+const name = printableUpTo(nameBytesMax);
+const address = v.pipe(
+  v.string(),
+  v.check((text) => parseIp(text) !== undefined),
+);
+const port = wholeNumber(0, 65_535);
+const checkedLabels = v.pipe(
+  labels,
+  v.check((all) => Object.entries(all).every(([key, value]) => isLabelKey(key) && v.is(name, value))),
+);
+const namedPort = v.object({ name, protocol: v.picklist(["TCP", "UDP", "SCTP"]), port });
+const end = v.pipe(
+  v.object({
+    type: FlowEndView.entries.type,
+    address: v.nullable(address),
+    name: v.nullable(name),
+    host: v.nullable(name),
+    ended: v.optional(v.boolean()),
+    namespace: v.optional(v.pipe(v.string(), v.check(isNamespace))),
+    labels: v.optional(checkedLabels),
+    resolvers: v.optional(v.array(address)),
+    cluster: v.optional(name),
+    namespaceLabels: v.optional(checkedLabels),
+    ports: v.optional(v.array(namedPort)),
+  }),
+  v.check((read) => read.type !== "name" || (read.name !== null && read.name === dnsNameText(read.name))),
+);
+const flow = v.object({
+  from: end,
+  to: end,
+  protocol: v.pipe(v.string(), v.regex(/^[a-z0-9]{1,8}$/)),
+  port: v.nullable(port),
+  firstMs: milliseconds,
+  lastMs: milliseconds,
+  verdict: FlowView.entries.verdict,
+  policies: listOf(v.pipe(v.string(), v.regex(/^\w[\w./-]*$/)), 1_024),
+  answered: v.boolean(),
+});
+
+/** A DNS name may contain any byte. This replaces those that have a meaning in a shell, a terminal or the label `weave.egress`. */
+export function dnsNameText(queried: string): string {
+  return queried.toLowerCase().replace(/^-|[^a-z0-9_.-]/g, "?");
+}
+
+export interface Lines<Heading> {
+  /** Undefined: it is damaged or invalid. */
+  readonly heading: Heading | undefined;
+  readonly flows: readonly RecordedFlowView[];
+  /** The number of other lines that are damaged or invalid. */
+  readonly invalid: number;
+}
+
+export function linesOf(heading: object, flows: readonly RecordedFlowView[]): string {
+  return [heading, ...flows].map((line) => `${JSON.stringify(line)}\n`).join("");
+}
+
+/** Never throws. */
+export function readLines<Heading>(text: string, schema: v.GenericSchema<unknown, Heading>): Lines<Heading> {
+  const [first = "", ...lines] = text.split("\n").filter((line) => line !== "");
+  const heading = v.safeParse(schema, fieldsIn(first));
+  const flows = lines.flatMap((line) => {
+    const read = line.length <= lineBytesMax ? v.safeParse(flow, fieldsIn(line), { abortEarly: true }) : undefined;
+    return read?.success ? [read.output] : [];
+  });
+  return { heading: heading.success ? heading.output : undefined, flows, invalid: lines.length - flows.length };
+}

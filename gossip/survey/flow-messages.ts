@@ -1,0 +1,84 @@
+/**
+ * Carries the pages of hosts' flow records, and the announcements of probes. `features/flows` makes and reads their content.
+ *
+ * Only an admin gets pages, and they are sealed like descriptions (`answers.ts`). This host has one open question to each other host.
+ * It ignores a host's messages beyond a limit for each second.
+ */
+import { bytesEqual } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { Millis } from "../../base/time.ts";
+import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
+import {
+  boxKeyBytes,
+  encodeMessage,
+  type FlowMessage,
+  nonceBytes,
+  type PageAnswer,
+  type PageQuestion,
+} from "./wire.ts";
+
+const windowMs: Millis = 1_000;
+/** A full record has about 70 pages. */
+const perWindowMax = { admin: 100, other: 20 };
+
+export class FlowMessages {
+  readonly #deps: SurveyDeps;
+  readonly #open = new Map<PeerKey, { readonly nonce: Uint8Array; readonly secret: Uint8Array }>();
+  /** The number of each host's questions and announcements since `#windowAt`. */
+  readonly #heard = new Map<PeerKey, number>();
+  #windowAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: SurveyDeps) {
+    this.#deps = deps;
+  }
+
+  peers(present: ReadonlySet<PeerKey>): void {
+    for (const key of this.#open.keys()) if (!present.has(key)) this.#open.delete(key);
+  }
+
+  ask(to: PeerKey, after: string): readonly SurveyOutput[] {
+    const { crypto, random } = this.#deps;
+    const [nonce, secret] = [random.bytes(nonceBytes), random.bytes(boxKeyBytes)];
+    this.#open.set(to, { nonce, secret });
+    return unicast(to, { kind: "pageQuestion", nonce, key: crypto.x25519PublicKey(secret), after });
+  }
+
+  answer(to: PeerKey, { nonce, key }: PageQuestion, page: Uint8Array): readonly SurveyOutput[] {
+    const { crypto, random } = this.#deps;
+    const secret = random.bytes(boxKeyBytes);
+    const sealed = crypto.box(page, nonce, key, secret);
+    return unicast(to, { kind: "pageAnswer", nonce, key: crypto.x25519PublicKey(secret), page: sealed });
+  }
+
+  /** Undefined: the message was not asked for, is not valid, or exceeds the host's limit. */
+  receive(now: Millis, host: PeerKey, message: FlowMessage): readonly SurveyOutput[] | undefined {
+    if (message.kind === "pageAnswer") return this.#answered(host, message);
+    if (!this.#admits(now, host)) return undefined;
+    if (message.kind === "probe") return [{ kind: "probe-announced", host, probe: message }];
+    if (this.#deps.isAdmin(host)) return [{ kind: "flow-page-wanted", host, question: message }];
+    return unicast(host, { kind: "pageAnswer", nonce: message.nonce, key: message.key, page: new Uint8Array() });
+  }
+
+  #answered(host: PeerKey, { nonce, key, page: sealed }: PageAnswer): readonly SurveyOutput[] | undefined {
+    const question = this.#open.get(host);
+    if (question === undefined || !bytesEqual(question.nonce, nonce)) return undefined;
+    this.#open.delete(host);
+    if (sealed.length === 0) return [{ kind: "flow-page-received", host, page: undefined }];
+    const page = this.#deps.crypto.openBox(sealed, nonce, key, question.secret);
+    return page && [{ kind: "flow-page-received", host, page }];
+  }
+
+  #admits(now: Millis, host: PeerKey): boolean {
+    if (now >= this.#windowAt + windowMs) {
+      this.#windowAt = now;
+      this.#heard.clear();
+    }
+    const count = (this.#heard.get(host) ?? 0) + 1;
+    this.#heard.set(host, count);
+    return count <= (this.#deps.isAdmin(host) ? perWindowMax.admin : perWindowMax.other);
+  }
+}
+
+export function unicast(to: PeerKey, message: FlowMessage): readonly SurveyOutput[] {
+  return [{ kind: "unicast", to, payload: encodeMessage(message) }];
+}
