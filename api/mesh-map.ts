@@ -54,6 +54,18 @@ export const MapPathView = v.object({
   encrypted: v.boolean(),
 });
 
+export type MapPortView = Json<typeof MapPortView>;
+const MapPortView = v.object({
+  address: about(v.nullable(v.string()), "The host's address at which the port is open. Null: all of them."),
+  hostPorts: about(v.string(), "Such as `443/tcp` or `27015-27020/udp`."),
+  ports: about(v.string(), "The container's."),
+  name: about(v.string(), "The container's."),
+  target: about(
+    v.nullable(v.string()),
+    "The container's address in the mesh. Null: no container gets the connections.",
+  ),
+});
+
 export type MapHostView = Json<typeof MapHostView>;
 export const MapHostView = v.object({
   ...ListedHostView.entries,
@@ -73,6 +85,7 @@ export const MapHostView = v.object({
     "The host drops all packets of the containers with these addresses.",
   ),
   paths: v.array(MapPathView),
+  published: about(v.array(MapPortView), "Up to 64 ports of Docker's `-p` and of `weave publish`, the lowest first."),
   warnings: texts,
   address: about(v.nullable(v.string()), "Its own, on the default network."),
   exposed: about(v.boolean(), "That address accepts connections."),
@@ -213,6 +226,6 @@ export const MapView = v.object({
   hosts: v.array(MapHostView),
   flows: about(
     v.array(MapFlowView),
-    "Up to 64 of each host: refused ones, and the busiest. Other hosts report them only to an admin.",
+    "Of the last hour, up to 64 of each host: refused ones, and the busiest. A flow with the protocol `any` sums up those with outside ends for which there was no room. Other hosts report them only to an admin.",
   ),
 });

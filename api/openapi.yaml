@@ -3243,6 +3243,22 @@ components:
             required: [address, reason]
           description: The host drops all packets of the containers with these addresses.
         paths: {type: array, items: {$ref: "#/components/schemas/MapPathView"}}
+        published:
+          type: array
+          items:
+            type: object
+            properties:
+              address:
+                anyOf: [{type: string}, {type: "null"}]
+                description: "The host's address at which the port is open. Null: all of them."
+              hostPorts: {type: string, description: Such as `443/tcp` or `27015-27020/udp`.}
+              ports: {type: string, description: The container's.}
+              name: {type: string, description: The container's.}
+              target:
+                anyOf: [{type: string}, {type: "null"}]
+                description: "The container's address in the mesh. Null: no container gets the connections."
+            required: [address, hostPorts, ports, name, target]
+          description: Up to 64 ports of Docker's `-p` and of `weave publish`, the lowest first.
         warnings: {type: array, items: {type: string}}
         address: {anyOf: [{type: string}, {type: "null"}], description: "Its own, on the default network."}
         exposed: {type: boolean, description: That address accepts connections.}
@@ -3260,6 +3276,7 @@ components:
           containers,
           cutOff,
           paths,
+          published,
           warnings,
           address,
           exposed,
@@ -3370,7 +3387,8 @@ components:
                 items: {type: string}
                 description: The policies that allowed or denied it, as in `weave policy ls`.
             required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict, policies]
-          description: "Up to 64 of each host: refused ones, and the busiest. Other hosts report them only to an admin."
+          description: "Of the last hour, up to 64 of each host: refused ones, and the busiest. A flow with the protocol `any`
+            sums up those with outside ends for which there was no room. Other hosts report them only to an admin."
       required: [self, time, hosts, flows]
     NameApprovalRequest:
       type: object

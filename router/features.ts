@@ -44,6 +44,7 @@ import { readRefusedSenders } from "../host/spoof.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { restAfterWork } from "./heap.ts";
 import { hostNameFeature } from "./host-name.ts";
+import { publishedPorts } from "./map/published-ports.ts";
 import { ownTrafficFeature } from "./own-traffic.ts";
 import { flowRecordIn } from "./state-dir.ts";
 import { containerReport } from "./status/container-report.ts";
@@ -216,6 +217,7 @@ export function featuresOf(
     flows,
     refusals,
     ownReport,
+    published: () => publishedPorts(table.all(), publish.publications()),
     overview,
     ready,
   };

@@ -29,6 +29,7 @@ import type { Drive } from "./drive.ts";
 import type { FeatureList } from "./feature-list.ts";
 import type { Features } from "./features.ts";
 import type { RouterLog } from "./log.ts";
+import { foldedFlows } from "./map/folded-flows.ts";
 import { hostsHandlers } from "./map/hosts-handlers.ts";
 import { meshMap } from "./map/mesh-map.ts";
 import type { SelfFacts } from "./map/self-description.ts";
@@ -48,6 +49,8 @@ import { tokenAddressesOf } from "./token-addresses.ts";
 
 const dropsFreshMs = 1_000;
 const flowsFreshMs = 5_000;
+/** The map's flows are chosen among this many of the busiest. */
+const flowsReadMax = 8_192;
 const done = { done: true } as const;
 
 interface HandlersParts {
@@ -209,7 +212,7 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
   const flows = cached(
     flowsFreshMs,
     () => context.clock.now(),
-    () => features.flows.busiest(flowsMax),
+    async () => foldedFlows((await features.flows.busiest(flowsReadMax)).flows, flowsMax),
   );
   return meshMap({
     status: () => drive.status(),
@@ -223,7 +226,8 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
       ...(await features.ownReport()),
       ...ownAddressOf(parts),
       ready: (await features.ready()).ready,
-      flows: (await flows())?.flows ?? [],
+      published: features.published(),
+      flows: (await flows()) ?? [],
     }),
   });
 }

@@ -28,6 +28,7 @@ const description: Description = {
   cutOff: [],
   paths: [],
   warnings: [],
+  published: [],
   behindNat: false,
   address: null,
   exposed: false,

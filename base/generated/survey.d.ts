@@ -168,6 +168,7 @@ export namespace weave_survey {
         exposed: boolean;
         ready: boolean;
         traffic: weave_survey.Traffic.$Properties[];
+        published: weave_survey.Port.$Properties[];
         static encode(message: weave_survey.Description.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Description & weave_survey.Description.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -185,9 +186,38 @@ export namespace weave_survey {
             exposed?: (boolean|null);
             ready?: (boolean|null);
             traffic?: (weave_survey.Traffic.$Properties[]|null);
+            published?: (weave_survey.Port.$Properties[]|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Description.$Properties;
+    }
+
+    interface IPort extends weave_survey.Port.$Properties {
+    }
+
+    class Port {
+        constructor(properties?: weave_survey.Port.$Properties);
+        $unknowns?: Uint8Array[];
+        address?: (string|null);
+        hostPorts: string;
+        ports: string;
+        name: string;
+        target?: (string|null);
+        static encode(message: weave_survey.Port.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Port & weave_survey.Port.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Port {
+        interface $Properties {
+            address?: (string|null);
+            hostPorts?: (string|null);
+            ports?: (string|null);
+            name?: (string|null);
+            target?: (string|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_survey.Port.$Properties;
     }
 
     interface ITraffic extends weave_survey.Traffic.$Properties {

@@ -700,6 +700,7 @@ export const weave_survey = $root.weave_survey = (() => {
             this.warnings = [];
             this.flows = [];
             this.traffic = [];
+            this.published = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -716,6 +717,7 @@ export const weave_survey = $root.weave_survey = (() => {
         Description.prototype.exposed = false;
         Description.prototype.ready = false;
         Description.prototype.traffic = $util.emptyArray;
+        Description.prototype.published = $util.emptyArray;
 
         let $oneOfFields;
 
@@ -757,6 +759,9 @@ export const weave_survey = $root.weave_survey = (() => {
             if (message.traffic != null && message.traffic.length)
                 for (let i = 0; i < message.traffic.length; ++i)
                     $root.weave_survey.Traffic.encode(message.traffic[i], writer.uint32(106).fork(), _depth + 1).ldelim();
+            if (message.published != null && message.published.length)
+                for (let i = 0; i < message.published.length; ++i)
+                    $root.weave_survey.Port.encode(message.published[i], writer.uint32(114).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -873,6 +878,14 @@ export const weave_survey = $root.weave_survey = (() => {
                         message.traffic.push($root.weave_survey.Traffic.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
+                case 14: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.published && message.published.length))
+                            message.published = [];
+                        message.published.push($root.weave_survey.Port.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -897,6 +910,152 @@ export const weave_survey = $root.weave_survey = (() => {
         };
 
         return Description;
+    })();
+
+    weave_survey.Port = (function() {
+
+        const Port = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Port.prototype.address = null;
+        Port.prototype.hostPorts = "";
+        Port.prototype.ports = "";
+        Port.prototype.name = "";
+        Port.prototype.target = null;
+
+        let $oneOfFields;
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(Port.prototype, "_address", {
+            get: $util.oneOfGetter($oneOfFields = ["address"]),
+            set: $util.oneOfSetter($oneOfFields)
+        });
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(Port.prototype, "_target", {
+            get: $util.oneOfGetter($oneOfFields = ["target"]),
+            set: $util.oneOfSetter($oneOfFields)
+        });
+
+        Port.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address"))
+                writer.uint32(10).string(message.address);
+            if (message.hostPorts != null && $Object.hasOwnProperty.call(message, "hostPorts") && message.hostPorts !== "")
+                writer.uint32(18).string(message.hostPorts);
+            if (message.ports != null && $Object.hasOwnProperty.call(message, "ports") && message.ports !== "")
+                writer.uint32(26).string(message.ports);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(34).string(message.name);
+            if (message.target != null && $Object.hasOwnProperty.call(message, "target"))
+                writer.uint32(42).string(message.target);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Port.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_survey.Port();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        message.address = reader.stringVerify();
+                        message._address = "address";
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.hostPorts = value;
+                        else
+                            delete message.hostPorts;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.ports = value;
+                        else
+                            delete message.ports;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.name = value;
+                        else
+                            delete message.name;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        message.target = reader.stringVerify();
+                        message._target = "target";
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Port.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_survey.Port";
+        };
+
+        return Port;
     })();
 
     weave_survey.Traffic = (function() {

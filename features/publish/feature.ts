@@ -1,17 +1,20 @@
 /** `weave publish`: a host forwards its ports to containers on any host (decision 0134). */
+import type { PublicationView } from "../../api/publish.ts";
 import { event } from "../../base/machine.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Feature } from "../feature.ts";
 import { rivalsWarning } from "./binding.ts";
 import { publishTable } from "./forwarding-rules.ts";
 import { GatewayHealth } from "./gateway-health.ts";
-import { publishHandlers } from "./handlers.ts";
+import { publicationViews, publishHandlers } from "./handlers.ts";
 import { portsText } from "./ports.ts";
 import { Publisher } from "./publisher.ts";
 import { ReturnRoutes, type ReturnRoutesDeps } from "./return-routes.ts";
 
 /** `returnRoutes` is a feature of its own, because it begins earlier. */
-export function publishFeature(deps: ReturnRoutesDeps): Feature & { readonly returnRoutes: ReturnRoutes } {
+export function publishFeature(
+  deps: ReturnRoutesDeps,
+): Feature & { readonly returnRoutes: ReturnRoutes; readonly publications: () => readonly PublicationView[] } {
   const publisher = new Publisher(deps);
   const health = new GatewayHealth(deps, () => void reconcile());
   const returnRoutes = new ReturnRoutes(deps, () => publisher.granted(), health);
@@ -38,6 +41,7 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & { readonly ret
   return {
     name: "Published",
     returnRoutes,
+    publications: () => publicationViews(deps, publisher),
     handlers: publishHandlers(deps, publisher, async () => {
       await apply();
       await returnRoutes.tried();

@@ -39,6 +39,11 @@ function serviceOf(deps: PublishDeps, request: Record<"name" | "network" | "port
   return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
 }
 
+/** Lists the ports that this host publishes. */
+export function publicationViews(deps: PublishDeps, publisher: Publisher): readonly PublicationView[] {
+  return Array.from(publisher.problems(), ([publication, problem]) => viewOf(deps, publisher, publication, problem));
+}
+
 function viewOf(
   deps: PublishDeps,
   publisher: Publisher,
@@ -113,7 +118,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
         return mayUse(one) && state !== "ejected" ? { ...one, ports: portsText(one.ports), host: name } : [];
       });
       return {
-        published: Array.from(publisher.problems(), ([one, problem]) => viewOf(deps, publisher, one, problem)),
+        published: publicationViews(deps, publisher),
         approvals,
       };
     },

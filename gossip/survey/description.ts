@@ -12,6 +12,7 @@ export interface Description {
   /** Bytes of each container since it was attached. The busiest first. */
   readonly traffic: readonly { readonly id: string; readonly bytesIn: number; readonly bytesOut: number }[];
   readonly paths: readonly MapPathView[];
+  readonly published: MapHostView["published"];
   readonly warnings: readonly string[];
   readonly behindNat: boolean;
   /** The host's own, on the default network. */
@@ -26,6 +27,7 @@ export interface Description {
 export const pathsMax = 32;
 export const warningsMax = 16;
 export const cutOffMax = 16;
+export const publishedMax = 64;
 export const flowsMax = 64;
 /** The limit for each flow. */
 export const policiesMax = 4;
@@ -43,6 +45,7 @@ export function bounded(description: Description): Description {
     paths: paths.slice(0, pathsMax).map((path) => ({ ...path, why: cut(path.why) })),
     warnings: abridgedLines(warnings, warningsMax - 1, "warnings; run weave doctor on that host").map(cut),
     flows: flows.slice(0, flowsMax).map((flow) => ({ ...flow, policies: flow.policies.slice(0, policiesMax) })),
+    published: description.published.slice(0, publishedMax).map((port) => ({ ...port, name: cut(port.name) })),
     traffic: description.traffic.slice(0, trafficMax),
   };
 }

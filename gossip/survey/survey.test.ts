@@ -84,6 +84,7 @@ class Mesh {
       traffic: [{ id: "db", bytesIn: 1, bytesOut: 2 }],
       paths: [],
       warnings: ["container db is cut off"],
+      published: [{ address: null, hostPorts: "80/tcp", ports: "80/tcp", name: "db", target: null }],
       behindNat: false,
       address: null,
       exposed: false,
@@ -134,6 +135,7 @@ describe("a survey", () => {
     const seen = mesh.hosts.map(({ survey }) => [...survey.status().descriptions.values()][0]?.description);
     expect(seen.map((one) => one?.flows)).toEqual([[flow], [], []]);
     expect(seen.map((one) => one?.traffic.length)).toEqual([1, 1, 0]);
+    expect(seen.map((description) => description?.published.length)).toEqual([1, 1, 0]);
     expect(seen.map((one) => JSON.stringify(one).includes("container db"))).toEqual([true, true, false]);
   });
 

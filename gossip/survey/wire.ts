@@ -21,6 +21,7 @@ import {
   flowsMax,
   pathsMax,
   policiesMax,
+  publishedMax,
   textLengthMax,
   trafficMax,
   warningsMax,
@@ -107,11 +108,20 @@ const path = v.object({
   interface: v.nullable(v.pipe(v.string(), v.maxLength(15))),
   encrypted: v.boolean(),
 });
+const word = v.pipe(v.string(), v.maxLength(64));
+const port = v.object({
+  address: v.nullable(word),
+  hostPorts: word,
+  ports: word,
+  name: text,
+  target: v.nullable(word),
+});
 const descriptionSchema = v.object({
   version: text,
   cutOff: listOf(v.object({ address: text, reason: text }), cutOffMax),
   traffic: listOf(v.object({ id: text, bytesIn: byteCount, bytesOut: byteCount }), trafficMax),
   paths: listOf(path, pathsMax),
+  published: listOf(port, publishedMax),
   warnings: listOf(text, warningsMax),
   behindNat: v.boolean(),
   address: v.nullable(v.number()),

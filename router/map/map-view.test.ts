@@ -42,6 +42,7 @@ const facts = {
   flows: [],
   cutOff: [],
   traffic: [],
+  published: [],
 };
 
 test("the map has all hosts, what they said and how old that is, with containers", () => {
@@ -66,6 +67,7 @@ test("the map has all hosts, what they said and how old that is, with containers
     cutOff: [],
     paths: [],
     warnings: [],
+    published: [],
     behindNat: true,
     address: null,
     exposed: false,

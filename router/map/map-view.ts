@@ -42,7 +42,8 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
     const peer = mesh.peers.get(key);
     const said = key === mesh.key ? own && { at: now, description: own } : descriptions.get(key);
     if (said) reports.push({ host: id, description: said.description });
-    const { version, cutOff, paths, warnings, address, exposed, behindNat } = said?.description ?? nothingSaid;
+    const { version, cutOff, paths, published, warnings, address, exposed, behindNat } =
+      said?.description ?? nothingSaid;
     return {
       id,
       name,
@@ -55,6 +56,7 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
       containers: overview.containers(host, said?.description),
       cutOff,
       paths,
+      published,
       warnings,
       address: address === null ? null : formatIpv4(address),
       exposed,
@@ -76,7 +78,19 @@ function flowsIn(reports: readonly Report[], status: RouterStatus): readonly Map
   const flows = new Map<string, MapFlowView>();
   for (const { host, flow } of reported.toSorted((a, b) => bytesOf(b) - bytesOf(a))) {
     const { from, to, protocol, port, verdict } = flow;
-    const key = [from.host, from.address, from.name, to.host, to.address, to.name, protocol, port, verdict].join();
+    const key = [
+      from.type,
+      from.host,
+      from.address,
+      from.name,
+      to.type,
+      to.host,
+      to.address,
+      to.name,
+      protocol,
+      port,
+      verdict,
+    ].join();
     if (!flows.has(key) && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
   }
   return listed([...flows.values()], listedMax);
@@ -89,6 +103,7 @@ const nothingSaid = {
   warnings: [],
   address: null,
   exposed: false,
+  published: [],
   behindNat: false,
 };
 

@@ -1,19 +1,15 @@
 /** Describes this host for the map of the mesh, on this host and on others that ask. */
 
 import { pathTo } from "../../api/host-path.ts";
-import type { FlowView, MapPathView } from "../../api/mesh-map.ts";
+import type { MapPathView } from "../../api/mesh-map.ts";
 import { version } from "../../api/version.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
 
-export interface SelfFacts
-  extends Pick<ShellFacts, "fastPath" | "warnings">,
-    Pick<Description, "address" | "exposed" | "ready" | "traffic" | "cutOff"> {
-  /** The busiest first. */
-  readonly flows: readonly FlowView[];
-}
+export type SelfFacts = Pick<ShellFacts, "fastPath" | "warnings"> &
+  Pick<Description, "address" | "exposed" | "ready" | "traffic" | "cutOff" | "published" | "flows">;
 
 type Peer = ReturnType<typeof datapathPeerView>;
 
@@ -59,6 +55,7 @@ export class SelfDescription {
       cutOff: facts.cutOff,
       traffic: facts.traffic,
       paths,
+      published: facts.published,
       warnings: facts.warnings,
       address: facts.address,
       exposed: facts.exposed,

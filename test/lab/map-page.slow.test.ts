@@ -7,8 +7,10 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { MapLinkView } from "../../api/mesh-map.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
 import { openBrowser, type Visit, visit } from "../map/browser.ts";
-import { networkPolicy, selecting } from "./container-lab.ts";
+import { internetOf, sendVisitors } from "../map/visitors.ts";
+import { networkPolicy, selecting, soon } from "./container-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
+import { addressServer } from "./site.ts";
 
 const lab = meshLab({ hosts: 3, words: ["--nat=h2=port-restricted"] });
 let browser: Browser;
@@ -48,6 +50,23 @@ test("the graph has every host with its containers, their traffic and network, i
   await inGraph(/^h2c1 [\d.]+ k?B$/).click();
   await shows("Details", lab.address("h2c1"));
   await page.getByRole("link", { name: "Close" }).click();
+});
+
+test("a published port shows, and its 200 visitors add no row and no wire", async () => {
+  await using internet = await internetOf(lab, ["h1"]);
+  await lab.start("h2c1", process.execPath, "-e", addressServer, "80").printed("listening");
+  await lab.ok("h1", "sh", "-ec", "weave publish approve h1 h2c1 80; weave publish add h2c1 8080:80");
+  await inGraph("8080 published").waitFor();
+  await inGraph("ports of h1 to h2c1").waitFor({ state: "attached" });
+  const drawn = async () => [
+    await page.locator(".card.outside .row span").allTextContents(),
+    await page.locator(".wire title", { hasNotText: "h1c1" }).allTextContents(),
+  ];
+  const before = await drawn();
+  await soon(() => sendVisitors(internet, 8_080, 1).then(() => true)).toBe(true);
+  await sendVisitors(internet, 8_080, 200);
+  await inGraph(/^visitors \d{2,3} kB$/).waitFor();
+  expect(await drawn()).toEqual(before);
 });
 
 test("a connection between two other hosts that a policy refuses shows, and a click names the policy", async () => {

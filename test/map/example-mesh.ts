@@ -1,7 +1,14 @@
 /** A mesh of any size as a router would show it, for the page's tests. The figures are invented. */
 import type { RouteView } from "../../api/announced-routes.ts";
 import type { MembersView } from "../../api/members.ts";
-import type { MapContainerView, MapFlowView, MapHostView, MapPathView, MapView } from "../../api/mesh-map.ts";
+import type {
+  MapContainerView,
+  MapFlowView,
+  MapHostView,
+  MapPathView,
+  MapPortView,
+  MapView,
+} from "../../api/mesh-map.ts";
 
 /** The answers of a router that the page reads. */
 export interface MeshAnswers {
@@ -15,7 +22,8 @@ const services = ["proxy", "grafana", "shop-frontend-1", "shop-api-1", "photos",
 
 /**
  * Each host has three containers, and talks to the next. `home` and `office` need a relay, a container of `home` is refused
- * by one of `office`, and one is unhealthy. The fourth host is down.
+ * by one of `office`, and one is unhealthy. The fourth host is down. `vps` publishes a port of its own and one of `home`.
+ * A container of `office` reaches 30 sites, and is refused one more.
  */
 export function exampleMesh(size: number): MeshAnswers {
   const numbers = Array.from({ length: size }, (_, number) => number);
@@ -25,7 +33,7 @@ export function exampleMesh(size: number): MeshAnswers {
   const members = hosts.map(({ id, name }) => ({ id, name, key: id.replaceAll(":", "f"), state: "member" }));
   const host = { id: idOf(2), name: "office" };
   return {
-    map: { self: idOf(0), time: Date.now(), hosts, flows: [...flows, flowOf([2, 1], [1, 0]), refused] },
+    map: { self: idOf(0), time: Date.now(), hosts, flows: [...flows, flowOf([2, 1], [1, 0]), refused, ...siteFlows()] },
     members: { admin: true, members } as unknown as MembersView,
     routes: [
       {
@@ -38,6 +46,38 @@ export function exampleMesh(size: number): MeshAnswers {
         services: null,
       },
     ],
+  };
+}
+
+/** The flows of visitors of both published ports. A host reports them as one flow for each port, but the page must not rely on that. */
+export function visitorFlows(count: number): readonly MapFlowView[] {
+  return Array.from({ length: count }, (_, at) => ({
+    ...flowOf([0, 0], [at % 2, 1]),
+    from: { type: "internet", name: null, address: `198.51.100.${at}`, host: null },
+    bytesIn: 10 ** 7,
+  }));
+}
+
+function siteFlows(): readonly MapFlowView[] {
+  const to = (name: string, address: string | null) => ({
+    ...flowOf([2, 1], [0, 0]),
+    to: { type: "name", name, address, host: null } as const,
+  });
+  const refusal = { protocol: "dns", port: null, verdict: "denied", policies: ["weave.egress"], bytesIn: 0 } as const;
+  return [
+    ...Array.from({ length: 30 }, (_, at) => to(`site${at}.example.com`, `203.0.113.${at}`)),
+    { ...to("cache.example.org", null), ...refusal },
+  ];
+}
+
+function portOf(hostPort: number, container: [host: number, at: number]): MapPortView {
+  const { name, addresses } = containerOf(...container);
+  return {
+    address: null,
+    hostPorts: `${hostPort}/tcp`,
+    ports: "80/tcp",
+    name: name ?? "",
+    target: addresses[0] ?? null,
   };
 }
 
@@ -57,6 +97,7 @@ function hostOf(number: number, numbers: readonly number[]): MapHostView {
     warnings: number === 1 ? [`container ${"4f".repeat(32)} of ${"x".repeat(70)} sends from 10.40.0.7`] : [],
     address: null,
     exposed: false,
+    published: number === 0 ? [portOf(443, [0, 1]), portOf(8_080, [1, 1])] : [],
     behindNat: number === 1 || number === 2,
     cutOff: [],
   };

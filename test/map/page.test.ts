@@ -2,16 +2,20 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBrowser, type Visit, type VisitOptions, visit } from "./browser.ts";
-import { exampleMesh, longName } from "./example-mesh.ts";
+import { exampleMesh, longName, visitorFlows } from "./example-mesh.ts";
 import { type ServedMesh, serveMesh } from "./served-mesh.ts";
 
 let browser: Browser;
 let served: ServedMesh;
 let size = 4;
+let visitors = 0;
 
 beforeAll(async () => {
   browser = await openBrowser();
-  served = serveMesh(() => exampleMesh(size));
+  served = serveMesh(() => {
+    const { map, ...rest } = exampleMesh(size);
+    return { ...rest, map: { ...map, flows: [...visitorFlows(visitors), ...map.flows] } };
+  });
 });
 afterAll(async () => {
   await browser?.close();
@@ -22,7 +26,7 @@ async function looking(
   options: VisitOptions & { hosts?: number },
   look: (visited: Visit) => Promise<void>,
 ): Promise<void> {
-  size = options.hosts ?? 4;
+  [size, visitors] = [options.hosts ?? 4, 0];
   const visited = await visit(browser, await served.link(), options);
   await inGraph(visited.page, "vps this host").waitFor();
   await look(visited);
@@ -59,6 +63,41 @@ test("a search marks a container and those that it talks to", () =>
     await page.keyboard.type("10.32.0.1");
     const marked = () => page.locator("[data-marked=true] span").allTextContents();
     await expect.poll(marked, { timeout: 100_000 }).toEqual(["proxy", "shop-api-1"]);
+  }));
+
+test("the internet is one row, which unfolds into names, and a refused name says what to add", () =>
+  looking({}, async ({ page }) => {
+    const rows = () => page.locator(".card.outside .row span").allTextContents();
+    const folded = ["Internet", "visitors", "30 sites", "cache.example.org"];
+    expect(await rows()).toEqual(folded);
+    await inGraph(page, "30 sites 305 kB").click();
+    await inGraph(page, "site0.example.com 10 kB").click();
+    await panelOf(page).getByRole("heading", { name: "site0.example.com" }).waitFor();
+    expect(await rows()).toContain("14 more");
+    await page.keyboard.press("Escape");
+    await inGraph(page, "git to cache.example.org, refused").press("Enter");
+    await panelOf(page).getByText("add cache.example.org to that label of git").waitFor();
+    expect(await rows()).toEqual(folded);
+    await page.getByRole("searchbox").fill("site29");
+    await inGraph(page, "git to site29.example.com").waitFor();
+  }));
+
+/** For the page: where each card, row and wire is. */
+const layout = `[
+  ...[...document.querySelectorAll(".card, .card .row")].map((box) => JSON.stringify(box.getBoundingClientRect())),
+  ...[...document.querySelectorAll(".stroke")].map((wire) => wire.getAttribute("d")),
+]`;
+
+test("published ports are drawn without traffic, and 200 visitors move nothing", () =>
+  looking({}, async ({ page }) => {
+    for (const name of ["visitors to ports of vps", "ports of vps to photos", "grafana :443"])
+      await inGraph(page, name).waitFor({ state: "attached" });
+    const before = await page.evaluate(layout);
+    visitors = 200;
+    await inGraph(page, "visitors 2 GB").waitFor();
+    expect(await page.evaluate(layout)).toEqual(before);
+    await inGraph(page, "443, 8080 published").click();
+    await panelOf(page).getByRole("link", { name: "vps:8080 → photos:80 home" }).waitFor();
   }));
 
 /** For the page: the texts that leave their rows, and the cards that another card or a wire touches. */

@@ -1,22 +1,44 @@
-/** `node test/map/pictures.ts`, as root: makes the documentation's pictures of the map from a lab. Install Debian's `fonts-inter` first. */
+/**
+ * `node test/map/pictures.ts [FOLDER]`, as root: makes the documentation's pictures of the map from a lab with Docker and real traffic.
+ * FOLDER gets more views, to check a change of the page by eye. Install Debian's `fonts-inter` first.
+ */
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { Browser } from "playwright-core";
 import type { MapLinkView } from "../../api/mesh-map.ts";
-import { meshLab } from "../lab/mesh-lab.ts";
-import { openBrowser, visit } from "./browser.ts";
+import type { ScratchNamespace } from "../../host/testing/scratch-namespace.ts";
+import { dockerClient, endContainers, startDocker } from "../lab/docker-host.ts";
+import { meshLab, until } from "../lab/mesh-lab.ts";
+import { busyboxImage, makeBusyboxImage } from "../lab/podman-host.ts";
+import { openBrowser, type VisitOptions, visit } from "./browser.ts";
+import { internetOf, sendVisitors } from "./visitors.ts";
 
 const hosts = {
   vps: ["proxy", "grafana", "mail"],
   home: ["photos", "shop-frontend", "backup"],
   office: ["shop-database", "git", "ci-runner"],
 };
-/** Client, server, port and size. */
+const flags: Readonly<Record<string, string>> = {
+  proxy: "-p 443:80",
+  "ci-runner": "--label weave.egress=git,*.example.org",
+};
+const sites = ["registry.example.org", "packages.example.org", "storage.example.net", "plugins.example.com"];
+/** Client, server and megabytes. The last three are refused. */
 const transfers = [
-  ["proxy", "photos", "8080", "46M"],
-  ["proxy", "shop-frontend", "80", "7M"],
-  ["proxy", "git", "3000", "2M"],
-  ["shop-frontend", "shop-database", "5432", "3M"],
-  ["backup", "mail", "873", "12M"],
-  ["ci-runner", "git", "22", "5M"],
+  ["proxy", "photos", 46],
+  ["proxy", "shop-frontend", 7],
+  ["shop-frontend", "shop-database", 3],
+  ["backup", "mail", 12],
+  ["ci-runner", "git", 5],
+  ["ci-runner", "registry.example.org", 46],
+  ["ci-runner", "packages.example.org", 7],
+  ["backup", "storage.example.net", 12],
+  ["backup", "plugins.example.com", 3],
+  ["grafana", "shop-database", 3],
+  ["ci-runner", "cache.example.net", 3],
+  ["ci-runner", "stats.example.com", 3],
 ] as const;
 const policy = {
   apiVersion: "networking.k8s.io/v1",
@@ -31,51 +53,107 @@ const policy = {
 const steps: (() => Promise<void>)[] = [];
 const keep = (step: () => Promise<void>) => void steps.push(step);
 const lab = meshLab(
-  { hosts: 3, containers: 3, words: ["--nat=h2=symmetric,h3=symmetric"] },
+  { hosts: 3, containers: 0, words: ["--nat=h2=symmetric,h3=symmetric"] },
   { beforeAll: keep, afterAll: keep },
 );
-const names = Object.values(hosts).flat();
-const labNameOf = (name: string) => lab.containers()[names.indexOf(name)]?.name ?? "";
+const folder = await mkdtemp(join(tmpdir(), "weave-pictures-"));
+const labHosts = ["h1", "h2", "h3"];
+const hostOf = (container: string) => `h${Object.values(hosts).findIndex((names) => names.includes(container)) + 1}`;
+const sh = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
+let internet: ScratchNamespace | undefined;
 
-const addressOf = async (name: string) =>
-  /inet ([\d.]+)/.exec(await lab.ok(labNameOf(name), "ip", "address", "show", "ethwe"))?.[1] ?? "";
-
-async function prepare(): Promise<void> {
-  for (const [at, { name, netns }] of lab.containers().entries()) {
-    await lab.ok(name.slice(0, 2), "weave", "detach", netns);
-    await lab.ok(name.slice(0, 2), "weave", "attach", `--name=${names[at]}`, `--label=app=${names[at]}`, netns);
-  }
-  await lab.ok("h1", "rm", "/var/lib/weave/recovery-phrase");
-  for (const [at, name] of Object.keys(hosts).entries())
-    await lab.ok("h1", "weave", "host", "rename", `h${at + 1}`, name);
-  await lab.client("h1").call("POST /v1/policy/objects", { manifests: [policy] });
-  await lab.lab("delay", "h1", "h2", "7ms");
-  await lab.lab("delay", "h1", "h3", "4ms");
-  for (const [from, to, port, size] of transfers) {
-    await lab.start(labNameOf(to), "iperf3", "--server", "--one-off", "--forceflush", "-p", port).printed("listening");
-    await lab.ok(labNameOf(from), "iperf3", "--client", await addressOf(to), "-p", port, "--bytes", size);
-    // An idle path would not show its kind.
-    lab.start(labNameOf(from), "ping", await addressOf(to));
-  }
-  await lab.exec(labNameOf("grafana"), "curl", "-m2", `${await addressOf("shop-database")}:5432`);
+async function startInternet(): Promise<ScratchNamespace> {
+  internet = await internetOf(lab, labHosts);
+  await writeFile(join(folder, "index.html"), Buffer.alloc(20_000));
+  for (const [, , megabytes] of transfers) await writeFile(join(folder, `${megabytes}`), Buffer.alloc(megabytes * 1e6));
+  const inside = ["nsenter", `--net=${internet.path}`];
+  const answers = sites.map((name, at) => `--address=/${name}/203.0.113.${at + 1}`);
+  lab.start("h1", ...inside, "dnsmasq", "-k", "--pid-file=", "--no-resolv", "--no-hosts", ...answers);
+  lab.start("h1", ...inside, "busybox", "httpd", "-f", "-h", folder);
+  return internet;
 }
 
-async function photograph(): Promise<void> {
-  await using browser = await openBrowser();
-  for (const theme of ["light", "dark"]) {
-    const { url } = JSON.parse(await lab.lab("map", "h1", "--json")) as MapLinkView;
-    const { page } = await visit(browser, url, { width: 1_000, height: 520, dark: theme === "dark", density: 2 });
-    await page.getByRole("link", { name: "grafana → shop-database" }).waitFor();
-    await page.getByRole("link", { name: "ci-runner → git" }).waitFor();
-    await page.screenshot({ path: fileURLToPath(new URL(`../../docs/guides/map-${theme}.png`, import.meta.url)) });
+async function startHost(host: string, name: string, containers: readonly string[]): Promise<void> {
+  await lab.ok("h1", "weave", "host", "rename", host, name);
+  await sh(host, `mount --bind ${folder}/resolv.conf /etc/resolv.conf`);
+  await startDocker(lab, host, folder, {});
+  await sh(host, `${dockerClient} load -qi ${folder}/busybox.tar`);
+  await until(() => sh(host, `${dockerClient} network inspect weave`).then(Boolean, () => false), {
+    what: "Docker's network",
+  });
+  for (const app of containers) {
+    const options = `--network weave --name ${app} --label app=${app} ${flags[app] ?? ""} -v ${folder}:/www`;
+    await sh(host, `${dockerClient} run -d ${options} ${busyboxImage} busybox httpd -f -h /www`);
   }
+}
+
+async function prepare(): Promise<void> {
+  const outside = await startInternet();
+  await makeBusyboxImage(folder);
+  await writeFile(join(folder, "resolv.conf"), "nameserver 192.0.2.254\n");
+  await lab.ok("h1", "rm", "/var/lib/weave/recovery-phrase");
+  for (const [at, [name, containers]] of Object.entries(hosts).entries())
+    await startHost(`h${at + 1}`, name, containers);
+  await lab.client("h1").call("POST /v1/policy/objects", { manifests: [policy] });
+  await sh("h1", "weave publish approve vps git 80; weave publish add git 3000:80");
+  await lab.lab("delay", "h1", "h2", "7ms");
+  await lab.lab("delay", "h1", "h3", "4ms");
+  for (const [from, to, megabytes] of transfers) {
+    const inClient = [dockerClient, "exec", from, "busybox"];
+    const seconds = megabytes > 3 ? "60" : "5";
+    await lab.exec(
+      hostOf(from),
+      ...inClient,
+      "timeout",
+      seconds,
+      "busybox",
+      "wget",
+      "-qO/dev/null",
+      `http://${to}/${megabytes}`,
+    );
+    // An idle path would not show its kind.
+    if (!to.includes(".") && from !== "grafana") lab.start(hostOf(from), ...inClient, "ping", to);
+  }
+  await sendVisitors(outside, 443, 200);
+  await sendVisitors(outside, 3_000, 20);
+}
+
+/** `click`: the name of a link in the graph. */
+async function photograph(browser: Browser, path: string, options: VisitOptions, click?: string): Promise<void> {
+  const { url } = JSON.parse(await lab.lab("map", "h1", "--json")) as MapLinkView;
+  const { page } = await visit(browser, url, { density: 2, ...options });
+  for (const name of [
+    "grafana → shop-database",
+    "ci-runner → stats.example.com",
+    "backup → mail",
+    "visitors → ports of vps",
+  ])
+    await page.getByRole("link", { name }).waitFor();
+  if (click !== undefined) await page.getByRole("main").getByRole("link", { name: click }).first().press("Enter");
+  await page.screenshot({ path });
+  await page.context().close();
 }
 
 const [up, down] = steps;
 try {
   await up?.();
   await prepare();
-  await photograph();
+  await using browser = await openBrowser();
+  const more = process.argv[2];
+  for (const theme of ["light", "dark"]) {
+    const dark = theme === "dark";
+    const path = fileURLToPath(new URL(`../../docs/guides/map-${theme}.png`, import.meta.url));
+    await photograph(browser, path, { width: 1_200, height: 640, dark });
+    if (more === undefined) continue;
+    await photograph(browser, join(more, `unfolded-${theme}.png`), { dark }, "Internet");
+    await photograph(browser, join(more, `refused-${theme}.png`), { dark }, "ci-runner to cache.example.net");
+    await photograph(browser, join(more, `phone-${theme}.png`), { width: 390, height: 844, isPhone: true, dark });
+  }
+  if (more !== undefined)
+    await writeFile(join(more, "map.json"), JSON.stringify(await lab.client("h1").call("GET /v1/map")));
 } finally {
   await down?.();
+  await endContainers(folder);
+  await internet?.[Symbol.asyncDispose]();
+  await rm(folder, { recursive: true, force: true, maxRetries: 10 });
 }

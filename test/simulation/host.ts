@@ -412,6 +412,7 @@ export class Host {
       cutOff: [],
       paths: [],
       warnings: [],
+      published: [],
       behindNat: false,
       address: null,
       exposed: false,

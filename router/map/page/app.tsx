@@ -39,10 +39,10 @@ function Totals({ mesh: { view } }: { readonly mesh: Mesh }) {
 
 /** Explains the wires that the graph has now. */
 function Legend({ mesh: { links } }: { readonly mesh: Mesh }) {
-  const texts = { ...toneTexts, idle: "local or inactive", refused: "refused" };
+  const texts = { ...toneTexts, idle: "other", refused: "refused" };
   return (
     <ul aria-label="Legend">
-      {[...tones.toReversed(), "refused" as const]
+      {[...tones.toReversed().filter((tone) => tone !== "idle"), "refused" as const, "idle" as const]
         .filter((tone) => links.some((link) => link.tone === tone))
         .map((tone) => (
           <li key={tone} class={`row path ${tone}`}>

@@ -2,7 +2,7 @@
 import type { MapFlowView } from "../../../api/mesh-map.ts";
 import { formatAge, formatBytes, formatPort, formatShare, formatTime, withShortIds } from "./format.ts";
 import { rowOf } from "./host-card.tsx";
-import { type Card, faultOf, type Link, type Mesh, type Service, touches } from "./mesh.ts";
+import { type Card, faultOf, type Link, type Mesh, type Port, type Service, touches } from "./mesh.ts";
 import type { Path } from "./paths.ts";
 import { linkTo, selected } from "./place.ts";
 import { Links, List, Summary } from "./summary.tsx";
@@ -53,12 +53,16 @@ function AboutCard({ card: { id, host, services, paths }, mesh }: { readonly car
         ))}
       </List>
       <List title="Containers">
-        {services.map(rowOf).map(({ id, name, remark, kind }) => (
-          <a key={id} href={linkTo(id)} class={`row ${kind}`}>
-            <span>{name}</span> <small>{remark}</small>
-          </a>
-        ))}
+        {services
+          .filter(({ role }) => role !== "ports")
+          .map((service) => rowOf(service, []))
+          .map(({ id, name, remark, kind }) => (
+            <a key={id} href={linkTo(id)} class={`row ${kind}`}>
+              <span>{name}</span> <small>{remark}</small>
+            </a>
+          ))}
       </List>
+      <Ports ports={mesh.ports.filter(({ card }) => card.id === id)} />
       <List title="Paths">{paths.map(aboutPath)}</List>
       <Ids facts={{ Id: id, Key: member?.key, "Seen at": host.underlay }} />
     </>
@@ -66,7 +70,7 @@ function AboutCard({ card: { id, host, services, paths }, mesh }: { readonly car
 }
 
 function AboutService({ service, mesh }: { readonly service: Service; readonly mesh: Mesh }) {
-  const { id, card, container, hasEnded } = service;
+  const { id, card, container, hasEnded, role } = service;
   const { bytesIn = null, bytesOut = null } = container ?? {};
   return (
     <>
@@ -80,9 +84,28 @@ function AboutService({ service, mesh }: { readonly service: Service; readonly m
           Traffic: bytesIn === null ? null : `${formatBytes(bytesIn)} in, ${formatBytes(bytesOut ?? 0)} out`,
         }}
       />
+      <Ports
+        ports={mesh.ports.filter((port) => port.service === service || (role === "ports" && port.card === card))}
+      />
       <Links links={mesh.links.filter((link) => touches(link, id))} />
       {container && <Ids facts={{ Id: container.id }} />}
     </>
+  );
+}
+
+function Ports({ ports }: { readonly ports: readonly Port[] }) {
+  return (
+    <List title="Published ports">
+      {ports.map(({ card, address, hostPorts, name, ports: own, service }) => (
+        <a key={`${card.id} ${address} ${hostPorts}`} href={linkTo(service?.id ?? card.id)} class="row">
+          <span>
+            <bdi>{`${address?.includes(":") ? `[${address}]` : (address ?? card.name)}:${hostPorts.replace("/tcp", "")} →`}</bdi>{" "}
+            <bdi>{`${name}:${own.replace("/tcp", "")}`}</bdi>
+          </span>{" "}
+          <small>{service === undefined ? "no container" : service.card === card ? "" : service.card.name}</small>
+        </a>
+      ))}
+    </List>
   );
 }
 
@@ -90,26 +113,41 @@ function AboutLink({ link: { from, flows, path } }: { readonly link: Link }) {
   return (
     <>
       {flows.map(aboutFlow)}
+      {flows.length === 0 && <p>No visitor in the last hour.</p>}
       <List title={`Path from ${from.card.name}`}>{path ? [aboutPath(path)] : []}</List>
     </>
   );
 }
 
+function Verdict({ flow: { from, to, protocol, verdict, policies } }: { readonly flow: MapFlowView }) {
+  if (policies[0] === "weave.egress")
+    return (
+      <p class="verdict denied">
+        <b>Refused by the label weave.egress</b>
+        To allow it, add {protocol === "any" ? "the names from weave flows" : <code>{to.name ?? to.address}</code>} to
+        that label of {from.name}, and create the container again.
+      </p>
+    );
+  const text = { allowed: "Allowed", denied: "Refused", unjudged: "No policy applies" }[verdict];
+  return (
+    <p class={`verdict ${verdict}`}>
+      <b>{policies.length === 0 ? text : `${text} by policy ${policies.join(", ")}`}</b>
+      {policies[0] && <code>weave policy show {policies[0]}</code>}
+    </p>
+  );
+}
+
 function aboutFlow(flow: MapFlowView) {
-  const { from, to, verdict, policies, bytesOut, bytesIn, lastMs } = flow;
-  const verdictText = { allowed: "Allowed", denied: "Refused", unjudged: "No policy applies" }[verdict];
+  const { from, to, protocol, bytesOut, bytesIn, lastMs } = flow;
   return (
     <section>
-      <p class={`verdict ${verdict}`}>
-        <b>{policies.length === 0 ? verdictText : `${verdictText} by policy ${policies.join(", ")}`}</b>
-        {policies[0] && <code>weave policy show {policies[0]}</code>}
-      </p>
+      <Verdict flow={flow} />
       <Facts
         facts={{
-          Port: formatPort(flow),
+          Port: protocol === "dns" ? null : formatPort(flow),
           From: from.address,
-          To: to.address,
-          Traffic: `${formatBytes(bytesOut)} sent, ${formatBytes(bytesIn)} answered`,
+          To: from.type === "internet" ? to.name : to.address,
+          Traffic: protocol === "dns" ? null : `${formatBytes(bytesOut)} sent, ${formatBytes(bytesIn)} answered`,
           Last: `${formatAge(lastMs)} ago`,
         }}
       />

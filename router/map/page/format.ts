@@ -1,5 +1,5 @@
 /** Formats figures for display: short, with their unit. */
-import type { MapFlowView } from "../../../api/mesh-map.ts";
+import type { MapFlowView, MapPortView } from "../../../api/mesh-map.ts";
 
 /** `0.3 ms`, `12 ms`, `1.2 s`. */
 export function formatMicros(micros: number): string {
@@ -24,6 +24,12 @@ export function formatPort({ protocol, port }: MapFlowView): string {
   return port === null ? protocol : `${protocol}/${port}`;
 }
 
+/** Formats the ports of a host for a row: `80, 443, 53/udp +2`. `most`: how many it names. */
+export function formatHostPorts(ports: readonly MapPortView[], most: number): string {
+  const texts = [...new Set(ports.map(({ hostPorts }) => hostPorts.replace("/tcp", "")))];
+  return texts.slice(0, most).join(", ") + (texts.length > most ? ` +${texts.length - most}` : "");
+}
+
 /** Cuts ids and keys to the 12 digits that Docker shows. */
 export function withShortIds(text: string): string {
   return text.replace(/\b([0-9a-f]{12})[0-9a-f]{52}\b/g, "$1");
@@ -45,8 +51,8 @@ export function formatTime(ms: number): string {
 }
 
 /** `1 host`, `3 hosts`. */
-export function count(number: number, noun: string): string {
-  return `${number.toLocaleString("en-GB")} ${noun}${number === 1 ? "" : "s"}`;
+export function count(number: number, noun: string, plural = `${noun}s`): string {
+  return `${number.toLocaleString("en-GB")} ${number === 1 ? noun : plural}`;
 }
 
 function significant(value: number): string {

@@ -1,5 +1,6 @@
 /** The drawing: a card for each host, and a wire for each link between two services. */
 import { useEffect, useMemo } from "preact/hooks";
+import { foldedOf } from "./fold.ts";
 import { type Face, facesOf, HostCard } from "./host-card.tsx";
 import { type Box, gridFor, orderFor, place, type Route, routesOf, type Size, type Wire } from "./layout.ts";
 import { isAbout, type Link, type Mesh, type Service, touches } from "./mesh.ts";
@@ -18,20 +19,28 @@ export function Graph({ mesh }: { readonly mesh: Mesh }) {
   );
 }
 
-function Drawing({ mesh: { cards, links }, room }: { readonly mesh: Mesh; readonly room: Size }) {
+function Drawing({ mesh, room }: { readonly mesh: Mesh; readonly room: Size }) {
+  const { cards, ports } = mesh;
   const found = search.value
     ? cards.flatMap(({ services }) => services).filter((one) => isAbout(one, search.value))
     : [];
+  const { links, rows } = foldedOf(mesh, selected.value, found);
   const focus = search.value ? found.map(({ id }) => id) : selected.value ? [selected.value] : [];
   const lit = links.filter((link) => focus.some((id) => touches(link, id)));
   const marked = new Set([...focus, ...lit.flatMap(({ from, to }) => [from.id, to.id])]);
 
-  const wanted = new Set([...found, ...links.flatMap(({ from, to }) => [from, to])]);
-  const { width, faces } = facesOf(cards, (service) => wanted.has(service));
+  const wanted = new Set([
+    ...found,
+    ...links.flatMap(({ from, to }) => [from, to]),
+    ...ports.map(({ service }) => service),
+  ]);
+  const { width, faces } = facesOf(cards, { isWanted: (service) => wanted.has(service), rows, links, ports });
   const sizes = { width, heights: faces.map(({ height }) => height) };
   // Other wires keep clear of the arrow of those that reach a service.
   const reached = new Set(links.filter(({ tone }) => tone !== "refused").map(({ to }) => to));
-  const wires = links.map(
+  // The order of links changes with their traffic, and wires must keep their lanes.
+  const drawn = links.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const wires = drawn.map(
     ({ from, to, tone }): Wire => [
       endAt(faces, from, reached.has(from) ? -7 : 0),
       endAt(faces, to, reached.has(to) && tone === "refused" ? 8 : 0),
@@ -42,15 +51,19 @@ function Drawing({ mesh: { cards, links }, room }: { readonly mesh: Mesh; readon
   const talking = [...new Set(wires.map(([from, to]) => `${from.card}-${to.card}`))].sort().join();
   const order = useMemo(() => orderFor(sizes, wires, grid), [cards.length, grid.columns, talking]);
   const { boxes, height } = place(sizes, order, grid);
-  const routes = routesOf(boxes, wires);
+  const routes = routesOf(boxes, wires, grid.width);
   useEffect(() => {
-    if (selected.value) document.querySelector("[data-marked=true]")?.scrollIntoView({ block: "nearest" });
+    if (!selected.value) return;
+    const row =
+      document.querySelector(`[data-id="${CSS.escape(selected.value)}"]`) ??
+      document.querySelector("[data-marked=true]");
+    row?.scrollIntoView({ block: "nearest" });
   }, [selected.value]);
 
   return (
     <div class="drawing" style={{ zoom: `${grid.scale}`, height: `${Math.floor(height)}px` }}>
       <svg aria-label="Connections">
-        {links
+        {drawn
           .map((link, at) => ({ link, route: routes[at] as Route, isFaded: focus.length > 0 && !lit.includes(link) }))
           // Later ones are on top.
           .toSorted((one, other) => Number(one.link.tone === "refused") - Number(other.link.tone === "refused"))
@@ -77,7 +90,12 @@ function Line({ link, route, isFaded }: { readonly link: Link; readonly route: R
   // By the order of magnitude, from 10 kB to 10 GB.
   const width = 1.4 + Math.min(6, Math.max(0, Math.log10(bytes) - 4)) / 3;
   return (
-    <a href={linkTo(id)} class={`wire ${tone}`} data-faded={isFaded} data-old={isOld}>
+    <a
+      href={linkTo([from, to].find(({ role }) => role === "folded")?.card.id ?? id)}
+      class={`wire ${tone}`}
+      data-faded={isFaded}
+      data-old={isOld}
+    >
       <title>{`${from.name} to ${to.name}${tone === "refused" ? ", refused" : ""}`}</title>
       <path d={route.path} class="reach" />
       <path d={route.path} class="stroke" stroke-width={width} />

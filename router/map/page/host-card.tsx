@@ -1,9 +1,10 @@
 /** A card of the graph: a host with its services, and below them its routes and its paths to the other hosts. */
-import { count, formatBytes, formatTime } from "./format.ts";
+import type { Folded } from "./fold.ts";
+import { count, formatBytes, formatHostPorts, formatTime } from "./format.ts";
 import type { Box } from "./layout.ts";
-import { type Card, faultOf, type Service } from "./mesh.ts";
+import { type Card, faultOf, isOpenToVisitors, type Link, type Port, type Service } from "./mesh.ts";
 import { isDown, type Path, toneTexts } from "./paths.ts";
-import { linkTo } from "./place.ts";
+import { linkTo, selected } from "./place.ts";
 
 const defaultNetwork = "weave";
 /** Services without a link or a fault are listed up to this number of rows. */
@@ -16,8 +17,9 @@ const [lineHeight, rowPadding, titlePadding, listPadding] = [16, 6, 18, 4];
 const widths = { least: 200, wrapped: 230, most: 290 };
 
 interface Row {
-  /** The address of its details. */
   readonly id: string;
+  /** The id whose details a click shows. Absent: `id`. */
+  readonly shows?: string;
   readonly name: string;
   readonly tag?: string;
   readonly remark: string;
@@ -32,9 +34,18 @@ export interface Face {
   readonly height: number;
 }
 
-/** `isWanted`: this service is listed even on a crowded host. All faces have one width. */
-export function facesOf(cards: readonly Card[], isWanted: (service: Service) => boolean) {
-  const all = cards.map((card) => ({ card, rows: [titleOf(card), ...listOf(card, isWanted), ...footOf(card)] }));
+interface Drawn extends Folded {
+  /** This service is listed even on a crowded host. */
+  readonly isWanted: (service: Service) => boolean;
+  readonly ports: readonly Port[];
+}
+
+/** All faces have one width. */
+export function facesOf(cards: readonly Card[], drawn: Drawn) {
+  const all = cards.map((card) => {
+    const list = drawn.rows.get(card)?.map((service) => outsideRowOf(service, drawn.links)) ?? listOf(card, drawn);
+    return { card, rows: [titleOf(card), ...list, ...footOf(card)] };
+  });
   const needed = all.flatMap(({ rows }) => rows.map((row) => measure(row).whole));
   const width = Math.max(widths.least, ...needed.map((one) => (one > widths.most ? widths.wrapped : one)));
   const faces = all.map(({ card, rows }): Face => {
@@ -70,7 +81,8 @@ const [inTitle, inName, inRemark] = [rulerFor("600 14px"), rulerFor("13px"), rul
 function measure({ name, tag, remark, kind }: Row): { readonly name: number; readonly whole: number } {
   const own = kind === "title" ? inTitle(name) : inName(name);
   // The traffic changes, and the layout must not.
-  const beside = inRemark(kind === "service" ? "000 MB" : remark) + (tag ? inRemark(tag) + 19 : 0);
+  const beside =
+    inRemark(kind === "service" || kind.includes("outer") ? "000 MB" : remark) + (tag ? inRemark(tag) + 19 : 0);
   return { name: own, whole: own + beside + 52 };
 }
 
@@ -80,18 +92,39 @@ function titleOf({ id, name, host }: Card): Row {
   return { id, name, remark, kind: "title" };
 }
 
-function listOf({ id, services }: Card, isWanted: (service: Service) => boolean): readonly Row[] {
+function listOf({ id, services }: Card, { isWanted, ports }: Drawn): readonly Row[] {
   const wanted = services.filter((service) => isWanted(service) || faultOf(service) !== undefined);
   const quiet = services.filter((service) => !wanted.includes(service));
   const hidden = quiet.slice(Math.max(0, quietRowsMax - wanted.length));
-  const rows = services.filter((service) => !hidden.includes(service)).map(rowOf);
+  const rows = services.filter((service) => !hidden.includes(service)).map((service) => rowOf(service, ports));
   if (hidden.length > 0) return [...rows, { id, name: `and ${hidden.length} more`, remark: "", kind: "quiet" }];
   return rows.length > 0 ? rows : [{ id, name: "no containers", remark: "", kind: "quiet" }];
 }
 
-export function rowOf(service: Service): Row {
-  const { id, name, container, hasEnded } = service;
-  const row = { id, name, tag: container?.networks.filter((one) => one !== defaultNetwork).join(", ") ?? "" };
+function outsideRowOf(service: Service, links: readonly Link[]): Row {
+  const { id, name, role, card } = service;
+  const own = links.filter(({ from, to }) => from === service || to === service);
+  const passed = own.filter(({ tone }) => tone !== "refused");
+  const row = { id, name, ...(role === "folded" && { shows: card.id }) };
+  const kind = `service outer ${role === "folded" ? "folded" : "absent"}`;
+  if (passed.length === 0) return { ...row, remark: "refused", kind: `${kind} denied` };
+  const bytes = passed.reduce((sum, link) => sum + link.bytes, 0);
+  return { ...row, remark: bytes === 0 ? "" : formatBytes(bytes), kind };
+}
+
+export function rowOf(service: Service, ports: readonly Port[]): Row {
+  const { id, name, card, container, hasEnded, role } = service;
+  const open = ports.filter((port) => port.card === card && isOpenToVisitors(port));
+  if (role === "ports")
+    return {
+      id,
+      name: `${open.length === 1 ? "port" : "ports"} ${formatHostPorts(open, 3)}`,
+      remark: "published",
+      kind: "service ports",
+    };
+  const own = open.filter((port) => port.service === service);
+  const networks = container?.networks.filter((network) => network !== defaultNetwork) ?? [];
+  const row = { id, name, tag: [...(own.length > 0 ? [`:${formatHostPorts(own, 1)}`] : []), ...networks].join(", ") };
   const fault = faultOf(service);
   if (fault !== undefined) return { ...row, remark: fault, kind: "service sick" };
   if (container?.health !== "ok") return { ...row, remark: hasEnded ? "ended" : "", kind: "service absent" };
@@ -125,12 +158,14 @@ export function HostCard({ face: { card, rows }, box: { x, y, width, height }, m
   const state = card.host === undefined ? "outside" : isDown(card.host) ? "down" : "";
   return (
     <div class={`card ${state}`} style={inPixels({ left: x, top: y, width, height })}>
-      {rows.map(({ id, name, tag, remark, kind, y, height }, at) => (
+      {rows.map(({ id, shows = id, name, tag, remark, kind, y, height }, at) => (
         <a
           key={y}
-          href={linkTo(id)}
+          // A second click folds the card again.
+          href={linkTo(card.host === undefined && at === 0 && shows === selected.value ? "" : shows)}
           class={`row ${kind}`}
           style={inPixels({ top: y, height })}
+          data-id={id}
           data-marked={marked.has(id) && (at === 0 || id !== card.id)}
           tabIndex={at > 0 && id === card.id ? -1 : 0}
         >

@@ -40,7 +40,7 @@ export interface Grid extends Size {
 /** The least and the most room between two cards. */
 const gap = { across: [68, 190], down: [26, 64] } as const;
 /** It has room for the wires within an outer column. */
-const margin: Size = { width: 40, height: 22 };
+const margin: Size = { width: 50, height: 22 };
 /** Smaller text is hard to read, so a larger mesh scrolls. */
 const scales = [0.8, 1.5] as const;
 /** The search for an order takes O(cards² × wires). */
@@ -138,24 +138,27 @@ export interface Route {
   readonly mark: Point;
 }
 
-export function routesOf(boxes: readonly Box[], wires: readonly Wire[]): readonly Route[] {
+/** `width`: of the drawing. */
+export function routesOf(boxes: readonly Box[], wires: readonly Wire[], width: number): readonly Route[] {
+  const loops = loopsOf(boxes, wires, width);
   const columns = Map.groupBy(boxes, ({ column }) => column);
-  const lanes = new Map<string, number>();
+  const taken = new Map<string, number>();
   /** The height at which a wire crosses a column. Each wire in a gap gets a lane of its own, until the gap is full. */
   const crossing = (column: number, wanted: number) => {
     const stack = (columns.get(column) ?? []).toSorted((one, other) => one.y - other.y);
     const above = (stack[0]?.y ?? 0) - margin.height / 2;
     const below = stack.map(({ y, height }, at) => (y + height + (stack[at + 1]?.y ?? y + height + margin.height)) / 2);
     const y = below.reduce((best, one) => (Math.abs(one - wanted) < Math.abs(best - wanted) ? one : best), above);
-    const lane = lanes.get(`${column} ${y}`) ?? 0;
-    lanes.set(`${column} ${y}`, lane + 1);
+    const lane = taken.get(`${column} ${y}`) ?? 0;
+    taken.set(`${column} ${y}`, lane + 1);
     return { x: stack[0]?.x ?? 0, y: y + 4 * (((lane + 2) % 5) - 2) };
   };
-  return wires.map(([from, to]) => {
+  return wires.map((wire) => {
+    const [from, to] = wire;
     const [start, end] = [boxes[from.card] as Box, boxes[to.card] as Box];
     const [fromY, toY] = [start.y + from.y, end.y + to.y];
     const step = Math.sign(end.column - start.column);
-    if (step === 0) return loop(start, fromY, toY);
+    if (step === 0) return loops.get(wire) as Route;
     const [entry, exit] = step > 0 ? [0, start.width] : [start.width, 0];
     let at = { x: start.x + exit, y: fromY };
     let path = `M${at.x} ${at.y}`;
@@ -183,14 +186,52 @@ function bend(from: Point, to: Point): string {
   return `C${middle} ${from.y} ${middle} ${to.y} ${to.x} ${to.y}`;
 }
 
-/** Within a column. In the first one it uses the margin, which no other wire needs. */
-function loop({ x, width, column }: Box, fromY: number, toY: number): Route {
-  const [edge, side] = column === 0 ? [x, -1] : [x + width, 1];
-  const reach = side * clamp(Math.abs(toY - fromY) / 7, [14, 32]);
-  const base = edge + side * arrowLength;
+/** Pixels: from a card to the first lane beside it, the most between two lanes, and the radius of a corner. */
+const lanes = { first: 20, apart: 11, radius: 9 };
+
+/**
+ * Routes the wires within a column. Wires that pass the same height get different lanes, the shortest the innermost. The first column
+ * has its lanes in the left margin, which no other wire needs. A single column, as on a phone, uses both margins.
+ */
+function loopsOf(boxes: readonly Box[], wires: readonly Wire[], drawingWidth: number): ReadonlyMap<Wire, Route> {
+  const lastColumn = Math.max(...boxes.map(({ column }) => column));
+  const spans = wires.flatMap((wire) => {
+    const [start, end] = [boxes[wire[0].card] as Box, boxes[wire[1].card] as Box];
+    const [fromY, toY] = [start.y + wire[0].y, end.y + wire[1].y];
+    const span = { wire, box: start, fromY, toY, top: Math.min(fromY, toY), bottom: Math.max(fromY, toY) };
+    return start.column === end.column ? span : [];
+  });
+  const placed: ((typeof spans)[number] & { readonly side: number; readonly lane: number })[] = [];
+  const beside = (box: Box, side: number) =>
+    placed.filter((other) => other.box.column === box.column && other.side === side);
+  for (const span of spans.toSorted((a, b) => a.bottom - a.top - (b.bottom - b.top))) {
+    const sides = lastColumn === 0 ? [-1, 1] : [span.box.column === 0 ? -1 : 1];
+    const choices = sides.map((side) => {
+      const passed = beside(span.box, side).filter(({ top, bottom }) => top <= span.bottom && span.top <= bottom);
+      return { side, lane: Math.max(-1, ...passed.map(({ lane }) => lane)) + 1 };
+    });
+    placed.push({ ...span, ...choices.reduce((best, choice) => (choice.lane < best.lane ? choice : best)) });
+  }
+  return new Map(
+    placed.map(({ wire, box, fromY, toY, side, lane }) => {
+      const edge = side < 0 ? box.x : box.x + box.width;
+      const room = side < 0 ? edge : box.column === lastColumn ? drawingWidth - edge : gap.across[0] - arrowLength;
+      const outermost = Math.max(1, ...beside(box, side).map((other) => other.lane));
+      const apart = Math.min(lanes.apart, (room - lanes.first - lanes.radius) / outermost);
+      return [wire, loop({ x: edge, y: fromY }, { x: edge + side * (lanes.first + lane * apart), y: toY })];
+    }),
+  );
+}
+
+/** From a card's edge to the lane, along it to `turn`, and back to the edge. */
+function loop(start: Point, turn: Point): Route {
+  const [side, down] = [Math.sign(turn.x - start.x), Math.sign(turn.y - start.y)];
+  const radius = Math.min(lanes.radius, Math.abs(turn.y - start.y) / 2);
+  const [inner, base] = [turn.x - side * radius, start.x + side * arrowLength];
+  const out = `M${start.x} ${start.y}H${inner}Q${turn.x} ${start.y} ${turn.x} ${start.y + down * radius}`;
   return {
-    path: `M${edge} ${fromY}H${base}C${base + reach} ${fromY} ${base + reach} ${toY} ${base} ${toY}`,
-    arrow: arrowAt({ x: base, y: toY }, -side),
-    mark: { x: base + 0.75 * reach, y: (fromY + toY) / 2 },
+    path: `${out}V${turn.y - down * radius}Q${turn.x} ${turn.y} ${inner} ${turn.y}H${base}`,
+    arrow: arrowAt({ x: base, y: turn.y }, -side),
+    mark: { x: turn.x, y: turn.y - down * Math.min(2 * lanes.radius, Math.abs(turn.y - start.y) / 2) },
   };
 }

@@ -40,7 +40,7 @@ describe("a path", () => {
 
 test("a flow stays with the container that began it, also if another one has its address now", () => {
   const containers = ["db", "new"].map((name, at) => ({ id: `${at}`, name, addresses: [`10.32.0.${at}`], names: [] }));
-  const to = { name: "db", address: "10.32.0.0", host: "a" };
+  const to = { type: "container", name: "db", address: "10.32.0.0", host: "a" };
   const flow = (from: FlowEndView, verdict: string) => ({ from, to, verdict, bytesIn: 1, bytesOut: 1 }) as MapFlowView;
   const old = { type: "container", name: "old", address: "10.32.0.1", host: "a" } as const;
   const { links } = mesh(
@@ -55,6 +55,6 @@ test("a flow stays with the container that began it, also if another one has its
   expect(links.map(({ from, tone, flows }) => [from.card.name, from.name, tone, flows.length])).toEqual([
     ["host-a", "old", "idle", 2],
     ["host-a", "new", "refused", 1],
-    ["Outside the mesh", "192.0.2.1", "refused", 1],
+    ["Internet", "visitors", "refused", 1],
   ]);
 });

@@ -1,10 +1,17 @@
 /** The router's answers as the page draws them: cards with services, and links between the services. Pure. */
 import type { RouteView } from "../../../api/announced-routes.ts";
 import type { MembersView } from "../../../api/members.ts";
-import type { FlowEndView, MapContainerView, MapFlowView, MapHostView, MapView } from "../../../api/mesh-map.ts";
+import type {
+  FlowEndView,
+  MapContainerView,
+  MapFlowView,
+  MapHostView,
+  MapPortView,
+  MapView,
+} from "../../../api/mesh-map.ts";
 import { inOrder, type Path, pathsOf, type Tone } from "./paths.ts";
 
-/** A host, or all addresses outside the mesh. */
+/** A host, the internet, or all other networks outside the mesh. */
 export interface Card {
   readonly id: string;
   readonly name: string;
@@ -22,9 +29,20 @@ export interface Service {
   readonly container?: MapContainerView;
   /** It was a container. */
   readonly hasEnded?: boolean;
+  /**
+   * `ports`: the published ports of a host. `visitors`: their clients. `name`: a DNS name. `others`: the outside ends that a router
+   * has summed up. `folded`: the services that the graph hides (`fold.ts`).
+   */
+  readonly role?: "ports" | "visitors" | "name" | "others" | "folded";
 }
 
-/** All refused flows from one service to another, or all other flows. */
+/** A published port with the container that it leads to. */
+export interface Port extends MapPortView {
+  readonly card: Card;
+  readonly service: Service | undefined;
+}
+
+/** All refused flows from one service to another, or all other flows. The links of a published port exist also without flows. */
 export interface Link {
   readonly id: string;
   readonly from: Service;
@@ -48,6 +66,7 @@ export interface Mesh extends Answers {
   readonly cards: readonly Card[];
   /** The busiest first. */
   readonly links: readonly Link[];
+  readonly ports: readonly Port[];
 }
 
 export function meshOf(answers: Answers): Mesh {
@@ -56,12 +75,38 @@ export function meshOf(answers: Answers): Mesh {
   const cards = hosts
     .toSorted((one, other) => Number(other.id === self) - Number(one.id === self) || inOrder(one, other))
     .map((host) => cardOf(host, paths.get(host.id) ?? [], answers.routes));
-  const outside: Card = { id: "outside", name: "Outside the mesh", paths: [], routes: [], services: [] };
-  const links = linksOf(flows, (end) => serviceAt(cards.find(({ id }) => id === end.host) ?? outside, end));
+  const [internet, nearby] = [outsideCard("internet", "Internet"), outsideCard("nearby", "Other networks")];
+  const ports = portsOf(cards);
+  const visitors = () => serviceNamed(internet, "visitors", { role: "visitors" });
+  const serviceOf = (end: FlowEndView, isClient: boolean): Service => {
+    const { type, name, address } = end;
+    const known = serviceOnHost(cards, end);
+    if (known !== undefined) return known;
+    if (type === "internet" && isClient) return visitors();
+    const card = type === "name" || type === "internet" ? internet : nearby;
+    if (name !== null) return serviceNamed(card, name, { role: "name" });
+    return address === null ? serviceNamed(card, "other addresses", { role: "others" }) : serviceNamed(card, address);
+  };
+  // A port's links do not depend on its traffic, so visitors move nothing.
+  const published = ports.filter(isOpenToVisitors).flatMap((port) => linksThrough(port, visitors(), []));
+  const used = flows.flatMap((flow) => {
+    const [from, to] = [serviceOf(flow.from, true), serviceOf(flow.to, false)];
+    const port = from.role === "visitors" ? portFor(flow, to, ports) : undefined;
+    return port === undefined ? linkOf(from, to, [flow]) : linksThrough(port, from, [flow]);
+  });
+  const all = [...cards, ...[internet, nearby].filter(({ services }) => services.length > 0)];
   // The order of flows changes with their traffic, and rows must not move.
-  for (const { services } of [...cards, outside])
-    services.sort((one, other) => Number(!one.container) - Number(!other.container) || inOrder(one, other));
-  return { ...answers, cards: outside.services.length > 0 ? [...cards, outside] : cards, links };
+  for (const { services } of all) services.sort((a, b) => rankOf(a) - rankOf(b) || inOrder(a, b));
+  return { ...answers, cards: all, links: joined([...published, ...used]), ports };
+}
+
+function outsideCard(id: string, name: string): Card {
+  return { id, name, paths: [], routes: [], services: [] };
+}
+
+function rankOf({ role, container }: Service): number {
+  if (role === "ports" || role === "visitors") return 0;
+  return container || role === "name" ? 1 : 2;
 }
 
 function cardOf(host: MapHostView, paths: readonly Path[], allRoutes: readonly RouteView[]): Card {
@@ -74,29 +119,79 @@ function cardOf(host: MapHostView, paths: readonly Path[], allRoutes: readonly R
   return card;
 }
 
-/** Adds the service to the card if it is new. The name decides, because another container may have the address by now. */
-function serviceAt(card: Card, { address, name: recorded, ended }: FlowEndView): Service {
-  const name = recorded === card.name ? "the host itself" : (recorded ?? address ?? "visitors");
-  const known = card.services.find(({ name: own, container }) =>
-    recorded === null ? own === name || container?.addresses.includes(name) : own === name || container?.id === name,
-  );
+/** Adds the service to the card if it is new. */
+function serviceNamed(card: Card, name: string, more: Partial<Service> = {}): Service {
+  // A DNS name may be `visitors`.
+  const id = `${card.id}/${more.role ?? ""}/${name}`;
+  const known = card.services.find((service) => service.id === id);
   if (known !== undefined) return known;
-  const service = { id: `${card.id}/${name}`, name, card, hasEnded: ended === true };
+  const service = { id, name, card, ...more };
   card.services.push(service);
   return service;
 }
 
-function linksOf(all: readonly MapFlowView[], serviceOf: (end: FlowEndView) => Service): readonly Link[] {
-  const links = new Map<string, Link>();
-  for (const flow of all) {
-    const [from, to, isRefused] = [serviceOf(flow.from), serviceOf(flow.to), flow.verdict === "denied"];
-    const id = `${from.id}${isRefused ? "!" : "~"}${to.id}`;
-    const path = from.card.paths.find(({ peer }) => peer === to.card.host);
-    const { flows = [], bytes = 0 } = links.get(id) ?? {};
-    const tone = isRefused ? "refused" : (path?.tone ?? "idle");
-    links.set(id, { id, from, to, path, tone, flows: [...flows, flow], bytes: bytes + flow.bytesOut + flow.bytesIn });
-  }
-  return [...links.values()].toSorted((one, other) => other.bytes - one.bytes);
+/** The name decides, because another container may have the address by now. Undefined: the end is neither a container nor a host. */
+function serviceOnHost(cards: readonly Card[], { type, host, address, name, ended }: FlowEndView): Service | undefined {
+  const card = cards.find(({ id }) => id === host);
+  if (card === undefined) return undefined;
+  if (name === null) return card.services.find(({ container }) => container?.addresses.includes(address ?? ""));
+  if (type === "host") return serviceNamed(card, "the host itself");
+  const running = card.services.find(
+    ({ name: own, container }) => container && (own === name || container.id === name),
+  );
+  return running ?? serviceNamed(card, name, { hasEnded: ended === true });
+}
+
+function portsOf(cards: readonly Card[]): readonly Port[] {
+  const services = cards.flatMap((card) => card.services);
+  const at = new Map(
+    services.flatMap((service) => (service.container?.addresses ?? []).map((text) => [text, service])),
+  );
+  return cards.flatMap((card) =>
+    (card.host?.published ?? []).map((port) => ({ ...port, card, service: at.get(port.target ?? "") })),
+  );
+}
+
+/** Only the host's own programs reach a port on loopback. */
+export function isOpenToVisitors({ address }: MapPortView): boolean {
+  return address === null || !(address.startsWith("127.") || address === "::1");
+}
+
+/** A flow does not say by which port it came. So this is the container's first published port that fits. */
+function portFor({ protocol, port }: MapFlowView, server: Service, ports: readonly Port[]): Port | undefined {
+  return ports.find((published) => {
+    const [numbers = "", itsProtocol = "tcp"] = published.ports.split("/");
+    const [first = 0, last = first] = numbers.split("-").map(Number);
+    const fits = itsProtocol === protocol && port !== null && first <= port && port <= last;
+    return fits && published.service === server && isOpenToVisitors(published);
+  });
+}
+
+/** One link leads to the ports of the host, and another from there to a container on another host. */
+function linksThrough({ card, service }: Port, visitors: Service, flows: readonly MapFlowView[]): readonly Link[] {
+  const ports = serviceNamed(card, `ports of ${card.name}`, { role: "ports" });
+  if (service === undefined || service.card === card) return [linkOf(visitors, ports, flows)];
+  // The container's host refuses a visitor, so the first link has let it pass.
+  const passed = flows.filter(({ verdict }) => verdict !== "denied");
+  return [linkOf(visitors, ports, passed), linkOf(ports, service, flows)];
+}
+
+function linkOf(from: Service, to: Service, flows: readonly MapFlowView[]): Link {
+  const path = from.card.paths.find(({ peer }) => peer === to.card.host);
+  const tone = flows[0]?.verdict === "denied" ? "refused" : (path?.tone ?? "idle");
+  const bytes = flows.reduce((sum, flow) => sum + flow.bytesOut + flow.bytesIn, 0);
+  return { id: "", from, to, path, tone, flows, bytes };
+}
+
+/** Makes one link of those with the same ends that were all refused or all not, and gives it its id. The busiest come first. */
+export function joined(links: readonly Link[]): readonly Link[] {
+  const byId = Map.groupBy(links, ({ from, to, tone }) => `${from.id}${tone === "refused" ? "!" : "~"}${to.id}`);
+  return Array.from(byId, ([id, same]) => ({
+    ...(same[0] as Link),
+    id,
+    flows: same.flatMap(({ flows }) => flows),
+    bytes: same.reduce((sum, { bytes }) => sum + bytes, 0),
+  })).toSorted((a, b) => b.bytes - a.bytes);
 }
 
 /** Whether `id` is that of the link, or of a service or a card at one of its ends. */

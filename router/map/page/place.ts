@@ -8,12 +8,13 @@ export const search = signal("");
 /** Follows the address from now on. */
 export function beginPlace(): void {
   const read = () => {
-    selected.value = new URLSearchParams(location.hash.slice(1)).get("show") ?? "";
+    selected.value = new URLSearchParams(location.hash.slice(2)).get("show") ?? "";
   };
   addEventListener("hashchange", read);
   read();
 }
 
+/** With the slash, assistive tools do not take the link for one that skips to an element. */
 export function linkTo(id: string): string {
-  return `#${new URLSearchParams({ show: id })}`;
+  return `#/${new URLSearchParams({ show: id })}`;
 }

@@ -44,7 +44,7 @@ export function Summary({ mesh: { cards, links, members } }: { readonly mesh: Me
         </details>
       )}
       <Links links={links} most={listedMax} />
-      {links.length === 0 && <p>No recent connections.</p>}
+      {links.every(({ flows }) => flows.length === 0) && <p>No connections in the last hour.</p>}
       {!members.admin && <p>These are the connections of this host. The map of an admin shows those of all hosts.</p>}
     </>
   );
@@ -69,13 +69,20 @@ function problemsOf({ id, name, host, paths, routes, services }: Card): readonly
   ];
 }
 
-/** `most`: the limit of those that were not refused. */
+/** `most`: the limit of those that were not refused, and of the refused ones that are listed before the user asks for more. */
 export function Links({ links, most }: { readonly links: readonly Link[]; readonly most?: number }) {
-  const { refused = [], passed = [] } = Object.groupBy(links, ({ tone }) => (tone === "refused" ? tone : "passed"));
+  const used = links.filter(({ flows }) => flows.length > 0);
+  const { refused = [], passed = [] } = Object.groupBy(used, ({ tone }) => (tone === "refused" ? tone : "passed"));
   const shown = passed.slice(0, most);
   return (
     <>
-      <List title="Refused">{refused.map(entryOf)}</List>
+      <List title="Refused">{refused.slice(0, most).map(entryOf)}</List>
+      {most !== undefined && refused.length > most && (
+        <details class="more">
+          <summary>{refused.length - most} more refused</summary>
+          {refused.slice(most).map(entryOf)}
+        </details>
+      )}
       <List title={shown.length < passed.length ? `Busiest of ${count(passed.length, "connection")}` : "Connections"}>
         {shown.map(entryOf)}
       </List>
