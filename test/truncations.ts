@@ -14,6 +14,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "features/subnet-routes/election.ts networksMax",
     "ipam-crdt/allocator.ts namedMax",
     "kube/host-network.ts meshAddressesMax",
+    "router/map/page/fold.ts rowsMax",
     "router/map/page/summary.tsx warningsMax",
     "router/metrics/peer-metrics.ts peersMax",
     "router/status/duplicate-warnings.ts namedMax",
@@ -91,6 +92,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "gossip/survey/description.ts flowsMax",
     "gossip/survey/description.ts policiesMax",
     "gossip/survey/description.ts trafficMax",
+    "gossip/survey/description.ts publishedMax",
     "gossip/survey/description.ts textLengthMax",
   ],
   "A message quotes a part of a foreign text.": [

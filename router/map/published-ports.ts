@@ -7,19 +7,39 @@ export function publishedPorts(
   rows: readonly EndpointRow[],
   publications: readonly Pick<PublicationView, "name" | "hostPorts" | "ports" | "target">[],
 ): readonly MapPortView[] {
-  const ofDocker = rows.flatMap((row) =>
-    (row.published ?? []).map(({ protocol, hostAddress, hostPort, port }) => {
-      const address = hostAddress === "0.0.0.0" || hostAddress === "::" ? null : hostAddress;
-      const [hostPorts, ports] = [`${hostPort}/${protocol.toLowerCase()}`, `${port}/${protocol.toLowerCase()}`];
-      const view = { address, hostPorts, ports, name: row.name, target: addressesOn(row)[0] ?? null };
-      // Each row of a container has all its ports, and Docker lists a port for each IP family.
-      return [`${idOf(row)} ${address} ${hostPorts}`, view] as const;
-    }),
-  );
+  // Each row of a container has all its ports.
+  const ofDocker = Array.from(Map.groupBy(rows, idOf).values(), ([row]) => (row ? portsOf(row) : [])).flat();
   const ofWeave = publications.map(({ name, hostPorts, ports, target = null }) => {
     return { address: null, hostPorts, ports, name, target };
   });
-  return [...ofWeave, ...new Map(ofDocker).values()].toSorted(
+  return [...ofWeave, ...ofDocker].toSorted(
     (a, b) => Number.parseInt(a.hostPorts, 10) - Number.parseInt(b.hostPorts, 10),
   );
+}
+
+/** Docker lists each port of a range by itself, and once for each IP family. */
+function portsOf(row: EndpointRow): readonly MapPortView[] {
+  const all = (row.published ?? []).map(({ hostAddress, ...port }) => {
+    return { ...port, address: hostAddress === "0.0.0.0" || hostAddress === "::" ? null : hostAddress };
+  });
+  const alike = Map.groupBy(
+    all,
+    ({ address, protocol, hostPort, port }) => `${address} ${protocol} ${hostPort - port}`,
+  );
+  return [...alike.values()].flatMap((ports) => {
+    const numbers = new Set(ports.map(({ port }) => port));
+    const firsts = new Map(ports.filter(({ port }) => !numbers.has(port - 1)).map((first) => [first.port, first]));
+    return Array.from(firsts.values(), ({ address, protocol, hostPort, port }) => {
+      let more = 0;
+      while (numbers.has(port + more + 1)) more++;
+      const textOf = (first: number) => `${first}${more > 0 ? `-${first + more}` : ""}/${protocol.toLowerCase()}`;
+      return {
+        address,
+        hostPorts: textOf(hostPort),
+        ports: textOf(port),
+        name: row.name,
+        target: addressesOn(row)[0] ?? null,
+      };
+    });
+  });
 }

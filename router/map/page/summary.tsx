@@ -5,6 +5,8 @@ import { type Card, faultOf, isAbout, type Link, type Mesh } from "./mesh.ts";
 import { linkTo, search } from "./place.ts";
 
 const listedMax = 8;
+/** As in `MapHostView.published`. */
+const publishedMax = 64;
 /** More would push the connections out of sight. */
 const warningsMax = 3;
 
@@ -61,6 +63,9 @@ function problemsOf({ id, name, host, paths, routes, services }: Card): readonly
     ...routes
       .filter(({ state }) => state === "unapproved")
       .map(({ network }) => `The route to ${network} needs an admin's approval`),
+    ...(host.published.length < publishedMax
+      ? []
+      : [`${name}: the map shows only its lowest ${publishedMax} published ports`]),
     ...host.warnings.map((warning) => `${name}: ${warning}`),
   ];
   return [
