@@ -5,6 +5,7 @@ import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
 import type { Task } from "../../host/periodic.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
 import { type Allowlist, allowlistOf, egressLabel } from "../containers/allowlist.ts";
@@ -118,6 +119,7 @@ export class HostEgress implements Feature {
 
   /** Whether the allowlist of this host's container at `from` forbids a new connection. */
   refuses(...[from, to, service]: Parameters<Judge>): boolean {
+    if (to === linkLocalAddress) return false;
     const sender = [...this.#restricted.values()].find(({ addresses }) => addresses.includes(from));
     const isTaken = () => this.#deps.endpoints.all().some((row) => sourcesOf(row).includes(from));
     const ended = this.#ended.get(from);

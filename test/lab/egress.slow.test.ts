@@ -1,7 +1,7 @@
 /** The label weave.egress with real runtimes, and attacked from inside. egress-clients.nightly.test.ts has the real clients. */
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { type Box, clusterPolicy, isFull, networkPolicy, soon } from "./container-lab.ts";
 import { dockerClient, giveOwnRun } from "./docker-host.ts";
@@ -10,6 +10,8 @@ import { type LabProgram, until } from "./mesh-lab.ts";
 import { busyboxImage, podman5Configure, podmanClear } from "./podman-host.ts";
 
 const label = "--label weave.egress=api.example.com:80,*.example.org,db:80";
+
+const egressOptions = "-o com.docker.network.bridge.name=docker_gwbridge -o com.docker.network.bridge.enable_icc=false";
 
 /** Prints each packet with the word SECRET that reaches this namespace. */
 const sniffer = `
@@ -122,6 +124,8 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
 
   beforeAll(async () => {
     await lab.startDockerWithStub(release);
+    // Older releases do not translate IPv6 by default.
+    if (release >= 28) await sh("h1", `docker network create --ipv6 ${egressOptions} docker_gwbridge`);
     await sh(
       "h1",
       `docker run -d --name job --restart always --network weave '${label.replace(" ", "=")}' ${withPrograms} busybox`,
@@ -133,6 +137,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     const first = "wget -qO- api.example.com; wget -qO- db";
     const labels = "-l weave.egress=api.example.com,db";
     expect(await sh("h1", `docker run --rm --network weave ${labels} busybox sh -c '${first}'`)).toBe("hello\nhello");
+    if (release >= 28) await soon(() => gets("-6 api.example.com", 2)).toBe(true);
   });
 
   reachesOnlyItsList();
@@ -186,7 +191,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
       lab.apply(clusterPolicy("sites", { subject, egress: [{ action: "Accept", to: [{ domainNames }] }, denyAll] }));
     await allow("api.example.com", "*.example.org");
     const flags = `--network weave -l app=agent ${withPrograms} busybox`;
-    expect(await sh("h1", `docker run --rm ${flags} wget -T20 -qO- api.example.com`)).toBe("hello");
+    expect(await sh("h1", `docker run --rm ${flags} timeout 20 wget -qO- api.example.com`)).toBe("hello");
 
     await sh("h1", `docker run -d --name agent ${flags}`);
     onTestFinished(async () => void (await sh("h1", "docker rm -f agent")));
@@ -242,13 +247,15 @@ describe("podman", () => {
   const { gets, reachesOnlyItsList } = journeyOn(lab, "podman");
 
   beforeAll(async () => {
+    // Otherwise a container gets no default route for IPv6.
+    await sh("h1", "sysctl -qw net.ipv6.conf.all.forwarding=1");
     await giveOwnRun(lab, "h1", lab.folder);
     await Promise.all([podman5Configure(lab, "h1", lab.folder), lab.makeImage()]);
     await sh("h1", `podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave --ipv6 weave`);
     const flags = `--cap-add NET_RAW '${label.replace(" ", "=")}' ${withPrograms}`;
     await sh("h1", `podman run -d --name job --network weave ${flags} ${busyboxImage}`);
-    return () => podmanClear(lab, "h1");
   });
+  afterAll(() => podmanClear(lab, "h1"));
 
   test("the first query and connection pass, also by IPv6", async () => {
     const first = `podman run --rm --network weave -l weave.egress=api.example.com ${withPrograms} ${busyboxImage}`;
@@ -260,7 +267,7 @@ describe("podman", () => {
   reachesOnlyItsList();
 
   test("a network of podman's own fails the start or carries nothing, and status reports a label without effect", async () => {
-    const attack = `wget -T1 -qO- ${forbidden.ipv4}; nslookup -timeout=1 secret.example.net ${nameServer}`;
+    const attack = `timeout 1 wget -qO- ${forbidden.ipv4}; nslookup -timeout=1 secret.example.net ${nameServer}`;
     for (let round = 0; round < 4; round++) {
       const flags = `--network podman --network weave -l weave.egress= ${busyboxImage}`;
       expect(await says("h1", `podman run --rm ${flags} sh -c '${attack}; echo ran'`)).toMatch(
