@@ -148,8 +148,9 @@ const frameKinds = ["host", "broadcast", "multicast", "other"];
 /**
  * Holds each veth port that is not in `known`. The rules cannot ask for a port's bridge without a further option of the kernel, so
  * the router lists new ports of other bridges at once. Write it again at least every 10 seconds. `known` undefined: it holds none.
+ * `isLasting`: the hold outlives the router, because the awaited container must never get a port without rules.
  */
-export function heldPortsTable(known: readonly string[] | undefined, nowMs: number): TableSpec {
+export function heldPortsTable(known: readonly string[] | undefined, nowMs: number, isLasting = false): TableSpec {
   const held: NamedSet = { name: "held", key: "pkt_type", flags: ["timeout"] };
   const isHeld = (port: "iifname" | "oifname"): Rule => [
     match(port, "==", "veth*"),
@@ -163,7 +164,7 @@ export function heldPortsTable(known: readonly string[] | undefined, nowMs: numb
     ...sectionOf("bridge", "held"),
     sets: [
       setOf({ name: "known", key: "ifname" }, known ?? []),
-      { ...held, elements: frameKinds.map((key) => ({ key, timeoutMs: holdMs })) },
+      { ...held, elements: frameKinds.map((key) => ({ key, ...(!isLasting && { timeoutMs: holdMs }) })) },
     ],
     chains: known === undefined ? [] : chains,
     revision: Math.floor((3 * nowMs) / holdMs),

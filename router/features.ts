@@ -5,6 +5,7 @@ import type { ReadyView } from "../api/status.ts";
 import type { Cidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { cniFeature } from "../cni/feature.ts";
+import { HostAllowlists } from "../features/allowlists/feature.ts";
 import { allowlistOf } from "../features/containers/allowlist.ts";
 import { Containers } from "../features/containers/containers.ts";
 import { Directory } from "../features/containers/directory.ts";
@@ -22,7 +23,6 @@ import { StoredNames } from "../features/containers/stored-names.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { HostDocker } from "../features/docker/host-docker.ts";
-import { HostEgress } from "../features/egress/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
 import { lanFeature } from "../features/lan/feature.ts";
@@ -85,7 +85,7 @@ export function featuresOf(
     isPublic: (address) => names.isPublic(address),
     retain: (row, addresses) => resolvedNames.of(row).retain(context.clock.now(), addresses),
   });
-  beforeResponse.push(() => policy.enforceResponses());
+  beforeResponse.push((row) => policy.enforceResponses(row));
   // Beside another pod network, the host is a gateway like any other.
   const isNode = config.expectPolicy;
   const ingress = new Ingress(
@@ -137,15 +137,16 @@ export function featuresOf(
     },
     config.countFlows,
   );
-  const egress = new HostEgress({
+  const allowlists = new HostAllowlists({
     ...context,
     names,
+    hasNamesInPolicy: (row) => policy.permitsByName(row),
     filterBridgedFrames: () => policy.filterBridgedFrames(),
     domain: config.dns.domain,
     hadAllowlists: stored.existing().some(allowlistOf),
     refusedName: (row, name) => flows.refusedName(row, name),
   });
-  policy.enforced = (judge) => flows.enforced(egress.judging(judge));
+  policy.enforced = (judge) => flows.enforced(allowlists.judging(judge));
   const refusedSenders = new RefusedSenders({ ...context, table, networks });
   const publishing = {
     names: names.server.index,
@@ -184,7 +185,7 @@ export function featuresOf(
     publish.returnRoutes,
     record,
     // Permits the containers that an allowlist names, so the directory must be complete.
-    egress,
+    allowlists,
     // Answers the queries that have waited, so the directory must have this host's own entries.
     names,
     reversePathFeature(context, networks),

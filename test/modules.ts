@@ -165,7 +165,7 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "suggests policies from the recorded flows, and judges these flows for a dry run",
     imports: ["features/containers", "features/policy", "features/policy/objects", "features/policy/compiler"],
   },
-  "features/egress": {
+  "features/allowlists": {
     job: "the label weave.egress: a container reaches only the names and networks that it lists",
     imports: ["features/containers", "features/dns", "features/policy"],
   },

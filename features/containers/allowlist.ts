@@ -1,4 +1,4 @@
-/** A container's *allowlist*: the destinations in its label `weave.egress`, to which alone it may connect. features/egress enforces it. */
+/** A container's *allowlist*: the destinations in its label `weave.egress`, to which alone it may connect. features/allowlists enforces it. */
 import { apiError } from "../../api/error.ts";
 import { type DomainPattern, parseDomainPattern } from "../../base/domain-pattern.ts";
 import { shown } from "../../base/fields.ts";
@@ -56,7 +56,7 @@ export function allowlistOf(container: Described | undefined): Allowlist | undef
 }
 
 /** For a container with the label. `others`: its networks of other drivers, as users know them. @throws NETWORK_REFUSED */
-export function assertOnlyWeaves(name: string, others: readonly string[]): void {
+export function assertNoOtherNetworks(name: string, others: readonly string[]): void {
   if (others.length === 0) return;
   const text = `${name} has the label ${egressLabel}, which weave cannot enforce on ${others.join(" and ")}. Use only networks with the driver weave`;
   throw apiError("NETWORK_REFUSED", text, { container: name });

@@ -21,10 +21,11 @@ export interface ContainerSpec extends Reported {
   readonly ownNetworks: readonly OwnNetwork[];
   /** Only podman's: as in `InspectedContainer`. */
   readonly resolvConf?: string | undefined;
-  /** This and the next two are only Docker's, and are as in `EndpointRow`. */
+  /** This and the next three are only Docker's, and are as in `EndpointRow`. */
   readonly isForeign?: boolean;
   /** Absent: they stay as they were at the container's start. */
   readonly resolvers?: readonly string[] | undefined;
+  readonly dnsServers?: readonly string[] | undefined;
   readonly published?: readonly PublishedPort[] | undefined;
 }
 

@@ -59,10 +59,12 @@ export const RowSchema = v.object({
   isPod: v.optional(v.boolean()),
   /** Docker created the container on a network of another driver, and it is still on that network. */
   isForeign: v.optional(v.boolean()),
-  /** This and the next two are as the container's runtime last reported them. */
+  /** This and the next three are as the container's runtime last reported them. */
   ownNetworks: v.optional(v.array(v.object({ name: v.string(), hasEgress: v.boolean() }))),
   /** As `PodObject.resolvers`. */
   resolvers: v.optional(texts),
+  /** From `--dns` of the container or of dockerd. The router asks them for a container whose resolver is shut. */
+  dnsServers: v.optional(texts),
   published: v.optional(v.array(PublishedPortSchema)),
 });
 

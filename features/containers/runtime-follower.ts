@@ -128,7 +128,7 @@ export class RuntimeFollower {
   }
 
   #observed(row: EndpointRow, spec: ContainerSpec): Observed {
-    const { ownNetworks, published, resolvers } = spec;
+    const { ownNetworks, published, resolvers, dnsServers } = spec;
     // podman passes a container's names to its plugin, and does not change them while the container runs.
     const network = networkOf(row, spec);
     return {
@@ -136,6 +136,7 @@ export class RuntimeFollower {
       isForeign: spec.isForeign || undefined,
       ownNetworks,
       published,
+      dnsServers,
       ...(resolvers && { resolvers }),
       ...(network && { priority: network.priority, runtimeNames: this.#deps.names.ofRuntime(network.names) }),
     };

@@ -12,6 +12,7 @@ import { identityOf, isClosed, isRuntimeId, startsClosed } from "../../host/atta
 import type { ImageLabels } from "../../host/container-labels.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
+import { allowlistOf } from "./allowlist.ts";
 import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
 import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
@@ -103,6 +104,11 @@ export class StoredContainers {
   /** Those that run or are stopped. */
   existing(): readonly StoredContainer[] {
     return [...this.#all.values()].filter(({ removedAtMs }) => removedAtMs === undefined);
+  }
+
+  /** Whether a starting container has the label `weave.egress`. While its labels are unknown, it may be any stored container. */
+  mayHaveAllowlist(row: Pick<EndpointRow, "description">): boolean {
+    return row.description ? allowlistOf(row) !== undefined : this.existing().some(allowlistOf);
   }
 
   /** The container's description with these changes, or a new one. Does not store it. @throws as `describe` */

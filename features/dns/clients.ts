@@ -16,7 +16,7 @@ export interface Subnet {
 }
 
 /** A container's interface, as the DNS server needs it. */
-export type ClientRow = Attachment & Pick<EndpointRow, "resolvers">;
+export type ClientRow = Attachment & Pick<EndpointRow, "dnsServers">;
 
 export interface Clients {
   /** The networks of a container in the order of `searchOrder`, by each of its addresses and by its sandbox. */

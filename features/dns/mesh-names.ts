@@ -196,12 +196,15 @@ export class MeshNames {
     return this.server.lookUp(name.replace(/\.$/, ""), searchOrder(interfaces, this.#networkName), sandbox);
   }
 
-  /** The addresses of all replicas that have this name, for a container with these interfaces. */
+  /**
+   * The addresses of all replicas that have this name, for a container with these interfaces. A name outside the mesh's domain has none:
+   * on a separate network, any member can give a container the name of a public site.
+   */
   replicasOf(name: string, interfaces: readonly Attachment[]): readonly string[] {
     const { domain } = this.#options;
     const seen = this.server.index.seenFrom(searchOrder(interfaces, this.#networkName));
     const whole = name.includes(".") ? name : `${name}.${domain}`;
-    const [found] = (whole.endsWith(`.${domain}`) ? seen.named(whole) : seen.outside(name, domain)) ?? [];
+    const [found] = (whole.endsWith(`.${domain}`) ? seen.named(whole) : undefined) ?? [];
     return found === undefined ? [] : this.server.index.replicasOf(found).flatMap(({ addresses }) => addresses);
   }
 

@@ -34,15 +34,23 @@ test("the latest addresses stay for good, and earlier ones for the grace period 
   expect([ip(1), ip(3)].map((address) => resolutions.nameOf(address))).toEqual([undefined, "a"]);
 });
 
-test("a name that rotates its addresses pushes out only its own, and the limit reports itself only for fresh ones", () => {
+test("a name that rotates its addresses pushes out only its own, unless all are fresh; then the limit reports itself", () => {
   for (const everyMs of [5_000, 1]) {
     const resolutions = new Resolutions();
     resolutions.record(0, response("steady", ip(0)));
     for (let at = 1; at <= 2 * resolutionsMax; at++) resolutions.record(at * everyMs, response("rotating", ip(at)));
     expect(resolutions.all()).toHaveLength(resolutionsMax);
-    expect(resolutions.nameOf(ip(0))).toBe("steady");
+    expect(resolutions.nameOf(ip(0))).toBe(everyMs === 1 ? undefined : "steady");
     expect(resolutions.overflowedAt !== undefined).toBe(everyMs === 1);
   }
+});
+
+test("when old names fill the limit, a fresh address outlasts the next response for its name", () => {
+  const resolutions = new Resolutions();
+  for (let at = 0; at < resolutionsMax; at++) resolutions.record(0, response(`old${at}`, ip(0)));
+  for (const at of [1, 2, 3]) resolutions.record(graceMs + at, response("rotating", ip(at)));
+  expect([1, 2, 3].map((at) => resolutions.nameOf(ip(at)))).toEqual(["rotating", "rotating", "rotating"]);
+  expect(resolutions.overflowedAt).toBeUndefined();
 });
 
 test("each address that was sent is kept, a repeated response changes nothing, and a restart loses none", () => {

@@ -30,10 +30,10 @@ const cachedMs: Millis = 60_000;
 interface Latest {
   readonly resolutions: readonly Resolution[];
   readonly ttlSeconds: number;
-  readonly answeredAt: Millis;
+  readonly respondedAt: Millis;
 }
 
-interface Former extends Pick<Latest, "ttlSeconds" | "answeredAt"> {
+interface Former extends Pick<Latest, "ttlSeconds" | "respondedAt"> {
   readonly resolution: Resolution;
   readonly expiresAt: Millis;
 }
@@ -76,11 +76,11 @@ export class Resolutions {
     return hasChanged;
   }
 
-  /** Treats the superseded pairs with these addresses as if they had been superseded now. */
+  /** Treats the superseded pairs with these addresses as if they had been in a response and been superseded just now. */
   retain(now: Millis, addresses: ReadonlySet<string>): void {
     for (const [key, former] of [...this.#former].filter(([, { resolution }]) => addresses.has(resolution.address))) {
       this.#former.delete(key);
-      this.#former.set(key, { ...former, expiresAt: Math.max(former.expiresAt, now + graceMs) });
+      this.#former.set(key, { ...former, respondedAt: now, expiresAt: Math.max(former.expiresAt, now + graceMs) });
     }
   }
 
@@ -106,8 +106,8 @@ export class Resolutions {
     }));
   }
 
-  #replace(now: Millis, question: string, { name, addresses, ttlSeconds }: Resolved): boolean {
-    const before = this.#latest.get(question);
+  #replace(now: Millis, nameAndFamily: string, { name, addresses, ttlSeconds }: Resolved): boolean {
+    const before = this.#latest.get(nameAndFamily);
     const superseded = new Map(before?.resolutions.map((resolution) => [keyOf(resolution), resolution]));
     let hasOthers = false;
     const resolutions = addresses.map((address) => {
@@ -121,21 +121,32 @@ export class Resolutions {
     if (before !== undefined) {
       const expiresAt = now + 1_000 * before.ttlSeconds + graceMs;
       for (const [key, resolution] of superseded)
-        this.#former.set(key, { resolution, expiresAt, ttlSeconds: before.ttlSeconds, answeredAt: before.answeredAt });
+        this.#former.set(key, {
+          resolution,
+          expiresAt,
+          ttlSeconds: before.ttlSeconds,
+          respondedAt: before.respondedAt,
+        });
     }
     this.#latestCount += resolutions.length - (before?.resolutions.length ?? 0);
-    this.#latest.delete(question);
-    this.#latest.set(question, { resolutions, ttlSeconds: Math.min(ttlSeconds, ttlSecondsMax), answeredAt: now });
+    this.#latest.delete(nameAndFamily);
+    this.#latest.set(nameAndFamily, { resolutions, ttlSeconds: Math.min(ttlSeconds, ttlSecondsMax), respondedAt: now });
     return hasOthers || superseded.size > 0;
   }
 
-  /** Superseded addresses go first, so that a name that rotates its addresses does not push out the other names. */
+  /**
+   * Superseded addresses go first, so that a name that rotates its addresses does not push out the other names. A fresh one outlasts
+   * older names, because its client may not have connected yet.
+   */
   #evictOldest(now: Millis): void {
-    const source = this.#former.size > 0 ? this.#former : this.#latest;
+    const [[former], [latest]] = [this.#former.values(), this.#latest.values()];
+    const isFormerDue =
+      former !== undefined && former.respondedAt <= Math.max(now - cachedMs, latest?.respondedAt ?? now);
+    const source = isFormerDue ? this.#former : this.#latest;
     const [key, oldest] = source.entries().next().value as [string, Former | Latest];
     source.delete(key);
     if ("resolutions" in oldest) this.#latestCount -= oldest.resolutions.length;
-    if (now - oldest.answeredAt < cachedMs) this.overflowedAt = now;
+    if (now - oldest.respondedAt < cachedMs) this.overflowedAt = now;
     this.#all = undefined;
   }
 

@@ -339,7 +339,7 @@ export class DnsServer {
     return this.#upstream.ask(query, isStream, this.#quotaKey(client), {
       server,
       netns: this.#sandboxes.get(client)?.netns,
-      chosen: row?.resolvers,
+      chosen: row?.dnsServers,
     });
   }
 }

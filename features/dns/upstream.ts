@@ -10,7 +10,6 @@ import { connect, Socket } from "node:net";
 import { familyOf } from "../../base/ip.ts";
 import { dockersResolver } from "../../host/dns-ports.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
-import { resolvedConf } from "../../host/resolved.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { numberedAs, passedOn, questionEnd } from "./query.ts";
 import { connectIn } from "./sandbox.ts";
@@ -36,7 +35,7 @@ interface Via {
   readonly server?: string | undefined;
   /** The namespace of Docker's resolver. */
   readonly netns?: string | undefined;
-  /** The servers that Docker's resolver would ask. Only those that the host does not use count: they are from `--dns`. */
+  /** The servers of Docker's option `--dns`. */
   readonly chosen?: readonly string[] | undefined;
 }
 
@@ -45,8 +44,6 @@ export class Upstream {
   readonly #underWay = new Map<string, Promise<Buffer | undefined>>();
   readonly #quota = new ClientQuota(queriesMax);
   #servers: readonly string[] = [];
-  /** The servers that systemd-resolved asks. */
-  #behindStub: readonly string[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
   /** The server that answered last is asked first. */
   #first: string | undefined;
@@ -77,17 +74,13 @@ export class Upstream {
     if (now >= this.#readAt + rereadMs) {
       this.#readAt = now;
       this.#servers = serversIn(resolvConf).filter((address) => !this.#isOwn(address));
-      this.#behindStub = serversIn(resolvedConf);
     }
     return this.#servers;
   }
 
   #serversFor({ chosen = [] }: Via): readonly string[] {
-    const { servers } = this;
     const others = chosen.filter((address) => !this.#isOwn(address));
-    return others.every((address) => servers.includes(address) || this.#behindStub.includes(address))
-      ? servers
-      : others;
+    return others.length > 0 ? others : this.servers;
   }
 
   /** A query that is under way already is not sent again. */

@@ -30,7 +30,7 @@ import { numberOf } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 import { DaemonFiles } from "./daemon-files.ts";
 import { type DockerNetwork, findNetwork, isWeaves, KnownNetworks, parseNetwork } from "./known-networks.ts";
-import { serversAskedInside } from "./upstream-servers.ts";
+import { serversAskedInside, withoutLoopback } from "./upstream-servers.ts";
 
 /** A container during Docker's call `Join`. Its aliases, its health and its ports are not known yet. */
 export interface StartingContainer extends ContainerSpec {
@@ -141,6 +141,7 @@ export class DockerAdapter implements RuntimeAdapter {
       isHealthy: isHealthy(container),
       // Docker keeps the host's servers as they were at the container's start, and so does the row.
       resolvers: dnsServers.length > 0 ? await this.resolversFor(dnsServers) : undefined,
+      dnsServers: this.#chosenServers(dnsServers),
       // Without Docker's rules, docker-proxy carries all connections, as any other program of the host might.
       published: published.length > 0 && this.files.writesRules() ? published : undefined,
     };
@@ -196,8 +197,15 @@ export class DockerAdapter implements RuntimeAdapter {
       joined.filter(({ on }) => isWeaves(on)),
       ({ on }) => on.name,
     );
-    const resolvers = await this.resolversFor(this.files.dnsServersOf(container.id));
-    return { ...spec, resolvers, multicastNetwork: spec.isForeign ? undefined : first?.on.id };
+    const given = this.files.dnsServersOf(container.id);
+    const [resolvers, dnsServers] = [await this.resolversFor(given), this.#chosenServers(given)];
+    return { ...spec, resolvers, dnsServers, multicastNetwork: spec.isForeign ? undefined : first?.on.id };
+  }
+
+  /** As `EndpointRow.dnsServers`. A loopback address means a server inside the container, which the router does not ask. */
+  #chosenServers(given: readonly unknown[]): readonly string[] | undefined {
+    const servers = withoutLoopback(given.length > 0 ? given : this.files.option("dns"));
+    return servers.length > 0 ? servers : undefined;
   }
 
   /** As `EndpointRow.resolvers`. `given`: the container's `--dns`. */

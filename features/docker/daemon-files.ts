@@ -1,6 +1,6 @@
 /** Reads the options and files of a running dockerd that its API does not report. Their layout is private, so each use has a fallback. */
 import { existsSync } from "node:fs";
-import { type Fields, fieldsIn, listAt } from "../../base/fields.ts";
+import { type Fields, fieldsAt, fieldsIn, listAt } from "../../base/fields.ts";
 import { type DockerDaemon, openFilesOf } from "../../host/docker-daemon.ts";
 import { readText } from "../../host/text-file.ts";
 
@@ -29,6 +29,13 @@ export class DaemonFiles {
   dnsServersOf(id: string): readonly unknown[] {
     const folder = this.containersFolder();
     return listAt(jsonAt(folder && `${folder}/${id}/hostconfig.json`), "Dns");
+  }
+
+  /** The names of a container's networks, for the time in which Docker starts and its API does not answer. */
+  networksOf(id: string): readonly string[] {
+    const folder = this.containersFolder();
+    const settings = fieldsAt(jsonAt(folder && `${folder}/${id}/config.v2.json`), "NetworkSettings");
+    return Object.keys(fieldsAt(settings, "Networks"));
   }
 
   /** As `containersFolder`, but undefined before release 28, whose files /etc/hosts need no correction. */

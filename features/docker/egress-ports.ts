@@ -257,7 +257,12 @@ export class EgressPorts {
   async #hold(): Promise<void> {
     const isHolding = this.#awaited.size > 0;
     const known = isHolding ? [...(await this.#portsOfBridge()).others, ...this.#guarded.keys()] : undefined;
-    const table = heldPortsTable(known, this.#deps.clock.now());
+    const { endpoints, containers } = this.#deps.overlay;
+    const isLasting = [...this.#awaited].some((port) => {
+      const row = endpoints.get(port);
+      return row !== undefined && containers.stored.mayHaveAllowlist(row);
+    });
+    const table = heldPortsTable(known, this.#deps.clock.now(), isLasting);
     const held = isHolding ? table : "none";
     if (this.#isClosed || isDeepStrictEqual(held, this.#held)) return;
     this.#held = undefined;

@@ -11,7 +11,7 @@ import { ipOf } from "../../base/ip.ts";
 import { dockerPartOf, type Sandbox, sandboxOf } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { assertOnlyWeaves, egressLabel } from "../containers/allowlist.ts";
+import { assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
 import { settingsIn } from "../containers/descriptions.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
@@ -126,7 +126,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   if (container === undefined && wasUp)
     throw refusal("Docker did not report the container's labels in time. Start it again");
   if (container?.labels?.[egressLabel] !== undefined)
-    assertOnlyWeaves(
+    assertNoOtherNetworks(
       container.name,
       container.ownNetworks.map(({ name }) => `the network ${name}`),
     );
@@ -135,7 +135,11 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   if (container !== undefined) await assertNotAttached(before, container, textAt(request, "SandboxKey") ?? "", overlay);
   const sandbox = await sandboxFor(request, before, container, overlay);
   const resolvers = container?.resolvers ?? (await adapter.resolversFor([]));
-  await containers.lifeCycle.run({ kind: "report", ports: { [port]: { sandbox, resolvers } }, container });
+  await containers.lifeCycle.run({
+    kind: "report",
+    ports: { [port]: { sandbox, resolvers, dnsServers: container?.dnsServers } },
+    container,
+  });
   // Docker sends no event when it joins an endpoint again.
   if (before.description) void overlay.follower.refresh(idOf(before));
   const row = existingRowOf(request, overlay);

@@ -8,16 +8,18 @@
  * and takes the labels from its store.
  */
 import { formatIpv4 } from "../../base/address.ts";
+import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import { type Sandbox, sandboxOf } from "../../host/attachment.ts";
 import { pathInDocker } from "../../host/docker-daemon.ts";
 import { readText } from "../../host/text-file.ts";
-import { allowlistOf, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
+import { allowlistOf, assertNoOtherNetworks, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
 import { shutResolver } from "../containers/allowlist-guards.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
+import { defaultNetworkName } from "../networks/network.ts";
 import type { DockerAdapter } from "./adapter.ts";
 import { refusal } from "./error.ts";
 import { type Paused, raiseBarrier } from "./start-barrier.ts";
@@ -48,9 +50,9 @@ export class FirstQueries {
     if (this.#held.has(sandbox.key)) return;
     try {
       if (sandbox.isDnsLate) {
-        if (this.#mayHaveAllowlist(row) || this.server?.isNeeded())
+        if (this.#overlay.containers.stored.mayHaveAllowlist(row) || this.server?.isNeeded())
           await this.#holdStart(row, sandbox.key, waitingName);
-      } else if (this.#mayHaveAllowlist(row)) await this.#shutNow(row, sandbox.key);
+      } else if (this.#overlay.containers.stored.mayHaveAllowlist(row)) await this.#shutNow(row, sandbox.key);
     } catch (error) {
       this.#fail(row, error as Error);
     }
@@ -58,13 +60,12 @@ export class FirstQueries {
 
   /** About running containers whose label has no effect, or that could open the resolver again. O(containers). */
   warnings(): readonly string[] {
-    const restricted = new Set(this.#overlay.endpoints.all().filter(allowlistOf).map(idOf));
     return [...this.#adapter.containers.values()].flatMap(
-      ({ id, name, isRunning, labels, mayChangeRules, ...container }) => {
+      ({ name, isRunning, labels, mayChangeRules, ...container }) => {
         if (!isRunning || labels[egressLabel] === undefined) return [];
         const isOnWeave = container.networks.length > container.ownMemberships.length;
-        if (!isOnWeave && !restricted.has(id)) return unenforcedWarning(name);
-        if (!isOnWeave || !mayChangeRules) return [];
+        if (!isOnWeave) return unenforcedWarning(name);
+        if (!mayChangeRules) return [];
         return `the container ${name} has the label ${egressLabel}, but can open Docker's resolver again and send data in DNS queries. Create it without --privileged and without the capability NET_ADMIN`;
       },
     );
@@ -89,16 +90,12 @@ export class FirstQueries {
       .finally(() => this.#held.delete(key));
   }
 
-  #mayHaveAllowlist(row: EndpointRow): boolean {
-    return row.description
-      ? allowlistOf(row) !== undefined
-      : this.#overlay.containers.stored.existing().some(allowlistOf);
-  }
-
   /** A container without an allowlist starts anyway. Rules with `domainNames` may then refuse its first connection. */
-  #fail(row: EndpointRow, { message }: Error): void {
+  #fail(row: EndpointRow, error: Error): void {
+    if (error instanceof WeaveError && error.code === "NETWORK_REFUSED") throw error;
+    const { message } = error;
     const subject = row.description ? `${row.description.name}, which has` : "a container that may have";
-    if (this.#mayHaveAllowlist(row))
+    if (this.#overlay.containers.stored.mayHaveAllowlist(row))
       throw refusal(`cannot shut Docker's resolver for ${subject} the label ${egressLabel}: ${message}`);
     this.#event(event("warn", "docker-dns-incomplete", { reason: message }));
   }
@@ -114,19 +111,31 @@ export class FirstQueries {
 
   async #prepare(row: EndpointRow, key: string, paused: readonly Paused[]): Promise<void> {
     const container = this.#among(paused, row);
-    if (!(await this.#shutIfRestricted(row, container))) await this.server?.enter(key, container);
+    if (container !== undefined && !(await this.#shutIfRestricted(row, container)))
+      await this.server?.enter(key, container);
   }
 
   /** Returns whether the container has an allowlist. */
   async #shutIfRestricted(row: EndpointRow, { id, netns }: Paused): Promise<boolean> {
     const { kernel, stored } = this.#overlay.containers;
     const isRestricted = (allowlistOf(row) ?? allowlistOf(stored.get(id))) !== undefined;
-    if (isRestricted) await kernel.writeInside(netns, egressLabel, shutResolver);
-    return isRestricted;
+    if (!isRestricted) return false;
+    // With its labels, the container's networks were checked too.
+    const others = row.description ? [] : this.#adapter.files.networksOf(id).filter((name) => !this.#isWeaves(name));
+    assertNoOtherNetworks(
+      stored.get(id)?.name ?? id,
+      others.map((name) => `the network ${name}`),
+    );
+    await kernel.writeInside(netns, egressLabel, shutResolver);
+    return true;
   }
 
-  /** Without labels the row is known only by its address, which Docker has written into the container's /etc/hosts. */
-  #among(paused: readonly Paused[], { description, addresses }: EndpointRow): Paused {
+  #isWeaves(network: string): boolean {
+    return network === defaultNetworkName || this.#adapter.networks.names().includes(network);
+  }
+
+  /** Undefined: the container is not among them, and has no allowlist. Without labels the row is known only by its address, which Docker has written into the container's /etc/hosts. */
+  #among(paused: readonly Paused[], { description, addresses }: EndpointRow): Paused | undefined {
     const hasAddress = (id: string) => {
       const lines = readText(`${this.#adapter.files.containersFolder()}/${id}/hosts`)?.split("\n") ?? [];
       return addresses.some(({ address }) => lines.some((line) => line.startsWith(`${formatIpv4(address)}\t`)));
@@ -136,6 +145,11 @@ export class FirstQueries {
     const { stored } = this.#overlay.containers;
     const restricted = found.filter(({ id }) => allowlistOf(stored.get(id)));
     const [container, ...others] = restricted.length > 0 ? restricted : found.slice(0, 1);
+    // Another runtime than runc must not fail the start of a container that is certainly none of those with an allowlist.
+    const isRuledOut = () =>
+      this.#adapter.files.containersFolder() !== undefined &&
+      !stored.existing().some((other) => allowlistOf(other) && hasAddress(other.description?.id ?? ""));
+    if (container === undefined && description === undefined && isRuledOut()) return undefined;
     if (container === undefined || others.length > 0)
       throw new Error(
         "the router does not find the container's first process. Use the runtime runc, or Docker 28 or later",

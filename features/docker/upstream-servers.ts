@@ -24,6 +24,6 @@ export async function serversAskedInside(
   return (await release()) >= asksFromHostSince ? [] : withoutLoopback(ofHost);
 }
 
-function withoutLoopback(servers: readonly unknown[]): readonly string[] {
+export function withoutLoopback(servers: readonly unknown[]): readonly string[] {
   return servers.flatMap((one) => parseIp(String(one)) ?? []).filter((ip) => !isLoopback(ip));
 }

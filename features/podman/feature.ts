@@ -12,7 +12,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { weavePrefix } from "../../host/container-labels.ts";
 import { podmanProgram } from "../../host/podman.ts";
-import { allowlistOf, assertOnlyWeaves, egressLabel } from "../containers/allowlist.ts";
+import { allowlistOf, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { interfaceNamesOf, interfaceTable } from "../containers/allowlist-guards.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import { checkedAddress } from "../containers/dns-name.ts";
@@ -205,7 +205,7 @@ async function guardInterfaces(
   if (!allowlistOf(stored.get(owner.container)) && !Object.hasOwn(created?.labels ?? {}, egressLabel)) return;
   const ours = interfaceNamesOf(endpoints.all().filter(({ containerId }) => containerId === owner.container));
   const others = (await kernel.ethernetsIn(netns)).filter((other) => !ours.includes(other));
-  assertOnlyWeaves(
+  assertNoOtherNetworks(
     name,
     others.map((other) => `podman's network at its interface ${other}`),
   );

@@ -1,5 +1,5 @@
 /** Finds podman's running containers whose label `weave.egress` has no effect. The plugin never hears of containers on other networks. */
-import { ignoreError } from "../../base/ignored-errors.ts";
+import { ignoring } from "../../base/error.ts";
 import type { Task } from "../../host/periodic.ts";
 import type { PodmanProgram } from "../../host/podman.ts";
 import { allowlistOf, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
@@ -31,11 +31,11 @@ export class StrayLabels {
   async #check(): Promise<void> {
     const monitors = this.#podman.monitors();
     if (monitors === this.#monitors) return;
-    this.#monitors = monitors;
     const words = ["ps", "--no-trunc", `--filter=label=${egressLabel}`, "--format={{.ID}} {{.Names}}"];
-    const listed =
-      monitors === "" ? undefined : await this.#podman.run(words).catch(() => ignoreError("podman-may-be-missing"));
+    // CRI-O has the same monitors, and may run without podman. After other errors the task is repeated.
+    const listed = monitors === "" ? undefined : await this.#podman.run(words).catch(ignoring("HOST_COMMAND_MISSING"));
     const lines = listed?.stdout.split("\n").filter((line) => line !== "") ?? [];
+    this.#monitors = monitors;
     this.#labelled = lines.map((line) => line.split(" ")).map(([id = "", name = id]) => ({ id, name }));
   }
 }

@@ -124,12 +124,18 @@ export class HostPolicy {
     return this.#mesh.resolved.areNeededBy(this.#mesh.objects.policies);
   }
 
-  /** Resolves when rules with `domainNames` have the addresses of all responses so far. Undefined: they have them already. */
-  enforceResponses(): Promise<void> | undefined {
+  /** Resolves when rules with `domainNames` have the addresses that this container has got. Undefined: they have them already. */
+  enforceResponses(receiver: Attachment): Promise<void> | undefined {
     if (!this.#hasBegun || !this.hasDomainNames) return undefined;
-    const resolved = this.#mesh.resolved.read(this.#mesh.rows(), this.#mesh.objects.policies);
+    const [address = ""] = judgedAddresses(receiver);
     // A failure is retried, and must not keep containers from resolving names.
-    return resolved === this.#meshRules.resolved ? undefined : this.#meshRules.reconcileOrRetry();
+    const isInForce = this.#readResolved().get(address) === this.#meshRules.resolved?.get(address);
+    return isInForce ? undefined : this.#meshRules.reconcileOrRetry();
+  }
+
+  /** Whether rules with `domainNames` permit this container any address. */
+  permitsByName(row: Attachment): boolean {
+    return this.#meshRules.resolved?.has(judgedAddresses(row)[0] ?? "") === true;
   }
 
   /** For other features that need bridged frames to pass the rules of IP. @throws as `filterBridgedFrames` */
@@ -294,7 +300,11 @@ export class HostPolicy {
   async #followExpiry(): Promise<void> {
     if (!this.hasDomainNames) return;
     await this.#mesh.resolved.retainConnected(this.#mesh.rows());
-    await this.enforceResponses();
+    if (this.#readResolved() !== this.#meshRules.resolved) await this.#meshRules.reconcileOrRetry();
+  }
+
+  #readResolved() {
+    return this.#mesh.resolved.read(this.#mesh.rows(), this.#mesh.objects.policies);
   }
 
   async #inBoth(run: (rules: DomainRules) => Promise<void>): Promise<void> {

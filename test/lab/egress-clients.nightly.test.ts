@@ -36,11 +36,9 @@ for _ in range(200):
 print(1000 * statistics.median(times))`;
 
 beforeAll(async () => {
-  await run(
-    "apt-get",
-    ["install", "-y", "--no-install-recommends", "python3-pip", "npm", "git", "default-jdk-headless", "golang-go"],
-    { timeoutMs: 280_000 },
-  );
+  await run("apt-get", ["install", "-y", "--no-install-recommends", "python3-pip", "git", "default-jdk-headless"], {
+    timeoutMs: 280_000,
+  });
   await lab.file("clients/client.go", goClient);
   await lab.file("clients/Client.java", javaClient);
   await lab.file("clients/first.py", firstConnections);

@@ -176,6 +176,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
 
     await sh("h1", "docker run -d --name stray -l weave.egress= busybox; docker network connect bridge job");
     await soon(status).toMatch(/job has the label weave.egress, but is also on the network bridge.*/);
+    expect(await says("h1", "weave attach stray")).toContain("must hold from the container's start");
     await soon(status).toContain("stray has the label weave.egress, which has no effect");
     await soon(() => gets(forbidden.ipv4, 1)).toBe(false);
     await sh("h1", "docker network disconnect bridge job; docker rm -f stray both");
@@ -218,6 +219,9 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     const starting = says("h1", "docker start late");
     await soon(() => existsSync(`${lab.folder}/held`)).toBe(true);
     await labKill(lab.name, "h1", "router");
+    // The router may not have found the egress interface yet, so its hold must not expire.
+    if (release < 28)
+      expect(await sh("h1", "nft list set bridge weave held.held")).toMatch(/elements = { host, [a-z, ]+}/);
     await rm(`${lab.folder}/hold`);
     // Docker repeats its calls to the plugin until a router answers.
     await soon(() => says("h1", `cat ${lab.folder}/h1/log`)).toMatch(/Unable to connect to plugin/i);
@@ -230,11 +234,14 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
 
   test("after a reboot the resolver is shut before the first instruction, and only in this container", async () => {
     await sh("h1", "docker run -d --name plain --restart always --network weave busybox");
+    await sh("h1", "docker run -d --name both --restart always --network weave -l weave.egress= busybox");
+    await sh("h1", "docker network connect bridge both");
     await lab.reboot();
     await sh("h1", `rm ${lab.folder}/start-*`);
     await lab.startDockerWithStub(release);
     await soon(() => Promise.all(["job", "plain"].map(lab.resolverAtStart))).toEqual(["shut", "open"]);
     await soon(() => gets("api.example.com", 2)).toBe(true);
+    expect(await says("h1", "docker inspect -f {{.State.Running}} both")).toBe("false\n");
     await attachOthers("-again");
     expect(await leaksOf("job")).toEqual([]);
     expect(await sh("h1", "docker exec plain nslookup -type=a example.net")).toContain(forbidden.ipv4);

@@ -16,8 +16,8 @@ const all = { except: [] };
 
 export const areas: Readonly<Record<string, Area>> = {
   allowlists: {
-    code: { "features/egress/permissions.ts": all, "features/egress/query-screen.ts": all },
-    tests: ["features/egress/permissions.access.test.ts"],
+    code: { "features/allowlists/permissions.ts": all, "features/allowlists/query-screen.ts": all },
+    tests: ["features/allowlists/permissions.access.test.ts"],
   },
   leases: {
     code: {

@@ -65,7 +65,10 @@ export interface Report {
 /** Facts about an interface that the router cannot refuse. They stay in the row even if the container's labels are refused. */
 export interface Observed
   extends Partial<
-    Pick<EndpointRow, "isUnhealthy" | "priority" | "isForeign" | "ownNetworks" | "resolvers" | "published">
+    Pick<
+      EndpointRow,
+      "isUnhealthy" | "priority" | "isForeign" | "ownNetworks" | "resolvers" | "dnsServers" | "published"
+    >
   > {
   /** They replace the names that the runtime gave earlier. */
   readonly runtimeNames?: readonly RowName[] | undefined;

@@ -4,7 +4,7 @@ import { ignoreError } from "../../base/ignored-errors.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import { type Attachment, identityOf, startsClosed } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { Task } from "../../host/periodic.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
@@ -20,6 +20,8 @@ import { allowlistTables, type OwnRules, ownRules, type Permissions, type Sender
 
 interface Deps extends Pick<FeatureContext, "kernel" | "event">, ScreenDeps {
   readonly names: MeshNames;
+  /** Whether a rule with `domainNames` depends on the responses that this container gets. */
+  hasNamesInPolicy(row: EndpointRow): boolean;
   /** Connections between two containers pass the rules of IP once this has resolved. @throws HOST_REQUIREMENT_MISSING */
   filterBridgedFrames(): Promise<void>;
 }
@@ -34,14 +36,14 @@ interface Restricted extends Sender, OwnRules {
   readonly inMesh: string;
 }
 
-/** The mesh's addresses are in quarantine for a minute before another container gets them. */
+/** How often the rules follow the mesh's names. An address is in quarantine for a minute before another container gets it. */
 const checkEveryMs: Millis = 1_000;
 /** Flows are judged when the kernel's counters are read, which may be after the container's end. */
 const keptAfterEndMs: Millis = 60_000;
 const overflowShownMs: Millis = 3_600_000;
 
-export class HostEgress implements Feature {
-  readonly name = "egress";
+export class HostAllowlists implements Feature {
+  readonly name = "allowlists";
   readonly tasks: readonly Task[] = [{ everyMs: checkEveryMs, run: () => this.#check() }];
   readonly #deps: Deps;
   /** By the container's id. */
@@ -52,6 +54,8 @@ export class HostEgress implements Feature {
   #read: { readonly rows: readonly EndpointRow[]; readonly names: number } | undefined;
   /** Settles when the rules of `#restricted` are in force. Undefined: they must be declared. */
   #declared: Promise<void> | undefined;
+  /** The containers as the rules in force have them. */
+  readonly #inForce = new WeakSet<Restricted>();
   /** The addresses whose earlier connections are forgotten. */
   #cleared = new Set<string>();
   readonly #screen: AllowlistScreen;
@@ -62,7 +66,7 @@ export class HostEgress implements Feature {
     this.#deps = deps;
     this.#screen = new AllowlistScreen(deps, (address) => this.#ended.has(address));
     deps.names.server.screen = this.#screen;
-    deps.names.server.beforeResponse.push((row) => (this.#allowlistAt(row) ? this.#reconcile() : undefined));
+    deps.names.server.beforeResponse.push((row) => this.#enforceResponses(row));
   }
 
   async begin(): Promise<void> {
@@ -85,6 +89,11 @@ export class HostEgress implements Feature {
     if (allowlist === undefined) return;
     const refusal = (text: string) =>
       apiError("NETWORK_REFUSED", `${row.name} has the label ${egressLabel}, ${text}`, { container: row.containerId });
+    const isOfPlugin = (other: Attachment) => startsClosed(other) && identityOf(other) === identityOf(row);
+    if (![row, ...this.#deps.endpoints.all()].some(isOfPlugin))
+      throw refusal(
+        "which must hold from the container's start. Create the container on a network with the driver weave",
+      );
     if (row.allowed?.length)
       throw refusal("so it cannot send from further addresses. Remove weave.allow-address or --allow-address");
     if (this.#deps.names.servedDomain() === undefined && allowlist.some((entry) => "name" in entry))
@@ -102,13 +111,14 @@ export class HostEgress implements Feature {
   }
 
   warnings(): readonly string[] {
-    const { clock, names } = this.#deps;
-    const overflowing = [...this.#restricted.values()].flatMap(({ rows: [row] }) => {
-      const at = row && names.server.resolvedNames.of(row).overflowedAt;
-      if (row === undefined || at === undefined || clock.now() - at > overflowShownMs) return [];
-      return `the container ${row.name} got more than ${resolutionsMax} addresses by DNS within a minute, so connections to the oldest are refused until it queries their names again. Add their networks to its label ${egressLabel}`;
+    const { clock, names, endpoints, hasNamesInPolicy } = this.#deps;
+    const overflowing = endpoints.all().flatMap((row) => {
+      const at = names.server.resolvedNames.of(row).overflowedAt;
+      if (at === undefined || clock.now() - at > overflowShownMs || !(allowlistOf(row) ?? hasNamesInPolicy(row)))
+        return [];
+      return `the container ${row.name} got more than ${resolutionsMax} addresses by DNS within a minute, so connections to the oldest are refused until it queries their names again. Permit their networks too, not only their names`;
     });
-    return [this.#problem ?? [], this.#ownNetworkWarnings(), overflowing].flat();
+    return [this.#problem ?? [], this.#ownNetworkWarnings(), [...new Set(overflowing)]].flat();
   }
 
   /** Returns a judge that also denies what an allowlist does not permit. */
@@ -125,6 +135,15 @@ export class HostEgress implements Feature {
     const ended = this.#ended.get(from);
     const permissions = sender?.permissions ?? (ended === undefined || isTaken() ? undefined : ended.permissions);
     return permissions !== undefined && !sender?.addresses.includes(to) && !permits(permissions, to, service);
+  }
+
+  /** Resolves when the rules permit the addresses that this container has got. Undefined: they do, whatever other containers wait for. */
+  #enforceResponses(receiver: Attachment): Promise<void> | undefined {
+    const row = this.#rowOf(receiver);
+    if (row === undefined || allowlistOf(row) === undefined) return undefined;
+    const declared = this.#reconcile();
+    const container = this.#restricted.get(idOf(row));
+    return container !== undefined && this.#inForce.has(container) ? undefined : declared;
   }
 
   #rowOf({ hostInterface }: Attachment): EndpointRow | undefined {
@@ -162,9 +181,15 @@ export class HostEgress implements Feature {
     const protection = this.#restricted.size > 0 ? { protection: `the rules of the label ${egressLabel}` } : {};
     const declared = this.#deps.kernel.set(this.name, { ...protection, tables });
     this.#declared = declared;
-    declared.catch(() => {
-      if (this.#declared === declared) this.#declared = undefined;
-    });
+    const containers = [...this.#restricted.values()];
+    declared.then(
+      () => {
+        for (const container of containers) this.#inForce.add(container);
+      },
+      () => {
+        if (this.#declared === declared) this.#declared = undefined;
+      },
+    );
     return declared;
   }
 
