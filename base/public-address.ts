@@ -29,7 +29,7 @@ const special = [
 /** RFC 6052. On a network with only IPv6, all sites with only IPv4 have their addresses here. */
 const nat64 = "64:ff9b::/96" as Prefix;
 
-/** `local`: the mesh's ranges and the host's own addresses, which need not be private. */
+/** `local`: the mesh's ranges, which need not be private. */
 export function isPublicAddress(address: Ip, local: readonly Prefix[]): boolean {
   if (prefixContains(nat64, address)) return isPublicAddress(ipFromBytes(ipBytes(address).subarray(12)), local);
   if (familyOf(address) === "IPv6" && !prefixContains(publicIpv6, address)) return false;

@@ -82,6 +82,7 @@ export function featuresOf(
   const { resolvedNames, beforeResponse } = names.server;
   policy.follow({
     of: (row) => resolvedNames.of(row).all(),
+    revisionOf: (row) => resolvedNames.of(row).revision,
     isPublic: (address) => names.isPublic(address),
     retain: (row, addresses) => resolvedNames.of(row).retain(context.clock.now(), addresses),
   });

@@ -7,11 +7,12 @@ import type { Millis } from "../../base/time.ts";
 import { type Attachment, identityOf, startsClosed } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import type { Task } from "../../host/periodic.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { forgetConnections } from "../../host/tracked-connections.ts";
 import { type Allowlist, allowlistOf, egressLabel } from "../containers/allowlist.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
-import { type Resolution, resolutionsMax } from "../dns/resolutions.ts";
+import { resolutionsMax } from "../dns/resolutions.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
 import { permissionsOf, permits } from "./permissions.ts";
@@ -31,7 +32,8 @@ interface Restricted extends Sender, OwnRules {
   readonly rows: readonly EndpointRow[];
   readonly permissions: Permissions;
   readonly derive: ReturnType<typeof permissionsOf>;
-  readonly resolutions: readonly Resolution[];
+  /** `Resolutions.revision` when `permissions` were derived. */
+  readonly revision: number;
   /** The addresses of the mesh's names in its allowlist, as one text. */
   readonly inMesh: string;
 }
@@ -58,6 +60,8 @@ export class HostAllowlists implements Feature {
   readonly #inForce = new WeakSet<Restricted>();
   /** The addresses whose earlier connections are forgotten. */
   #cleared = new Set<string>();
+  /** Deriving the rules is O(addresses). So under a flood of queries, all responses that wait for one change share the next. */
+  readonly #reconcileBatch = coalesced(() => this.#reconcile());
   readonly #screen: AllowlistScreen;
   #reported: ReadonlySet<string> = new Set();
   #problem: string | undefined;
@@ -141,9 +145,13 @@ export class HostAllowlists implements Feature {
   #enforceResponses(receiver: Attachment): Promise<void> | undefined {
     const row = this.#rowOf(receiver);
     if (row === undefined || allowlistOf(row) === undefined) return undefined;
-    const declared = this.#reconcile();
+    const { names, endpoints } = this.#deps;
     const container = this.#restricted.get(idOf(row));
-    return container !== undefined && this.#inForce.has(container) ? undefined : declared;
+    const isCurrent =
+      container?.revision === names.server.resolvedNames.of(row).revision &&
+      this.#read?.rows === endpoints.all() &&
+      this.#read.names === names.server.index.revision;
+    return isCurrent && this.#inForce.has(container) ? undefined : this.#reconcileBatch();
   }
 
   #rowOf({ hostInterface }: Attachment): EndpointRow | undefined {
@@ -210,8 +218,9 @@ export class HostAllowlists implements Feature {
     const rows = before !== undefined && areSameItems(before.rows, present) ? before.rows : present;
     const first = rows[0] as EndpointRow;
     const allowlist = allowlistOf(first) ?? [];
-    const resolutions = names.server.resolvedNames.of(first).all();
-    const isSame = before?.rows === rows && before.resolutions === resolutions;
+    const resolutions = names.server.resolvedNames.of(first);
+    const { revision } = resolutions;
+    const isSame = before?.rows === rows && before.revision === revision;
     if (isSame && isSameMesh) return before;
     const replicas = new Map(
       allowlist.flatMap((entry) => ("name" in entry ? [[entry.name, names.replicasOf(entry.name, rows)]] : [])),
@@ -221,7 +230,8 @@ export class HostAllowlists implements Feature {
     const derive = before?.derive ?? permissionsOf(allowlist);
     const permissions = derive({
       inMesh: (name) => replicas.get(name) ?? [],
-      resolutions,
+      resolutions: resolutions.all(),
+      isOwn: (address) => names.isOwn(address),
       isPublic: (address) => names.isPublic(address),
     });
     const key = first.hostInterface;
@@ -230,7 +240,7 @@ export class HostAllowlists implements Feature {
       ...(egressInterface ? [egressInterface.port] : []),
     ]);
     const addresses = rows.flatMap(sourcesOf);
-    return { key, ports, addresses, rows, permissions, derive, resolutions, inMesh, ...ownRules(key, permissions) };
+    return { key, ports, addresses, rows, permissions, derive, revision, inMesh, ...ownRules(key, permissions) };
   }
 
   #addresses(): Set<string> {

@@ -29,6 +29,8 @@ test.each([
   ["192.168.6.10", "TCP 22", false],
   ["10.32.0.5", "TCP 5432", true],
   ["10.32.0.5", "TCP 22", false],
+  ["10.32.0.1", "TCP 5432", true],
+  ["10.32.0.1", "TCP 22", false],
   ["10.32.0.6", "TCP 80", false],
 ])("%s %s: %s", (to, text, isPermitted) => {
   const resolutions = [
@@ -37,10 +39,11 @@ test.each([
     ["example.org", "203.0.113.3"],
     ["rebound.example.org", "192.168.5.10"],
   ].map(([name = "", address]) => ({ name, address: address as Ip }));
-  const inMesh = (name: string) => ({ db: ["10.32.0.5"], "*.example.org": ["10.32.0.6"] })[name] ?? [];
+  const inMesh = (name: string) => ({ db: ["10.32.0.5", "10.32.0.1"], "*.example.org": ["10.32.0.6"] })[name] ?? [];
   const permissions = permissionsOf(allowlist)({
     resolutions,
     inMesh,
+    isOwn: (address) => address === "10.32.0.1",
     isPublic: (address) => isPublicAddress(address, []),
   });
   const [protocol, port] = text.split(" ");
@@ -89,6 +92,12 @@ test.each([
   const { screen, rows } = screenOf();
   expect(rows.map((row) => screen.permits(row, name))).toEqual([isPermitted, true]);
   expect(screen.permits({ ...rows[0], hostInterface: "gone" }, name)).toBe(false);
+});
+
+test("the name of a container is not forwarded", () => {
+  const { screen, rows } = screenOf();
+  expect(rows.map((row) => screen.mayForward(row, "db"))).toEqual([false, true]);
+  expect(screen.mayForward(rows[0], "api.example.com")).toBe(true);
 });
 
 test("refused names are reported as a user would add them", () => {

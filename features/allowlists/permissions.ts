@@ -1,6 +1,6 @@
 /** The destinations that an allowlist permits now, given the mesh's names and the responses that its container has got. Pure. */
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
-import { type Ip, prefixContains } from "../../base/ip.ts";
+import { type Ip, prefixContains, prefixOf } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Allowlist } from "../containers/allowlist.ts";
 import { withoutDomain } from "../dns/answer.ts";
@@ -21,6 +21,8 @@ export interface Sources {
   inMesh(name: string): readonly string[];
   readonly resolutions: readonly Resolution[];
   isPublic(address: Ip): boolean;
+  /** Whether this host has the address. */
+  isOwn(address: string): boolean;
 }
 
 /** Returns a function that gives the permissions. It judges each resolution once, and returns the same permits for it again. */
@@ -28,7 +30,7 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
   const networks = allowlist.filter((entry) => "network" in entry);
   const names = allowlist.filter((entry) => "name" in entry);
   const known = new WeakMap<Resolution, readonly Permit[]>();
-  return ({ inMesh, resolutions, isPublic }) => {
+  return ({ inMesh, resolutions, isPublic, isOwn }) => {
     const resolved = resolutions.flatMap((resolution) =>
       getOrCreate(known, resolution, () => {
         const { name, address } = resolution;
@@ -40,7 +42,9 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
     const containers = names
       .filter(({ name }) => !isWildcard(name))
       .flatMap(({ name, port }) => inMesh(name).map((address) => ({ address, port })));
-    return { networks, addresses: [...resolved, ...containers] };
+    const { own = [], others = [] } = Object.groupBy(containers, ({ address }) => (isOwn(address) ? "own" : "others"));
+    const ownNetworks = own.map(({ address, port }) => ({ network: prefixOf(address as Ip), port }));
+    return { networks: [...networks, ...ownNetworks], addresses: [...resolved, ...others] };
   };
 }
 

@@ -51,6 +51,11 @@ export class AllowlistScreen implements QueryScreen {
     return false;
   }
 
+  /** An entry without a dot means a container. If the mesh has none of that name, no other server may supply one. */
+  mayForward({ hostInterface }: Attachment, name: string): boolean {
+    return name.includes(".") || allowlistOf(this.#deps.endpoints.get(hostInterface)) === undefined;
+  }
+
   /** A query may be read after its container's row is gone. It must not be forwarded like that of a device behind a LAN port then. */
   isUnattributable(client: string): boolean {
     const { clock, hadAllowlists } = this.#deps;

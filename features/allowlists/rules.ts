@@ -20,7 +20,8 @@ import { addressType } from "../../host/nftables/types.ts";
 
 /** Where one container may connect to. Without a port, all protocols and ports are permitted. */
 export interface Permissions {
-  readonly networks: readonly { readonly network: Prefix; readonly port?: number }[];
+  readonly networks: readonly { readonly network: Prefix; readonly port?: number | undefined }[];
+  /** They do not lead to the host itself, which may take an address after a name has opened it. */
   readonly addresses: readonly Permit[];
 }
 
@@ -50,6 +51,7 @@ const fields = {
 } as const;
 const dialledPort = "ct original proto-dst";
 const hasPorts = match("meta l4proto", "==", ["tcp", "udp"]);
+const isForwarded = match("meta oif", "!=", 0);
 const refuse = drop("egress_label");
 const sendersOf = (family: IpFamily) => `senders${fields[family].version}`;
 
@@ -90,8 +92,8 @@ export function ownRules(key: string, { networks, addresses }: Permissions): Own
   );
   const rules: readonly Rule[] = [
     ...ipFamilies.flatMap((family) => [
-      [match(fields[family].dialled, "==", set(nameOf(family, false))), accept],
-      [hasPorts, match([fields[family].dialled, dialledPort], "==", set(nameOf(family, true))), accept],
+      [isForwarded, match(fields[family].dialled, "==", set(nameOf(family, false))), accept],
+      [isForwarded, hasPorts, match([fields[family].dialled, dialledPort], "==", set(nameOf(family, true))), accept],
     ]),
     ...networks.map(({ network, port }) => [
       match(fields[familyOf(network)].dialled, "==", network),

@@ -6,9 +6,9 @@ import { sandboxOf } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { dnsPort, dockersResolver } from "../../host/dns-ports.ts";
 import { chainsFrom, type KernelState, type TableSpec } from "../../host/kernel/state.ts";
-import { drop, masquerade, match, translateTo } from "../../host/nftables/rules.ts";
+import { accept, drop, masquerade, match, translateTo } from "../../host/nftables/rules.ts";
 import { allowlistOf } from "./allowlist.ts";
-import type { EndpointRow } from "./endpoint-row.ts";
+import type { ContainerKernel } from "./container-kernel.ts";
 import type { NamespaceOwner } from "./namespaces.ts";
 
 const loopback = "127.0.0.0/8";
@@ -55,40 +55,46 @@ export const shutResolver: KernelState = {
   sysctls: { "net/ipv4/conf/all/route_localnet": "1" },
 };
 
-/** Lets packets leave only by these interfaces. Undefined: by all. */
-export function interfaceTable(interfaces: readonly string[] | undefined): TableSpec {
-  const rules = [[match("oifname", "!=", ["lo", ...(interfaces ?? [])]), drop("egress_label")]];
+/** The loopback interface has this index in every namespace. */
+const loopbackIndex = 1;
+
+/** Lets packets leave only by the interfaces with these indexes. A runtime gives the name of a removed interface to the next one, but not its index. */
+export function interfaceTable(indexes: readonly number[]): TableSpec {
+  // Docker fails to connect a network if it cannot announce the new address. Only a raw socket can send such a message.
+  const announcing = [match("icmpv6 type", "==", "nd-neighbor-advert"), accept];
+  const rules = [announcing, [match("meta oif", "!=", [loopbackIndex, ...indexes]), drop("egress_label")]];
   const chains = chainsFrom({ leaving: rules }, { leaving: { type: "filter", hook: "postrouting", priority: 0 } });
-  return { family: "inet", name: "weave_interfaces", chains: interfaces === undefined ? [] : chains };
+  return { family: "inet", name: "weave_interfaces", chains };
 }
 
 interface Plan {
   readonly hasResolver: boolean;
-  /** As for `interfaceTable`. */
-  readonly interfaces: readonly string[] | undefined;
+  /** The host's ends of the interfaces that weave's rules guard. Undefined: Docker is still connecting the container for its start. */
+  readonly ports: readonly string[] | undefined;
+  /** The kernel may give an interface another index when it arrives. */
+  readonly arrived: number;
 }
 
 /** Keeps the rules after the start. The plugins of Docker and podman write them before it, and fail the start if the kernel refuses. */
-export const allowlistGuards: NamespaceOwner<Plan> = {
-  name: "the rules of the label weave.egress",
-  isRequiredBy: (row) => allowlistOf(row) !== undefined,
-  plan(rows) {
-    if (!rows.some(allowlistOf)) return undefined;
-    // Docker's egress interface has the host's rules. Docker removes it when it connects one of its own networks.
-    const mayHaveOthers = rows.some(
-      ({ runtime, ownNetworks = [] }) => runtime?.kind === "podman" || ownNetworks.length > 0,
-    );
-    return { hasResolver: rows.some(sandboxOf), interfaces: mayHaveOthers ? interfaceNamesOf(rows) : undefined };
-  },
-  // A container's labels never change, so there is nothing to remove without a plan.
-  states(plan) {
-    if (plan === undefined) return [];
-    const { tables = [], ...settings } = plan.hasResolver ? shutResolver : {};
-    return [{ ...settings, tables: [...tables, interfaceTable(plan.interfaces)] }];
-  },
-};
-
-/** The names of weave's interfaces inside the container. */
-export function interfaceNamesOf(rows: readonly EndpointRow[]): readonly string[] {
-  return rows.flatMap(({ inside }) => inside?.name ?? []);
+export function allowlistGuards(kernel: Pick<ContainerKernel, "peerIndexesOf">): NamespaceOwner<Plan> {
+  return {
+    name: "the rules of the label weave.egress",
+    isRequiredBy: (row) => allowlistOf(row) !== undefined,
+    plan(rows) {
+      if (!rows.some(allowlistOf)) return undefined;
+      const arrived = rows.filter(({ inside }) => inside).length;
+      const ports = rows.flatMap(({ hostInterface, egressInterface }) => [
+        hostInterface,
+        ...(egressInterface ? [egressInterface.port] : []),
+      ]);
+      return { hasResolver: rows.some(sandboxOf), ports: arrived > 0 ? ports : undefined, arrived };
+    },
+    // A container's labels never change, so there is nothing to remove without a plan.
+    async states(plan) {
+      if (plan === undefined) return [];
+      const { tables = [], ...settings } = plan.hasResolver ? shutResolver : {};
+      const interfaces = plan.ports === undefined ? [] : [interfaceTable(await kernel.peerIndexesOf(plan.ports))];
+      return [{ ...settings, tables: [...tables, ...interfaces] }];
+    },
+  };
 }

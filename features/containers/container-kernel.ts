@@ -41,6 +41,12 @@ export const containerKernel = {
     return new Set([...(await linkSummaries()).values()].flatMap(({ hasCarrier, name }) => (hasCarrier ? name : [])));
   },
 
+  /** The indexes that the other ends of these veths have in their namespaces. A missing veth is left out. */
+  async peerIndexesOf(ports: readonly string[]): Promise<readonly number[]> {
+    const links = await Promise.all([...new Set(ports)].map((port) => getLink(port)));
+    return links.flatMap((link) => link?.parent?.index ?? []);
+  },
+
   /** The names of a namespace's Ethernet interfaces that are up. Kernel modules put others into each namespace, which are down. */
   async ethernetsIn(netns: string): Promise<readonly string[]> {
     const links = await listLinks(undefined, netns);

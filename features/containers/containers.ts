@@ -99,7 +99,7 @@ export class Containers implements Feature {
     this.#adoption = new Adoption(deps);
     this.namespaces = new Namespaces(table, containerKernel, (port) => this.lifeCycle.run({ kind: "configure", port }));
     this.hostRoutes = new HostRoutes(deps.settings, this.namespaces);
-    this.namespaces.declare(allowlistGuards);
+    this.namespaces.declare(allowlistGuards(containerKernel));
     this.#arpRetries = new ArpRetries(deps, table, this.namespaces);
     const handlers = effectHandlers({
       ...deps,

@@ -8,7 +8,7 @@ import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { formatCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { type Ip, type Prefix, parseIpOrPrefix } from "../../base/ip.ts";
+import type { Ip, Prefix } from "../../base/ip.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
@@ -104,7 +104,7 @@ export class MeshNames {
   #clients: { readonly rows: readonly Attachment[]; readonly clients: Clients } | undefined;
   readonly #networkName = (number: number) =>
     number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
-  #ownAddresses: { readonly readAt: Millis; readonly prefixes: readonly Prefix[] } | undefined;
+  #ownAddresses: { readonly readAt: Millis; readonly all: ReadonlySet<string> } | undefined;
   #failures = "";
   #isServing = false;
 
@@ -210,10 +210,15 @@ export class MeshNames {
 
   /** Whether a name of the internet may open this address. */
   isPublic(address: Ip): boolean {
+    return !this.isOwn(address) && isPublicAddress(address, this.#ranges());
+  }
+
+  /** Whether an interface of this host had the address within the last seconds. */
+  isOwn(address: string): boolean {
     const now = this.#deps.clock.now();
     if (this.#ownAddresses === undefined || now - this.#ownAddresses.readAt > ownAddressesFreshMs)
-      this.#ownAddresses = { readAt: now, prefixes: ownAddresses().flatMap((text) => parseIpOrPrefix(text) ?? []) };
-    return isPublicAddress(address, [...this.#ranges(), ...this.#ownAddresses.prefixes]);
+      this.#ownAddresses = { readAt: now, all: new Set(ownAddresses()) };
+    return this.#ownAddresses.all.has(address);
   }
 
   /** Addresses without a server, and names of this host that other hosts ignore: they are outside the domain, or belong to another owner. */

@@ -43,6 +43,8 @@ const keyOf = ({ name, address }: Resolution) => `${name} ${address}`;
 export class Resolutions {
   /** When the limit last removed an address that a program has probably cached. */
   overflowedAt: Millis | undefined;
+  /** Counts the pairs that have come or gone. It is cheaper to compare than `all`. */
+  revision = 0;
   /** By name and IP family, the oldest response first. */
   readonly #latest = new Map<string, Latest>();
   /** By `keyOf`, in the order in which they were superseded. */
@@ -88,7 +90,7 @@ export class Resolutions {
     for (const [key, { expiresAt }] of this.#former) {
       if (expiresAt > now) continue;
       this.#former.delete(key);
-      this.#all = undefined;
+      this.#changed();
       this.#names = undefined;
     }
   }
@@ -113,7 +115,7 @@ export class Resolutions {
     const resolutions = addresses.map((address) => {
       const key = keyOf({ name, address });
       const known = superseded.get(key) ?? this.#former.get(key)?.resolution;
-      if (known === undefined) this.#all = undefined;
+      if (known === undefined) this.#changed();
       if (!superseded.delete(key)) hasOthers = true;
       this.#former.delete(key);
       return known ?? { name, address };
@@ -147,7 +149,12 @@ export class Resolutions {
     source.delete(key);
     if ("resolutions" in oldest) this.#latestCount -= oldest.resolutions.length;
     if (now - oldest.respondedAt < cachedMs) this.overflowedAt = now;
+    this.#changed();
+  }
+
+  #changed(): void {
     this.#all = undefined;
+    this.revision++;
   }
 
   #oldestFirst(): readonly Resolution[] {

@@ -51,7 +51,7 @@ export class ResolvedNames {
   }
 
   /** Empty for a container that has ended, and also after its next start. */
-  of(container: Container): Pick<Resolutions, "all" | "retain" | "overflowedAt"> {
+  of(container: Container): Pick<Resolutions, "all" | "revision" | "retain" | "overflowedAt"> {
     const journal = this.#journals.get(identityOf(container));
     return journal === undefined || journal.endedAt !== undefined ? none : journal.resolutions;
   }

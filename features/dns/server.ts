@@ -69,6 +69,8 @@ interface Deps extends Pick<IndexDeps, "networkName"> {
 export interface QueryScreen {
   /** `name`: as `queriedHostName` returns it. */
   permits(sender: Attachment, name: string | undefined): boolean;
+  /** For a permitted query that the mesh does not answer. */
+  mayForward(sender: Attachment, name: string): boolean;
   /** For an address of the mesh that no container has. True: the query may be from a container that has just ended. */
   isUnattributable(client: string): boolean;
 }
@@ -87,7 +89,7 @@ export class DnsServer {
   listening: Listening = { addresses: [], failures: {} };
   /** The DNS servers of clusters, by zone. Subnet routes set it. */
   resolvers = (): ReadonlyMap<string, string> => new Map();
-  screen: QueryScreen = { permits: () => true, isUnattributable: () => false };
+  screen: QueryScreen = { permits: () => true, mayForward: () => true, isUnattributable: () => false };
   /** A response to a container waits for these, so that rules can permit its addresses first. It fails if one of them fails. */
   readonly beforeResponse: ((receiver: Attachment) => Promise<void> | undefined)[] = [];
   readonly resolvedNames: ResolvedNames;
@@ -333,6 +335,7 @@ export class DnsServer {
   async #forward({ query, isStream, client }: Asked, row: ClientRow | undefined, networks: readonly number[]) {
     // A forwarded query would let data leave a container that has no egress interface, or a pod whose policies close the cluster's DNS.
     if (row?.isInternal || row?.pod !== undefined) return undefined;
+    if (row !== undefined && !this.screen.mayForward(row, queriedName(query))) return undefined;
     const name = `.${queriedName(query)}`;
     const zones = networks.includes(defaultNetwork) ? [...this.resolvers()] : [];
     const server = zones.find(([zone]) => name.endsWith(`.${zone}`))?.[1];

@@ -13,7 +13,7 @@ import { linkLocalAddress } from "../../host/bridge.ts";
 import { weavePrefix } from "../../host/container-labels.ts";
 import { podmanProgram } from "../../host/podman.ts";
 import { allowlistOf, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
-import { interfaceNamesOf, interfaceTable } from "../containers/allowlist-guards.ts";
+import { interfaceTable } from "../containers/allowlist-guards.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import { checkedAddress } from "../containers/dns-name.ts";
 import type { Gateways } from "../containers/gateway.ts";
@@ -203,13 +203,16 @@ async function guardInterfaces(
   netns: string,
 ): Promise<void> {
   if (!allowlistOf(stored.get(owner.container)) && !Object.hasOwn(created?.labels ?? {}, egressLabel)) return;
-  const ours = interfaceNamesOf(endpoints.all().filter(({ containerId }) => containerId === owner.container));
-  const others = (await kernel.ethernetsIn(netns)).filter((other) => !ours.includes(other));
+  const rows = endpoints.all().filter(({ containerId }) => containerId === owner.container);
+  const others = (await kernel.ethernetsIn(netns)).filter(
+    (other) => !rows.some(({ inside }) => inside?.name === other),
+  );
   assertNoOtherNetworks(
     name,
     others.map((other) => `podman's network at its interface ${other}`),
   );
-  await kernel.writeInside(netns, egressLabel, { tables: [interfaceTable(ours)] });
+  const indexes = await kernel.peerIndexesOf(rows.map(({ hostInterface }) => hostInterface));
+  await kernel.writeInside(netns, egressLabel, { tables: [interfaceTable(indexes)] });
 }
 
 /** The starting container, with labels unless this host has stored them. Undefined: podman does not report them yet. */

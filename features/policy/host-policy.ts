@@ -18,6 +18,7 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { Task } from "../../host/periodic.ts";
+import { coalesced } from "../../host/serialize.ts";
 import { allowlistOf } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointChange } from "../feature.ts";
@@ -71,6 +72,17 @@ export class HostPolicy {
   readonly #meshRules: DomainRules;
   readonly #memberAddresses: MemberAddresses;
   readonly #established: ReturnType<PolicyKernel["establishedOf"]>;
+  /** By row, the revision of its responses that the rules in force have. */
+  readonly #revisions = new WeakMap<Attachment, number>();
+  /** This is O(addresses). So under a flood of queries, all responses that wait for one change share the next. */
+  readonly #enforceResolved = coalesced(async () => {
+    const { resolved, objects } = this.#mesh;
+    const rows = this.#mesh.rows();
+    const revisions = rows.map((row) => [row, resolved.responses.revisionOf(row)] as const);
+    // A failure is retried, and must not keep containers from resolving names.
+    if (resolved.read(rows, objects.policies) !== this.#meshRules.resolved) await this.#meshRules.reconcileOrRetry();
+    for (const [row, revision] of revisions) this.#revisions.set(row, revision);
+  });
   #hasBegun = false;
 
   constructor({ isExpected, rest }: PolicyOptions, deps: PolicyDeps, kernel = realKernel) {
@@ -127,10 +139,8 @@ export class HostPolicy {
   /** Resolves when rules with `domainNames` have the addresses that this container has got. Undefined: they have them already. */
   enforceResponses(receiver: Attachment): Promise<void> | undefined {
     if (!this.#hasBegun || !this.hasDomainNames) return undefined;
-    const [address = ""] = judgedAddresses(receiver);
-    // A failure is retried, and must not keep containers from resolving names.
-    const isInForce = this.#readResolved().get(address) === this.#meshRules.resolved?.get(address);
-    return isInForce ? undefined : this.#meshRules.reconcileOrRetry();
+    const revision = this.#mesh.resolved.responses.revisionOf(receiver);
+    return revision === (this.#revisions.get(receiver) ?? 0) ? undefined : this.#enforceResolved();
   }
 
   /** Whether rules with `domainNames` permit this container any address. */
@@ -300,11 +310,7 @@ export class HostPolicy {
   async #followExpiry(): Promise<void> {
     if (!this.hasDomainNames) return;
     await this.#mesh.resolved.retainConnected(this.#mesh.rows());
-    if (this.#readResolved() !== this.#meshRules.resolved) await this.#meshRules.reconcileOrRetry();
-  }
-
-  #readResolved() {
-    return this.#mesh.resolved.read(this.#mesh.rows(), this.#mesh.objects.policies);
+    await this.#enforceResolved();
   }
 
   async #inBoth(run: (rules: DomainRules) => Promise<void>): Promise<void> {

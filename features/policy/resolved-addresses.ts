@@ -3,6 +3,7 @@ import { matchesDomain } from "../../base/domain-pattern.ts";
 import type { Ip } from "../../base/ip.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
+import type { Attachment } from "../../host/attachment.ts";
 import { listConnections } from "../../host/tracked-connections.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
@@ -12,6 +13,8 @@ import { judgedAddresses } from "./pod-interface.ts";
 export interface Responses {
   /** The same array until it changes, and the same object for the same name and address. */
   of(row: EndpointRow): readonly NamedAddress[];
+  /** Changes with `of`, and is O(1). */
+  revisionOf(row: Attachment): number;
   isPublic(address: Ip): boolean;
   /** Delays the expiry of these addresses. */
   retain(row: EndpointRow, addresses: ReadonlySet<string>): void;
@@ -22,7 +25,7 @@ type Resolved = NonNullable<Cluster["resolved"]>;
 const nothing: Resolved = new Map();
 
 export class ResolvedAddresses {
-  responses: Responses = { of: () => [], isPublic: () => false, retain: () => {} };
+  responses: Responses = { of: () => [], revisionOf: () => 0, isPublic: () => false, retain: () => {} };
   #policies: Cluster["policies"] | undefined;
   #patterns: readonly string[] = [];
   /** Under the present patterns: whether a response counts, and the responses of a container that do. */

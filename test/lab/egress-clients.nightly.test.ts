@@ -1,6 +1,7 @@
 /** Real clients under the label weave.egress, against a name server that rotates addresses, uses CNAME chains and has a TTL of 1 s. */
 import { beforeAll, expect, test } from "vitest";
 import { run } from "../../host/run.ts";
+import { dockerClient } from "./docker-host.ts";
 import { egressLab, withPrograms } from "./egress-lab.ts";
 
 const lab = egressLab();
@@ -27,6 +28,14 @@ for _ in range(1000):
     with socket.create_connection(("api.example.com", 80), timeout=0.9) as connection: seen.add(connection.getpeername()[0])
 print(len(seen))`;
 
+const flood = `
+import itertools, socket, time
+sender = socket.socket(type=socket.SOCK_DGRAM)
+for number in itertools.count():
+    sender.sendto(b"\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\x09%09d\\7example\\3org\\0\\0\\1\\0\\1" % number, ("127.0.0.11", 53))
+    if number % 10 == 0: time.sleep(0.01)
+    if number == 4000: print("flooding", flush=True)`;
+
 /** Prints the median of 200 look-ups, in milliseconds. */
 const lookUps = `
 import socket, statistics, sys, time
@@ -36,12 +45,10 @@ for _ in range(200):
 print(1000 * statistics.median(times))`;
 
 beforeAll(async () => {
-  await run("apt-get", ["install", "-y", "--no-install-recommends", "python3-pip", "git", "default-jdk-headless"], {
-    timeoutMs: 280_000,
-  });
   await lab.file("clients/client.go", goClient);
   await lab.file("clients/Client.java", javaClient);
   await lab.file("clients/first.py", firstConnections);
+  await lab.file("clients/flood.py", flood);
   await lab.file("clients/look-ups.py", lookUps);
   await lab.file("made/demo-1.0.dist-info/METADATA", "Metadata-Version: 2.1\nName: demo\nVersion: 1.0\n");
   await lab.file("made/demo-1.0.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n");
@@ -91,6 +98,15 @@ test("pip fails at once without the host of its files, and weave flows names tha
 
 test("1,000 of 1,000 first connections pass, each with its first SYN", async () => {
   expect(await sh("h1", "docker exec job python3 /clients/first.py")).toBe("1000");
+});
+
+test("a flood of queries under a wildcard does not keep other containers from their names, or from starting", async () => {
+  await start("flood", "-l 'weave.egress=*.example.org'");
+  const flooding = lab.start("h1", dockerClient, "exec", "flood", "python3", "/clients/flood.py");
+  await flooding.printed("flooding");
+  for (let round = 0; round < 20; round++)
+    expect(await sh("h1", "docker exec job curl -sS -m 8 api.example.com")).toBe("hello");
+  await sh("h1", "docker run --rm --network weave busybox true; docker rm -f flood");
 });
 
 test("the time of a look-up, with and without the label", async ({ annotate }) => {

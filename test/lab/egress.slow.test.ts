@@ -9,7 +9,7 @@ import { egressLab, forbidden, hostAddresses, nameServer, withPrograms } from ".
 import { type LabProgram, until } from "./mesh-lab.ts";
 import { busyboxImage, podman5Configure, podmanClear } from "./podman-host.ts";
 
-const label = "--label weave.egress=api.example.com:80,*.example.org,db:80";
+const label = "--label weave.egress=api.example.com:80,*.example.org,db:80,missing";
 
 const egressOptions = "-o com.docker.network.bridge.name=docker_gwbridge -o com.docker.network.bridge.enable_icc=false";
 
@@ -21,6 +21,13 @@ print("listening", flush=True)
 while True:
     packet = capture.recv(65536)
     if b"SECRET" in packet: print(packet[:80].hex(), flush=True)`;
+
+const steadySender = `
+import contextlib, os, socket, time
+print("sending", flush=True)
+while not os.path.exists("/tmp/enough"):
+    with contextlib.suppress(OSError): socket.socket(type=socket.SOCK_DGRAM).sendto(b"SECRET", ("${forbidden.ipv4}", 9))
+    time.sleep(0.005)`;
 
 /** The steps that all runtimes share. The container `job` has `label`. */
 function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
@@ -82,7 +89,10 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
       const results = await Promise.all(refused.map(async (url) => ((await gets(`${url}`, 2)) ? url : [])));
       expect(results.flat()).toEqual([]);
       expect(await lab.takeLeaks()).toEqual([]);
+      expect(await gets("missing", 2)).toBe(false);
       expect((await lab.queries()).filter((name) => !/^api\.example\.com$|\.example\.org$/.test(name))).toEqual([]);
+      expect(await sh("h1", "weave trace job api.example.com:80 || true")).toContain("answered on TCP port 80");
+      expect(await lab.says("h1", "weave trace job example.net:80")).toContain("label weave.egress does not permit");
       await soon(() => sh("h1", "weave flows job")).toMatch(/job +www\.example\.com .*denied by weave\.egress/);
     });
 
@@ -174,11 +184,15 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     );
     expect(await says("h1", "docker start both")).toContain("cannot enforce on the network bridge");
 
+    const sender = lab.start("h1", dockerClient, "exec", "job", "/usr/bin/python3", "-c", steadySender);
+    await sender.printed("sending");
     await sh("h1", "docker run -d --name stray -l weave.egress= busybox; docker network connect bridge job");
     await soon(status).toMatch(/job has the label weave.egress, but is also on the network bridge.*/);
     expect(await says("h1", "weave attach stray")).toContain("must hold from the container's start");
     await soon(status).toContain("stray has the label weave.egress, which has no effect");
-    await soon(() => gets(forbidden.ipv4, 1)).toBe(false);
+    await sh("h1", "docker exec job touch /tmp/enough");
+    await sender.ended;
+    expect(await lab.takeLeaks()).toEqual([]);
     await sh("h1", "docker network disconnect bridge job; docker rm -f stray both");
     await soon(status).not.toContain("weave.egress");
     await soon(() => gets("api.example.com", 2)).toBe(true);
@@ -221,7 +235,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     await labKill(lab.name, "h1", "router");
     // The router may not have found the egress interface yet, so its hold must not expire.
     if (release < 28)
-      expect(await sh("h1", "nft list set bridge weave held.held")).toMatch(/elements = { host, [a-z, ]+}/);
+      expect(await sh("h1", "nft list set bridge weave held.held")).toMatch(/elements = { host, [a-z,\s]+}/);
     await rm(`${lab.folder}/hold`);
     // Docker repeats its calls to the plugin until a router answers.
     await soon(() => says("h1", `cat ${lab.folder}/h1/log`)).toMatch(/Unable to connect to plugin/i);

@@ -13,6 +13,7 @@ import { cliError } from "../error.ts";
 import { note } from "../output.ts";
 import { attachedAs } from "../ps.ts";
 import { isServiceName, resolveOutside, unknownServiceText } from "../service-name.ts";
+import { resolveIn } from "./outside-name.ts";
 
 export interface End {
   /** As the user wrote it. */
@@ -58,8 +59,8 @@ export class Ends {
     return { ...end, addresses, networks };
   }
 
-  /** One for each address that the source may connect to. @throws TRACE_END_UNKNOWN */
-  async targets(text: string, source: End): Promise<readonly End[]> {
+  /** One for each address that the source may connect to. `netnsOfSource`: for a container of this host. @throws TRACE_END_UNKNOWN */
+  async targets(text: string, source: End, netnsOfSource: () => Promise<string | undefined>): Promise<readonly End[]> {
     const all = (addresses: readonly string[]) => {
       if (addresses.length > targetsMax)
         note(
@@ -77,7 +78,9 @@ export class Ends {
     const hidden = (await this.host(text)) ?? (await this.#anywhere(text));
     // A pod's `namespace/name` is not meant as a DNS name.
     if (hidden !== undefined) return [/^[^/]+\//.test(text) ? hidden : { ...hidden, addresses: [] }];
-    const outside = await resolveOutside(text);
+    const netns = text.includes(".") ? await netnsOfSource() : undefined;
+    const asSource = netns === undefined ? [] : await resolveIn(netns, text);
+    const outside = asSource.length > 0 ? asSource : await resolveOutside(text);
     if (outside.length === 0) throw unknown(text);
     return all(outside);
   }

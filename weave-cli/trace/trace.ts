@@ -5,6 +5,7 @@ import { underlayText } from "../../api/host-path.ts";
 import type { PolicyEndView } from "../../api/policy.ts";
 import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { parseTarget } from "../policy.ts";
@@ -51,7 +52,7 @@ export async function trace(words: readonly string[], { json = false, protocol }
     return;
   }
   const from = await ends.source(source);
-  const targets = await ends.targets(name, from);
+  const targets = await ends.targets(name, from, async () => (await senderOf(from, linkLocalAddress))?.netns);
   const results = await Promise.all(targets.map((to) => resultOf(client, { from, to, port, protocol }, roundTripMs)));
   print({ json }, results, (all) => all.map(resultText).join("\n\n"));
   if (results.some(({ verdict }) => verdict !== "reachable")) process.exitCode = exitStatuses.failed.status;

@@ -15,7 +15,7 @@ export interface Verdict {
 /** The jobs of weave's tables, for a drop that no obstacle explains. */
 const purposes: Readonly<Record<string, string>> = {
   allowlist:
-    "the container's label weave.egress does not list this destination. A name opens its addresses when the container queries it",
+    "the container's label weave.egress does not permit this address and port. A name opens only public addresses",
   spoofing: "a container may send only from its own addresses",
   closed: "a container is cut off until its labels are known",
   ingress: "only weave expose and routes connect the mesh with a host and its other networks",

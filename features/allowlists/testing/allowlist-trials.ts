@@ -43,8 +43,8 @@ const layout: Layout = {
 
 const job = ownRules("job", {
   addresses: [
-    ...[...both("outside", 7), ...both("mesh", 4)].map((address) => ({ address })),
-    ...both("outside", 8).map((address) => ({ address, port: 80 })),
+    ...[...both("outside", 7, 1), ...both("mesh", 4)].map((address) => ({ address })),
+    ...both("outside", 8, 1).map((address) => ({ address, port: 80 })),
   ],
   networks: families.flatMap(({ lan, all }) => [
     { network: `${lan}7/${all}` as Prefix },
@@ -168,13 +168,22 @@ const onLink = [
 
 /** The bench's host is the container. */
 const container: Layout = {
-  links: { eth0: { machines: [linkLocalAddress, "10.32.0.4"] }, eth1: { machines: ["172.17.0.1"] } },
-  addresses: { eth0: ["10.32.0.2/24"], eth1: ["172.17.0.2/24"] },
+  links: {
+    eth0: { index: 101, machines: [linkLocalAddress, "10.32.0.4"] },
+    eth1: { machines: ["172.17.0.1", "fd17::1"] },
+  },
+  addresses: { eth0: ["10.32.0.2/24"], eth1: ["172.17.0.2/24", "fd17::2/64"] },
   script: `sysctl -qw net.ipv4.conf.all.route_localnet=1; ip route add ${linkLocalAddress} dev eth0`,
 };
 const toResolver: Packet = { from: "host", source: "127.0.0.1", target: dockersResolver, port: 53 };
 const redirected = `eth0 from 10.32.0.2 to ${linkLocalAddress}`;
 const inside = [
+  ...trials(
+    "an announcement on another network",
+    { from: "host", source: "fd17::2", target: "fd17::1", protocol: "icmp", type: 136, subject: "fd17::2" },
+    "eth1",
+    ...droppedWith({ type: 128 }),
+  ),
   ...trials(
     "a query for Docker's resolver",
     toResolver,
@@ -205,5 +214,5 @@ export const allowlistSetUps: readonly SetUp[] = [
     ...setUpOf("allowlists", layout, tables, [...families.flatMap(trialsIn), ...onLink]),
     isJudged: (rule) => !other.chain.rules.includes(rule),
   },
-  setUpOf("a container with an allowlist", container, [resolverTable, interfaceTable(["eth0"])], inside),
+  setUpOf("a container with an allowlist", container, [resolverTable, interfaceTable([101])], inside),
 ];

@@ -143,6 +143,8 @@ export class Veths {
           return containers.length;
         }, mayFail),
       changePortIdentity: () => inKernel(() => {}, mayFail),
+      // Only containers with the label weave.egress need these, and no simulated one has it.
+      peerIndexesOf: () => inKernel(() => []),
       ethernetsIn: (netns) => inKernel(() => this.within(existing(netns)).map(({ device }) => device)),
       interfacesIn: (netns, attached) =>
         inKernel(() =>
