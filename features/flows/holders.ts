@@ -185,7 +185,7 @@ export class Holders {
     const named = { id: idOf(row), type: "container", name: row.name, host: mac } as const;
     if (row.isPod) {
       const entry = directory.at(addressesOn(row)[0] ?? "");
-      return entry?.id === named.id && entry.asPod ? { ...this.#holderOf(entry), ...named } : named;
+      return entry?.id === named.id ? { ...this.#holderOf(entry), ...named } : named;
     }
     return getOrCreate(this.#holdersByRow, row, () => {
       const { namespace = "default", labels = {} } = row.labelled ?? {};

@@ -96,9 +96,9 @@ test("a restart and a re-created container keep the rows, and the pause is not w
   const file = await fileOf("h1");
   const [before] = await recordsAt("h1");
   const since = performance.now();
-  await sh("h1", `docker exec web wget -qO- ${machine}; docker rm -f web; weave stop`);
+  await sh("h1", `docker exec web wget -qO- ${machine}; weave stop`);
   const pauseMs = 2_000;
-  await sh("h1", `sleep ${pauseMs / 1_000}; weave launch`);
+  await sh("h1", `sleep ${pauseMs / 1_000}; weave launch; docker rm -f web`);
   await runWeb();
   await sh("h1", `docker exec web wget -qO- ${machine}:6783`);
   const [after] = await recordsAt("h1");

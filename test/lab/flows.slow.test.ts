@@ -117,10 +117,15 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
 describe("under a flood", () => {
   const lab = containerLab({ hosts: 2, containers: 2 });
 
-  test("packets are estimated from those of a part of the time", async () => {
+  test("packets are estimated from those of a part of the time, but each connection is recorded", async () => {
     const address = lab.address("h1c2");
     const server = lab.start("h1c2", "iperf3", "--server", "--one-off", "--forceflush");
     await server.printed("listening");
+    const rare = [21, 22, 23, 24, 25];
+    const connecting = lab.sh(
+      "h1c1",
+      `sleep 5; for port in ${rare.join(" ")}; do busybox nc ${address} $port || sleep 0.3; done`,
+    );
     const flood = ["--udp", "--bitrate=0", "--length=64", "--time=10", "--json"];
     const { end } = JSON.parse(await lab.ok("h1c1", "iperf3", `--client=${address}`, ...flood)) as {
       readonly end: { readonly sum: { readonly packets: number } };
@@ -130,6 +135,9 @@ describe("under a flood", () => {
     // Four samples of a sender that others disturb: to be wrong by the sampling itself would be by a factor of ten.
     expect(packetsOut / end.sum.packets).toBeGreaterThan(0.4);
     expect(packetsOut / end.sum.packets).toBeLessThan(2.5);
+    await connecting;
+    const { hosts } = await lab.client("h1").call("GET /v1/flows/week", {});
+    expect(hosts[0]?.flows.map(({ port }) => port)).toEqual(expect.arrayContaining(rare));
   });
 
   test("the drops of the gate's programs and of a full TAP queue are counted", async () => {

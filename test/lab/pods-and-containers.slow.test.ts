@@ -142,6 +142,11 @@ test("commands, metrics and flows show both domains", async () => {
     const flows = (await lab.json<FlowsView>("h2", "flows")).flows.filter(({ port }) => port === 81);
     return pairs.map(([client]) => flows.find(({ from }) => from.address === client.address)?.verdict);
   }).toEqual(["allowed", "allowed", "denied", "denied"]);
+  const { flows } = await lab.client("h2").call("GET /v1/flows", { ends: [web.pod.address] });
+  expect(flows.find(({ from, port }) => port === 81 && from.address === web.pod.address)).toMatchObject({
+    from: { type: "container", namespace: "shop", cluster: "red", labels: { app: "web", "weave.cluster": "red" } },
+    to: { type: "container", namespace: "shop", labels: { app: "db", "weave.host": "node" } },
+  });
 });
 
 test("after a restart without the API server both domains hold, and the mesh's policies still change", async () => {
