@@ -2090,7 +2090,7 @@ paths:
                         policies: {type: array, items: {type: string}, description: The policies that refuse it.}
                         partly:
                           type: boolean
-                          description: The client stands for all visitors, and only some public addresses are refused.
+                          description: The client stands for all visitors, and only some of their possible addresses are refused.
                         already: {type: boolean, description: The policies that were in force before refuse it too.}
                       required: [from, to, protocol, port, lastMs, policies, partly, already]
                     description: Those that are refused once the manifests are applied.
@@ -2152,7 +2152,11 @@ paths:
                           type: array
                           items: {type: string}
                           description: The ids of the hosts on which it runs or ran.
-                        manifests: {type: array, items: {}, description: "Its policies, as objects of Kubernetes."}
+                        manifests:
+                          type: array
+                          items: {}
+                          description: A NetworkPolicy. If containers of the service used DNS names, ClusterNetworkPolicies that accept these
+                            follow.
                         blocks:
                           type: object
                           propertyNames: {type: string}
@@ -2164,8 +2168,8 @@ paths:
                           description: The outside DNS names to which it connected.
                         egressLabel:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: "The value for the label `weave.egress`. Null: it used no name, is a pod, or has a peer that the label
-                            cannot name."
+                          description: "The value for the label `weave.egress`. Null: it used no name, is a pod, or has peers that the label
+                            cannot list."
                         omitted:
                           type: array
                           items:

@@ -30,12 +30,15 @@ const SuggestedServiceView = v.object({
   namespace: v.string(),
   name: about(v.string(), "From its labels."),
   hosts: about(texts, "The ids of the hosts on which it runs or ran."),
-  manifests: about(v.array(v.unknown()), "Its policies, as objects of Kubernetes."),
+  manifests: about(
+    v.array(v.unknown()),
+    "A NetworkPolicy. If containers of the service used DNS names, ClusterNetworkPolicies that accept these follow.",
+  ),
   blocks: about(v.record(v.string(), v.string()), "For each `cidr` in the manifests, whose addresses these are."),
   names: about(texts, "The outside DNS names to which it connected."),
   egressLabel: about(
     v.nullable(v.string()),
-    "The value for the label `weave.egress`. Null: it used no name, is a pod, or has a peer that the label cannot name.",
+    "The value for the label `weave.egress`. Null: it used no name, is a pod, or has peers that the label cannot list.",
   ),
   omitted: about(v.array(OmittedConnectionView), "Recorded flows that the manifests do not permit."),
 });
@@ -65,7 +68,10 @@ const RefusedConnectionView = v.object({
   ...connection,
   lastMs: about(v.number(), "Since its last packet."),
   policies: about(texts, "The policies that refuse it."),
-  partly: about(v.boolean(), "The client stands for all visitors, and only some public addresses are refused."),
+  partly: about(
+    v.boolean(),
+    "The client stands for all visitors, and only some of their possible addresses are refused.",
+  ),
   already: about(v.boolean(), "The policies that were in force before refuse it too."),
 });
 

@@ -3,7 +3,7 @@ import { isFields } from "../base/fields.ts";
 import { escapeControls } from "../base/printable.ts";
 
 /** The keys whose values take several lines. */
-const blockKeys: ReadonlySet<string> = new Set(["spec", "ingress", "egress", "from", "to"]);
+const blockKeys: ReadonlySet<string> = new Set(["spec", "subject", "pods", "ingress", "egress", "from", "to"]);
 /** Words that YAML 1.1 takes for booleans, null or numbers. */
 const notText = /^(y|n|yes|no|on|off|true|false|null|e-?\d+)$/i;
 

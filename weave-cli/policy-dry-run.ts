@@ -53,7 +53,7 @@ export async function applyAndReport(
  */
 export function dryRunText(view: PolicyDryRunView): string {
   const due = view.refused.filter((refusal) => isDueTo(view, refusal));
-  const others = view.refused.length - due.length;
+  const others = view.refused.filter((refusal) => !refusal.partly && !isDueTo(view, refusal)).length;
   const all = plural(view.judged, "recorded connection");
   return [
     ...(due.length === 0 ? [`would refuse none of ${all}`] : [`would refuse ${due.length} of ${all}:`, ...rowsOf(due)]),
@@ -71,9 +71,9 @@ export function reportText(view: PolicyDryRunView): string {
   return [...(due.length === 0 ? [] : [head, ...rowsOf(due)]), ...gapWarnings(view)].join("\n");
 }
 
-/** False for a connection that policies outside the file refuse with and without it. */
-function isDueTo(view: PolicyDryRunView, { already, policies }: RefusedConnectionView): boolean {
-  return !already || policies.some((id) => view.policies.includes(id));
+/** False if policies outside the file refuse the connection with and without it, or if a port stays open to the same few networks. */
+function isDueTo(view: PolicyDryRunView, { already, partly, policies }: RefusedConnectionView): boolean {
+  return !already || (!partly && policies.some((id) => view.policies.includes(id)));
 }
 
 function gapWarnings({ hosts }: PolicyDryRunView): readonly string[] {

@@ -18,7 +18,7 @@ const reasons: Readonly<Record<OmittedConnectionView["reason"], string>> = {
   "no-identity": "policies cannot tell which container has that address",
   "too-many": "this policy has no room for more peers and ports",
   "no-port": "only a rule without ports permits this protocol, and it would open all ports",
-  unanswered: "the server never answered",
+  unanswered: "the server never accepted or answered it",
   denied: "a policy refused it",
 };
 
@@ -100,16 +100,20 @@ function serviceComments(
   missing: ReadonlyMap<string, string>,
 ): readonly string[] {
   const { spec } = manifests[0] as { readonly spec: object };
-  const closed = [...("ingress" in spec ? [] : ["accepts"]), ...("egress" in spec ? [] : ["opens"])];
+  const closed = [
+    ...("ingress" in spec ? [] : ["accepts"]),
+    ...("egress" in spec || names.length > 0 ? [] : ["opens"]),
+  ];
   const unknown = hosts.flatMap((id) => missing.get(id) ?? []);
   const lines = [`${namespace}/${name}${closed.length === 0 ? "" : ` ${closed.join(" and ")} no connections`}`];
   if (unknown.length > 0)
     lines.push(`INCOMPLETE: it runs on ${abridged(unknown, itemsShown)}, whose record is missing.`);
   if (egressLabel !== null)
-    lines.push("To restrict it to the DNS names that it used, give it this label:", `  weave.egress=${egressLabel}`);
+    lines.push("To stop its DNS queries for other names too, give it this label:", `  weave.egress=${egressLabel}`);
   else if (names.length > 0 && cluster === null)
-    lines.push("The label weave.egress is not suggested, because one of its peers has no name in the mesh's DNS.");
-  else if (names.length > 0) lines.push(`It used these names: ${abridged(names, itemsShown)}.`);
+    lines.push(
+      "The label weave.egress is not suggested, because the service has too many peers, or one without a name in the mesh's DNS.",
+    );
   return [...lines, ...abridgedLines(omittedLines(omitted), itemsShown, "that are not permitted. --json lists them")];
 }
 

@@ -15,7 +15,7 @@ export type AllowlistEntry = ({ readonly name: DomainPattern } | { readonly netw
 };
 
 /** Each network is a rule that new connections pass one after the other. */
-const entriesMax = 256;
+export const entriesMax = 256;
 const portMax = 65_535;
 
 /** `texts`: the label's entries, such as `*.example.org:443` and `[2001:db8::/32]:22`. @throws API_REQUEST_INVALID */

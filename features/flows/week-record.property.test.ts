@@ -61,7 +61,13 @@ const compose = { "com.docker.compose.service": "web" };
 const site = (address: string): FlowEndView => ({ type: "name", name: "api.example.com", address, host: null });
 
 test.each([
-  ["a new address", 1, container("web"), container("web", { address: "fd00::2" })],
+  ["a new address", 1, container("web"), container("web", { address: "10.32.0.2" })],
+  ["the other IP family", 2, container("web"), container("web", { address: "fd00::2" })],
+  [
+    "another address of a host",
+    2,
+    ...["10.32.0.9", "192.0.2.9"].map((address) => ({ ...site(address), type: "host" as const })),
+  ],
   ["an address outside the mesh", 2, container("web"), container("web", { address: "172.18.0.2" })],
   ["another name", 2, container("web"), container("job")],
   ["other labels", 2, container("web"), container("web", { labels: { app: "web" } })],

@@ -7,6 +7,7 @@
 import { hash } from "node:crypto";
 import * as v from "valibot";
 import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
+import { familyOf } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 import { listOf } from "../../base/wire-fields.ts";
 import { FairTable } from "./fair-table.ts";
@@ -87,10 +88,8 @@ export class WeekRecord {
 
   /** The flow's ages are in watched time. */
   add({ firstMs, lastMs, ...seen }: RecordedFlowView): void {
-    // Policies do not recognize a container that connects to a port of `docker run -p`, so that is another connection.
-    const { from, to } = seen;
-    const isBypass = from.type === "container" && to.type === "container" && !this.#deps.isInRange(to.address ?? "");
-    const key = hash("sha256", `${connectionKeyOf(seen)} ${isBypass}`, "base64");
+    const kinds = [seen.from, seen.to].map((end) => this.#addressKindOf(end));
+    const key = hash("sha256", `${connectionKeyOf(seen)} ${kinds.join(" ")}`, "base64");
     const before = this.#rows.get(key);
     const [firstAt, lastAt] = [this.#now - firstMs, this.#now - lastMs];
     const latest = before !== undefined && before.lastAt > lastAt ? before.flow : seen;
@@ -188,6 +187,15 @@ export class WeekRecord {
     const lengthMs = Math.round(date - this.#now - (this.#savedAt ?? date));
     if (lengthMs <= 0 || lengthMs > pauseMsMax) return this.#pauses;
     return [...this.#pauses.slice(1 - pausesMax), { at: 0, lengthMs }];
+  }
+
+  /**
+   * The part of an end's address on which a verdict can depend, although the end is the same. A rule names each address of a host by
+   * itself. An `ipBlock` has one family. Selectors do not recognize a container at an address outside the range, as behind `docker run -p`.
+   */
+  #addressKindOf({ type, address }: FlowEndView): string {
+    if (address === null || type === "name") return "";
+    return type === "container" ? `${familyOf(address)} ${this.#deps.isInRange(address)}` : address;
   }
 
   #set(key: string, row: Row): void {

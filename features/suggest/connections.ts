@@ -1,7 +1,7 @@
 /** The distinct connections in the records of all hosts, with their ends as policies see them. Pure. */
 import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Protocol } from "../../api/policy-types.ts";
-import { parsePrefix, prefixContains } from "../../base/ip.ts";
+import { type Prefix, parsePrefix, prefixContains } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Service } from "../policy/verdict.ts";
 import { identityOf } from "./services.ts";
@@ -31,6 +31,8 @@ export interface Mesh {
   /** The CIDRs from which containers get their addresses. */
   readonly ranges: readonly string[];
   readonly running: readonly RunningContainer[];
+  /** By address, the names that `weave dns add` gave it, without the domain. */
+  readonly givenNames: ReadonlyMap<string, readonly string[]>;
 }
 
 const protocolsWithPorts: ReadonlyMap<string, Protocol> = new Map([
@@ -40,7 +42,10 @@ const protocolsWithPorts: ReadonlyMap<string, Protocol> = new Map([
 ]);
 
 /** Both hosts of a connection record it. A query that `weave.egress` refused is no connection. O(flows). */
-export function connectionsIn(records: readonly FlowRecordView[], mesh: Mesh): readonly Connection[] {
+export function connectionsIn(
+  records: readonly FlowRecordView[],
+  mesh: Omit<Mesh, "givenNames">,
+): readonly Connection[] {
   const endOf = endReader(mesh);
   // Most flows repeat a few ends, so each is read once. Ends that differ only in `ended` have the same number.
   const [ends, numbers] = [new Map<string, readonly [End, number]>(), new Map<string, number>()];
@@ -70,6 +75,10 @@ export function serviceOf({ protocol, port }: Pick<Connection, "protocol" | "por
   return known === undefined || port === null ? undefined : { protocol: known, port };
 }
 
+export function prefixesOf(ranges: readonly string[]): readonly Prefix[] {
+  return ranges.flatMap((text) => parsePrefix(text) ?? []);
+}
+
 /** Whether a selector can match the end as the peer of a connection. */
 export function isIdentified({ namespace, isInRange, isFloating }: End): boolean {
   return namespace !== undefined && isInRange && !isFloating;
@@ -79,8 +88,8 @@ export function isIdentified({ namespace, isInRange, isFloating }: End): boolean
  * A container that was recorded without labels gets those that its name has on its host now. Otherwise a user who adds the missing
  * label would have to wait a week for the old flows to expire.
  */
-function endReader({ ranges, running }: Mesh): (end: FlowEndView) => End {
-  const prefixes = ranges.flatMap((text) => parsePrefix(text) ?? []);
+function endReader({ ranges, running }: Omit<Mesh, "givenNames">): (end: FlowEndView) => End {
+  const prefixes = prefixesOf(ranges);
   const byName = new Map(running.map((container) => [`${container.host} ${container.name}`, container]));
   const byFloating = new Map(running.flatMap((container) => container.floating.map((text) => [text, container])));
   return (end) => {

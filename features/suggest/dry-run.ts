@@ -3,7 +3,7 @@
  * counts like its successor. The verdicts are those of `policy/verdict.ts`. Pure.
  */
 import type { RefusedConnectionView } from "../../api/policy-suggestion.ts";
-import { type IpFamily, ipFromValue, parseIp, parsePrefix } from "../../base/ip.ts";
+import { type IpFamily, ipFromValue, parseIp } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import type { Cluster, NamedAddress } from "../policy/objects/cluster.ts";
@@ -11,9 +11,9 @@ import { type NumberedIp, parseBlock, readIp } from "../policy/objects/ip.ts";
 import { noNamespace, type Pod } from "../policy/objects/pod.ts";
 import { namespaceOf } from "../policy/objects/read-objects.ts";
 import { type Decision, decisionOn, type Ends, relationAcross } from "../policy/verdict.ts";
-import { type Connection, type End, isIdentified, serviceOf } from "./connections.ts";
-import { isInBlock, publicBlock } from "./public-addresses.ts";
+import { type Connection, type End, isIdentified, prefixesOf, serviceOf } from "./connections.ts";
 import { clusterOf } from "./services.ts";
+import { isInBlock, visitorsBlock } from "./visitors.ts";
 
 /** The mesh's policies and namespaces, before and after a file is applied. Their pods are not read. */
 export interface PolicyChange {
@@ -32,23 +32,22 @@ export function isAtStake({ from, to, protocol, outcome }: Connection): boolean 
 
 /** Returns a function that describes a connection if it is refused after the change. */
 export function dryRunOf(change: PolicyChange): (connection: Connection) => RefusedConnectionView | undefined {
-  const visitors = new Map<IpFamily, readonly NumberedIp[]>();
+  const visitors = new Map<string, readonly NumberedIp[]>();
   return (connection) => {
     const { from, to, protocol, port, lastMs } = connection;
     const server = readIp(to.address ?? "");
     if (server === undefined) return undefined;
     const clients =
       from.address === null
-        ? getOrCreate(visitors, server.family, () => visitorsToTry(change, server.family))
+        ? getOrCreate(visitors, `${server.family} ${to.isInRange}`, () => visitorsToTry(change, to, server.family))
         : [readIp(from.address) ?? []].flat();
     const judge = (objects: Cluster, client: NumberedIp) => decide(objects, connection, { from: client, to: server });
     const refused = clients
       .map((client) => ({ client, ...judge(change.after, client) }))
       .filter(({ verdict }) => verdict === "denied");
+    if (refused.length === 0) return undefined;
     const already = refused.every(({ client }) => judge(change.before, client).verdict === "denied");
     const partly = refused.length < clients.length;
-    // A port that stays open to the same few networks loses no visitor.
-    if (refused.length === 0 || (partly && already)) return undefined;
     const policies = [...new Set(refused.flatMap((decision) => decision.policies))];
     return { from: viewOf(from), to: viewOf(to), protocol, port, lastMs, policies, partly, already };
   };
@@ -87,13 +86,7 @@ function decide(objects: Cluster, connection: Connection, ends: Ends): Decision 
 function namesOf({ to: { type, name, address } }: Connection, meshRanges: readonly string[]): readonly NamedAddress[] {
   const ip = parseIp(address ?? "");
   const isNamed = type === "name" && name !== null && ip !== undefined;
-  return isNamed &&
-    isPublicAddress(
-      ip,
-      meshRanges.flatMap((text) => parsePrefix(text) ?? []),
-    )
-    ? [{ name, address: ip }]
-    : [];
+  return isNamed && isPublicAddress(ip, prefixesOf(meshRanges)) ? [{ name, address: ip }] : [];
 }
 
 /** As `mesh-objects.ts` and `other-domains.ts` make it from the directory. Undefined: policies know only the address. */
@@ -108,9 +101,9 @@ function podOf(end: End, address: NumberedIp): Pod | undefined {
   return { ...pod, namespace, peerAddresses: isIdentified(end) ? [address] : [], otherDomain };
 }
 
-/** One public address of each interval that the policies' blocks tell apart. */
-function visitorsToTry({ before, after }: PolicyChange, family: IpFamily): readonly NumberedIp[] {
-  const block = publicBlock(family, after.podRanges);
+/** One visitor's address of each interval that the policies' blocks tell apart. */
+function visitorsToTry({ before, after }: PolicyChange, server: End, family: IpFamily): readonly NumberedIp[] {
+  const block = visitorsBlock(server, family, after.podRanges);
   const ranges = [...before.policies.values(), ...after.policies.values()]
     .flatMap(({ ingress = [] }) => ingress)
     .flatMap(({ peers = [] }) => peers)

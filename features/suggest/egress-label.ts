@@ -1,13 +1,15 @@
 /** The value of the label `weave.egress` for a service. The label refuses all that it does not list, so it lists every peer. Pure. */
+
+import { isWildcard, parseDomainPattern } from "../../base/domain-pattern.ts";
 import { familyOf } from "../../base/ip.ts";
-import { isSubdomain } from "../../base/labels.ts";
 import { composeService } from "../../host/container-labels.ts";
+import { entriesMax } from "../containers/allowlist.ts";
 import type { RunningContainer } from "./connections.ts";
 import type { Permission } from "./manifests.ts";
 import type { NamedPeer } from "./peers.ts";
 import { identityOf, type Workload } from "./services.ts";
 
-/** Undefined: the label cannot name one of the peers, and would cut the service off from it. */
+/** Undefined: the label cannot list all peers, and would cut the service off from the others. */
 export function egressLabelOf(egress: readonly Permission[]): string | undefined {
   const entries = new Set<string>();
   for (const { peer, services } of egress) {
@@ -21,28 +23,38 @@ export function egressLabelOf(egress: readonly Permission[]): string | undefined
       for (const entry of needsAll ? [target] : ports.map(withPort)) entries.add(entry);
     }
   }
-  return [...entries].join(",");
+  return entries.size > entriesMax ? undefined : [...entries].join(",");
 }
 
-function targetsOf({ workload, domainName, address }: NamedPeer): readonly string[] {
-  return workload === undefined ? [domainName ?? [], address ?? []].flat() : dnsNamesOf(workload);
+/** The record does not say by which name a client found a peer in the mesh, and the label refuses queries for unlisted names. So all are listed. */
+function targetsOf({ workload, domainName, address, meshNames = [] }: NamedPeer): readonly string[] {
+  if (workload !== undefined) return dnsNamesOf(workload);
+  return [domainName ?? [], meshNames.filter(isEntry), address ?? []].flat();
 }
 
-/** Names in the mesh's DNS that together cover the service. Empty: there are none, as for pods. */
+/** Empty: a container of the service has no name in the mesh's DNS, like a pod. */
 function dnsNamesOf({ cluster, members }: Workload): readonly string[] {
   if (cluster !== undefined) return [];
   const running = members.filter((member): member is RunningContainer => "dnsNames" in member);
   const service = identityOf(members[0] ?? {})[composeService]?.toLowerCase();
-  const shared = running[0]?.dnsNames.filter((name) => running.every(({ dnsNames }) => dnsNames.includes(name)));
-  // Compose gives each container the name of its service, also a later replica.
-  if (service !== undefined && isEntry(service) && (shared?.includes(service) ?? true)) return [service];
-  const names = (running.length > 0 ? running : members).map(({ name }) => name?.toLowerCase() ?? "");
-  const isServed = running.every(({ dnsNames }, at) => dnsNames.includes(names[at] as string));
-  if (isServed && names.every(isEntry)) return [...new Set(names)].toSorted();
-  return shared?.filter(isEntry).slice(0, 1) ?? [];
+  // The next container of a service that has ended is expected to get the usual name.
+  const each =
+    running.length > 0
+      ? running.map(({ dnsNames }) => dnsNames)
+      : members.map(({ name }) => [service ?? name?.toLowerCase() ?? ""]);
+  const lasting = each.map((names) => names.filter((name) => isEntry(name) && !isGenerated(name, service, names)));
+  return lasting.some((names) => names.length === 0) ? [] : [...new Set(lasting.flat())].toSorted();
 }
 
-/** A name with a dot would be taken for an outside name. Docker's names may have underscores. */
+/** Whether the name is a container's id, or Compose's name for one replica of a service that has its own name too. */
+function isGenerated(name: string, service: string | undefined, all: readonly string[]): boolean {
+  const stem = /^(.*)[-_](\d+|run[-_][0-9a-f]+)$/.exec(name)?.[1]?.replaceAll("_", "-");
+  const isReplica =
+    service !== undefined && all.includes(service) && stem?.endsWith(`-${service.replaceAll("_", "-")}`);
+  return isReplica || /^[0-9a-f]{12}$/.test(name);
+}
+
+/** A wildcard in the label opens no address of the mesh. */
 function isEntry(name: string): boolean {
-  return !name.includes(".") && isSubdomain(name.replaceAll("_", "-"));
+  return parseDomainPattern(name) === name && !isWildcard(name);
 }

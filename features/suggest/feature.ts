@@ -6,6 +6,7 @@ import type { PolicyDryRunView, PolicySuggestionView, RefusedConnectionView } fr
 import { policyIdOf } from "../../api/policy-types.ts";
 import { shown } from "../../base/fields.ts";
 import { abridged } from "../../base/lists.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { Feature } from "../feature.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
@@ -70,7 +71,7 @@ async function dryRun(deps: Deps, manifests: readonly unknown[]): Promise<Policy
 
 async function readRecords(deps: Deps, ranges: readonly string[]) {
   const { hosts } = await deps.records();
-  const mesh = { ranges, running: runningContainers(deps) };
+  const mesh = { ranges, running: runningContainers(deps), givenNames: givenNamesOf(deps) };
   return { ...mesh, hosts: hosts.map(({ flows: _flows, ...host }) => host), connections: connectionsIn(hosts, mesh) };
 }
 
@@ -80,7 +81,6 @@ function runningContainers({ directory, domain }: Deps): readonly RunningContain
   return [...Map.groupBy(entries, ({ host, id }) => uidOf(host, id)).values()].flatMap((interfaces) => {
     const [{ name, id, hostId, asPod, cluster }, pod] = [interfaces[0] as DirectoryEntry, podOf(interfaces)];
     if (pod === undefined) return [];
-    const names = interfaces.flatMap((entry) => entry.names.map((record) => record.name));
     return {
       type: "container",
       address: null,
@@ -91,7 +91,19 @@ function runningContainers({ directory, domain }: Deps): readonly RunningContain
       ...(asPod && { namespaceLabels: asPod.namespaceLabels }),
       ...(cluster !== undefined && { cluster }),
       floating: interfaces.flatMap(({ floating = [] }) => floating),
-      dnsNames: names.flatMap((whole) => (whole.endsWith(`.${domain}`) ? whole.slice(0, -domain.length - 1) : [])),
+      dnsNames: interfaces.flatMap((entry) => shortNamesOf(entry, domain)),
     };
   });
+}
+
+function givenNamesOf({ directory, domain }: Deps): ReadonlyMap<string, readonly string[]> {
+  const names = new Map<string, string[]>();
+  for (const entry of directory.all())
+    for (const address of entry.kind === "name" ? [...entry.addresses, ...entry.outside] : [])
+      getOrCreate(names, address, () => []).push(...shortNamesOf(entry, domain));
+  return names;
+}
+
+function shortNamesOf({ names }: DirectoryEntry, domain: string): readonly string[] {
+  return names.map(({ name }) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name));
 }

@@ -1,5 +1,5 @@
-/** Writes the permissions of one service as a NetworkPolicy. Pure. */
-import type { PortObject } from "../../api/policy-types.ts";
+/** Writes the permissions of one service as a NetworkPolicy, and its DNS names as ClusterNetworkPolicies. Pure. */
+import type { ClusterProtocolObject, PortObject } from "../../api/policy-types.ts";
 import type { Direction } from "../policy/objects/policy.ts";
 import { type PortRange, portRangesOf } from "../policy/port-ranges.ts";
 import type { Service } from "../policy/verdict.ts";
@@ -18,6 +18,11 @@ export interface Manifest {
   readonly metadata: { readonly name: string; readonly namespace?: string };
   readonly spec: object;
 }
+
+/** A ClusterNetworkPolicy's limit for its rules, and for the names and the ports of a rule. */
+const itemsMax = 25;
+/** The last in its tier, so that every other rule of an admin decides first. */
+const lastPriority = 1_000;
 
 /** The prefix keeps a suggestion from replacing a policy that a user wrote. */
 function policyNameOf({ name }: Workload): string {
@@ -44,6 +49,28 @@ export function networkPolicyOf(subject: Workload, all: Readonly<Record<Directio
   };
 }
 
+/** The tier is Admin, because the service's NetworkPolicy would refuse a connection before the tier Baseline sees it. */
+export function namePoliciesOf(subject: Workload, egress: readonly Permission[]): readonly Manifest[] {
+  const rules = byPorts(egress, ({ object, domainName }) => (object === undefined ? domainName : undefined)).flatMap(
+    ({ peers, ranges }) =>
+      chunksOf(peers).flatMap((domainNames) =>
+        chunksOf(ranges).map((some) => ({ action: "Accept", to: [{ domainNames }], protocols: some.map(protocolOf) })),
+      ),
+  );
+  const namespaceSelector = { matchLabels: { "kubernetes.io/metadata.name": subject.namespace } };
+  return chunksOf(rules).map((some, at) => ({
+    apiVersion: "policy.networking.k8s.io/v1alpha2",
+    kind: "ClusterNetworkPolicy",
+    metadata: { name: `${policyNameOf(subject)}.${subject.namespace}${at === 0 ? "" : `.${at + 1}`}` },
+    spec: {
+      tier: "Admin",
+      priority: lastPriority,
+      subject: { pods: { namespaceSelector, podSelector: subject.selector } },
+      egress: some,
+    },
+  }));
+}
+
 /** Peers share a rule only if they have the same ports, because a rule permits each of its ports to each of its peers. */
 function byPorts<Peer>(permissions: readonly Permission[], written: (peer: NamedPeer) => Peer | undefined) {
   const entries = permissions.flatMap(({ peer, services }) => {
@@ -58,4 +85,13 @@ function byPorts<Peer>(permissions: readonly Permission[], written: (peer: Named
 
 function portOf({ protocol, port, last }: PortRange): PortObject {
   return { ...(protocol !== "TCP" && { protocol }), port, ...(last > port && { endPort: last }) };
+}
+
+function protocolOf({ protocol, port, last }: PortRange): ClusterProtocolObject {
+  const destinationPort = last > port ? { range: { start: port, end: last } } : { number: port };
+  return { [protocol.toLowerCase()]: { destinationPort } };
+}
+
+function chunksOf<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
+  return [...Map.groupBy(items, (_, at) => Math.floor(at / itemsMax)).values()];
 }

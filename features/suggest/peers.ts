@@ -1,23 +1,27 @@
 /** How a rule names the other end of a connection. Pure. */
 import type { OmittedConnectionView } from "../../api/policy-suggestion.ts";
 import type { LabelSelector, PeerObject } from "../../api/policy-types.ts";
-import { familyOf, isPrivate, parseIp, prefixOf } from "../../base/ip.ts";
-import { isSubdomain } from "../../base/labels.ts";
+import { isWildcard, parseDomainPattern } from "../../base/domain-pattern.ts";
+import { familyOf, parseIp, prefixOf } from "../../base/ip.ts";
+import { isPublicAddress } from "../../base/public-address.ts";
 import { clusterLabel, hostLabel } from "../policy/objects/owner-labels.ts";
-import { type End, isIdentified } from "./connections.ts";
-import { publicBlock } from "./public-addresses.ts";
+import { type End, isIdentified, type Mesh, prefixesOf } from "./connections.ts";
 import type { Workload } from "./services.ts";
+import { visitorsBlock } from "./visitors.ts";
 
 export interface NamedPeer {
   /** For people. */
   readonly text: string;
-  readonly object: PeerObject;
+  /** The peer in the NetworkPolicy. Absent: a rule with `domainNames` permits the name. */
+  readonly object?: PeerObject;
   /** The service that `object` selects. */
   readonly workload?: Workload;
   /** The outside DNS name by which the subject found the peer. */
   readonly domainName?: string;
   /** Present if the name or the selector does not stand for it. */
   readonly address?: string;
+  /** The names of that address in the mesh's DNS. */
+  readonly meshNames?: readonly string[];
 }
 
 export interface UnnamedPeer {
@@ -32,19 +36,28 @@ export interface PeerContext {
   readonly other: End;
   /** The service of `other`. */
   readonly workload: Workload | undefined;
-  readonly ranges: readonly string[];
+  readonly mesh: Pick<Mesh, "ranges" | "givenNames">;
 }
 
-export function peerOf({ subject, own, other, workload, ranges }: PeerContext): NamedPeer | UnnamedPeer {
-  if (other.address === null)
+export function peerOf({ subject, own, other, workload, mesh }: PeerContext): NamedPeer | UnnamedPeer {
+  const { ranges, givenNames } = mesh;
+  if (other.address === null) {
+    const ipBlock = visitorsBlock(own, familyOf(own.address ?? ""), ranges);
     return {
-      text: "visitors from the internet",
-      object: { ipBlock: publicBlock(familyOf(own.address ?? ""), ranges) },
+      text: own.isInRange ? "visitors from the internet" : "visitors from outside the mesh",
+      object: { ipBlock },
     };
+  }
   const address = parseIp(other.address);
   const text = other.name ?? other.address;
   if (address === undefined) return { text, reason: "no-identity" };
-  const byAddress = (whose: string) => ({ text: whose, object: { ipBlock: { cidr: prefixOf(address) } }, address });
+  const meshNames = [...(other.type === "host" && other.isInRange ? [text] : []), ...(givenNames.get(address) ?? [])];
+  const byAddress = (whose: string) => ({
+    text: whose,
+    object: { ipBlock: { cidr: prefixOf(address) } },
+    address,
+    meshNames,
+  });
   if (other.isFloating) return byAddress(`a floating address of ${text}`);
   if (other.type === "host") return byAddress(`the host ${text}`);
   // The next container may get the same address, so a rule must not name it.
@@ -53,26 +66,16 @@ export function peerOf({ subject, own, other, workload, ranges }: PeerContext): 
     return workload === undefined ? { text, reason: "no-label" } : selecting(workload, subject);
   }
   const domainName = other.type === "name" && isDomainName(text) ? text : undefined;
-  if (domainName === undefined) return byAddress(address);
-  // A name does not open a private address, because whoever controls the name could point it at the LAN.
-  if (!isPublic(address)) return { ...byAddress(domainName), domainName };
-  const everywhere = { ipBlock: publicBlock(familyOf(address), ranges) };
-  return {
-    text: "all public addresses, because a NetworkPolicy cannot name sites",
-    object: everywhere,
-    domainName,
-  };
-}
-
-function isPublic(address: string): boolean {
-  return !isPrivate(address) && !/^(169\.254\.|127\.|fe[89ab].:)/.test(address);
+  if (domainName === undefined)
+    return byAddress(other.type === "internet" ? `${address} (no DNS name was recorded)` : address);
+  // `domainNames` open only public addresses, and a cluster refuses them.
+  const isOpenedByName = subject.cluster === undefined && isPublicAddress(address, prefixesOf(ranges));
+  return isOpenedByName ? { text, domainName } : { ...byAddress(domainName), domainName };
 }
 
 /** A container chooses its queries. With `*` or a comma in a name it could widen its own rules. */
 function isDomainName(text: string): boolean {
-  const labels = text.split(".");
-  const isNumeric = /^\d+$/.test(labels.at(-1) ?? "");
-  return isSubdomain(text) && labels.length > 1 && !isNumeric && labels.every(({ length }) => length <= 63);
+  return parseDomainPattern(text) === text && !isWildcard(text) && text.includes(".");
 }
 
 function selecting(workload: Workload, subject: Workload): NamedPeer {

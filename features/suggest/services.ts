@@ -31,7 +31,7 @@ const namingKeys = [composeService, "app.kubernetes.io/name", "app", "k8s-app", 
 
 /** Labels that change with each release, replica or run, such as `pod-template-hash`, `helm.sh/chart` and `job-name`. */
 const volatileKey =
-  /(^|[./_-])(version|revision|hash|uid|chart|commit|sha|build|created|generation|index|pod-name|job-name)$/i;
+  /(^|[./_-])(version|revision|hash|uid|chart|commit|sha|build|created|generation|index|pod-name|job-name)$|^com\.docker\.swarm\.(task|node|service\.id)/i;
 
 /** Compose's other labels, and those of podman-compose, are bookkeeping. */
 export function identityOf({ labels = {} }: Pick<FlowEndView, "labels">): Labels {

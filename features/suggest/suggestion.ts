@@ -10,7 +10,7 @@ import { namespaceOf } from "../policy/objects/read-objects.ts";
 import type { Service } from "../policy/verdict.ts";
 import { type Connection, type Mesh, serviceOf } from "./connections.ts";
 import { egressLabelOf } from "./egress-label.ts";
-import { type Manifest, networkPolicyOf, type Permission } from "./manifests.ts";
+import { type Manifest, namePoliciesOf, networkPolicyOf, type Permission } from "./manifests.ts";
 import { type NamedPeer, peerOf, type UnnamedPeer } from "./peers.ts";
 import { clusterOf, type Workload, workloadsOf } from "./services.ts";
 
@@ -35,7 +35,7 @@ const bytesMax = 60_000;
 
 /** O(connections), unless many services share labels. */
 export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView, "hosts"> {
-  const { connections, running, namespace, ranges } = input;
+  const { connections, running, namespace } = input;
   const workloads = workloadsOf(new Set([...running, ...connections.flatMap(({ from, to }) => [from, to])]));
   const isAskedFor = (end: { readonly namespace?: string | undefined }) =>
     end.namespace !== undefined && (namespace === undefined || end.namespace === namespace);
@@ -52,8 +52,8 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
     const { from, to } = connection;
     for (const [direction, own, other] of [["egress", from, to] as const, ["ingress", to, from] as const]) {
       const subject = workloads.get(own);
-      if (subject === undefined) continue;
-      const peer = peerOf({ subject, own, other, workload: workloads.get(other), ranges });
+      if (subject === undefined || (direction === "egress" && isResolverQuery(connection))) continue;
+      const peer = peerOf({ subject, own, other, workload: workloads.get(other), mesh: input });
       uses.get(subject)?.push({ direction, connection, peer });
     }
   }
@@ -68,12 +68,17 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
   };
 }
 
+/** Docker's resolver needs no egress rule. In the label, its server would let the container send queries for any name. */
+function isResolverQuery({ from, to, protocol, port }: Connection): boolean {
+  return port === resolverPort && protocol !== "sctp" && (from.resolvers ?? []).some((server) => server === to.address);
+}
+
 function serviceViewOf(subject: Workload, uses: readonly Use[]): SuggestedServiceView {
   const [ingress, egress] = [permissionsOf(subject, uses, "ingress"), permissionsOf(subject, uses, "egress")];
   const permitted = { ingress: ingress.permitted, egress: egress.permitted };
   const names = [...new Set(egress.permitted.flatMap(({ peer }) => peer.domainName ?? []))].toSorted();
   const blocks = [...ingress.permitted, ...egress.permitted].flatMap(({ peer: { object, text, address } }) =>
-    object.ipBlock === undefined || text === address ? [] : [[object.ipBlock.cidr, text] as const],
+    object?.ipBlock === undefined || text === address ? [] : [[object.ipBlock.cidr, text] as const],
   );
   const textsByBlock = Map.groupBy(blocks, ([cidr]) => cidr);
   const joined = (same: typeof blocks) => [...new Set(same.map(([, text]) => text))].join("; ");
@@ -81,7 +86,7 @@ function serviceViewOf(subject: Workload, uses: readonly Use[]): SuggestedServic
     namespace: subject.namespace,
     name: subject.name,
     hosts: [...new Set(subject.members.flatMap(({ host }) => host ?? []))].toSorted(),
-    manifests: [networkPolicyOf(subject, permitted)],
+    manifests: [networkPolicyOf(subject, permitted), ...namePoliciesOf(subject, egress.permitted)],
     blocks: Object.fromEntries(Array.from(textsByBlock, ([cidr, same]) => [cidr, joined(same)])),
     names,
     egressLabel: names.length > 0 && subject.cluster === undefined ? (egressLabelOf(egress.permitted) ?? null) : null,

@@ -1,9 +1,10 @@
 /**
- * Policies judge all traffic of Docker's containers, and `weave policy explain` agrees with real packets. h1 runs docker-proxy, and h2
- * does not. Both are in one LAN, whose router stands for the internet too.
+ * Policies judge all traffic of Docker's containers, and `weave policy explain` and the dry run agree with real packets. h1 runs
+ * docker-proxy, and h2 does not. Both are in one LAN, whose router stands for the internet too.
  */
 import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import type { RefusedConnectionView } from "../../api/policy-suggestion.ts";
 import { seededRandom } from "../../base/random.ts";
 import { blocksOf } from "../markdown.ts";
 import { applicable } from "../policy/applicable.ts";
@@ -130,8 +131,11 @@ const jail = ["n0", "n1"].map((namespace) =>
   networkPolicy(`${namespace}/jail`, { policyTypes: ["Ingress", "Egress"] }),
 );
 
-/** Replaces all policies, which must have new names. They are in force on both hosts when it returns. */
-async function replacePolicies(manifests: readonly object[]): Promise<void> {
+/**
+ * Replaces all policies, which must have new names. They are in force on both hosts when it returns. Returns the connections that a
+ * dry run of the second half refuses while the first half is in force.
+ */
+async function replacePolicies(manifests: readonly object[]): Promise<readonly RefusedConnectionView[]> {
   const admin = lab.client("h1");
   for (const [namespace = "", name = ""] of applied.map((id) => id.split("/")))
     await (namespace === ""
@@ -139,8 +143,54 @@ async function replacePolicies(manifests: readonly object[]): Promise<void> {
       : admin.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name }));
   const idsOf = (all: readonly { namespace: string; name: string }[]) =>
     all.map(({ namespace, name }) => `${namespace}/${name}`).toSorted();
+  const half = Math.floor(manifests.length / 2);
+  await admin.call("POST /v1/policy/objects", { manifests: manifests.slice(0, half) });
+  const { refused } = await admin.call("POST /v1/policy/dry-run", { manifests: manifests.slice(half) });
   applied = idsOf((await admin.call("POST /v1/policy/objects", { manifests: [...manifests] })).applied);
   await soon(async () => idsOf((await lab.client("h2").call("GET /v1/policy")).policies)).toEqual(applied);
+  return refused;
+}
+
+/** The connections that hosts record for a question: two where it passes docker-proxy, or leaves one host for another. Null: visitors. */
+function recordedAs({
+  kind,
+  from,
+  to,
+  port,
+}: Question): readonly (readonly [from: string | null, to: string, port: number])[] {
+  if (!/publishe|loopback/.test(kind)) return [[from, to, port]];
+  const client = boxes.find(({ egressAddress }) => egressAddress === from);
+  const host = hosts.find((name, at) => to === siteAddressOf(name) || from === `127.0.0.${at + 1}`) ?? client?.host;
+  const server = box(host === "h1" ? "web1" : "web2").egressAddress;
+  const inner = port === 65_534 ? 83 : port - 7_999;
+  const proxied = [server.replace(/\d+$/, "1"), server, inner] as const;
+  if (kind === "a port on loopback") return [host === "h1" ? proxied : [null, server, inner]];
+  if (client === undefined) return [[from === siteAddressOf(host ?? "") ? from : null, server, inner]];
+  if (client.host !== host)
+    return [
+      [from, to, port],
+      [null, server, inner],
+    ];
+  return host === "h1" ? [[from, to, port], proxied] : [[from, server, inner]];
+}
+
+/** Describes the questions on which the dry run and the packets disagree. */
+function misjudged(refused: readonly RefusedConnectionView[], passed: readonly Question[]): readonly string[] {
+  return questions.flatMap((question) => {
+    const rows = recordedAs(question).flatMap(([from, to, port]) =>
+      refused.filter(
+        (row) =>
+          row.from.address === from &&
+          row.to.address === to &&
+          row.port === port &&
+          row.protocol === question.protocol.toLowerCase(),
+      ),
+    );
+    const hasPassed = passed.includes(question);
+    // The record does not have a visitor's address, so "some visitors" fits either outcome.
+    if (rows.some(({ partly }) => partly) || hasPassed === (rows.length === 0)) return [];
+    return `${question.kind}: ${question.from} to ${question.to}:${question.port}, passed: ${hasPassed}`;
+  });
 }
 
 async function isExplainedAsAllowed({ asked, to, protocol, port }: Question): Promise<boolean> {
@@ -167,6 +217,8 @@ test("every kind of connection works without policies, and none where they allow
   await inside(box("web1"), "sysctl net.ipv6.conf.eth1.accept_dad=0 net.ipv6.conf.eth1.disable_ipv6=0");
   expect(await compare("no policies")).toHaveLength(questions.length);
   await soon(() => pings(box("web1"), gateway)).toBe(true);
+  const dryRun = () => lab.client("h1").call("POST /v1/policy/dry-run", { manifests: jail });
+  await soon(async () => misjudged((await dryRun()).refused, [])).toEqual([]);
   await replacePolicies(jail);
   expect([await compare("all denied"), await pings(box("web1"), gateway)]).toEqual([[], false]);
 });
@@ -210,7 +262,7 @@ test("weave status prints a rule that opens a closed published port, and not to 
   expect((await compare("opened")).filter(({ from }) => from !== "127.0.0.2")).toEqual(questions.filter(isVisit));
 });
 
-test("weave policy explain agrees with real packets under random policies", {
+test("weave policy explain and the dry run agree with real packets under random policies", {
   timeout: 200_000 + rounds * 20_000,
 }, async () => {
   const outside = [machine, internet, "172.21.1.1", "172.22.1.2", ...hosts.map(siteAddressOf), "10.32.9.1"];
@@ -233,8 +285,11 @@ test("weave policy explain agrees with real packets under random policies", {
         .filter(({ spec }) => !spec.egress?.some(({ to }) => to.some(({ nodes }) => nodes)))
         .map(({ metadata, spec }) => clusterPolicy(`${metadata.name}-${round}`, spec)),
     ];
-    await replacePolicies(applicable(manifests));
-    passed.push(...(await compare(`round ${round}`)));
+    const refused = await replacePolicies(applicable(manifests));
+    const passedNow = await compare(`round ${round}`);
+    // The first test has made each of these connections.
+    expect(misjudged(refused, passedNow), `the dry run of round ${round}`).toEqual([]);
+    passed.push(...passedNow);
   }
   for (const [kind, all] of Map.groupBy(questions, (one) => one.kind))
     expect([0, rounds * all.length], kind).not.toContain(passed.filter((one) => one.kind === kind).length);

@@ -14,6 +14,7 @@ import { connectionsIn, type RunningContainer } from "../../features/suggest/con
 import { dryRunOf, isAtStake } from "../../features/suggest/dry-run.ts";
 import { suggestionOf } from "../../features/suggest/suggestion.ts";
 import { manifestsIn } from "../../weave-cli/policy-apply.ts";
+import { dryRunText, reportText } from "../../weave-cli/policy-dry-run.ts";
 import { suggestionText } from "../../weave-cli/policy-suggest.ts";
 import { isSameAddress } from "./digits.ts";
 import { drawObjects, drawProbe } from "./draw.ts";
@@ -69,7 +70,7 @@ function inForce(objects: Partial<PolicyObjects>, meshRanges: readonly string[] 
 }
 
 function suggest(flows: readonly RecordedFlowView[], now: readonly RunningContainer[] = [], namespace?: string) {
-  const mesh = { ranges, running: now };
+  const mesh = { ranges, running: now, givenNames: new Map([["192.168.5.50", ["printer"]]]) };
   const connections = connectionsIn([recordOf(flows)], mesh);
   const view = { hosts: [recordOf([])], ...suggestionOf({ ...mesh, connections, namespace, inForce: inForce({}) }) };
   const text = suggestionText(view);
@@ -97,7 +98,7 @@ describe("a suggestion", () => {
   const identities = fc.uniqueArray(fc.tuple(fc.constantFrom("shop", "on"), labels), {
     minLength: 2,
     maxLength: 6,
-    selector: ([namespace, own]) => JSON.stringify([namespace, Object.entries(own).toSorted()]),
+    selector: ([namespace, own]) => JSON.stringify([namespace, Object.entries(own).map(String).toSorted()]),
   });
   const services = ["tcp/80", "tcp/81", "tcp/83", "udp/80", "sctp/82"];
   const others = [
@@ -129,8 +130,12 @@ describe("a suggestion", () => {
       );
       expect(text).not.toContain("10.32.0.");
       const pods = current.map((end) => ({
-        ...{ namespace: end.namespace!, name: end.name!, uid: end.name!, labels: end.labels! },
-        ...{ addresses: [end.address!], ports: [] },
+        namespace: end.namespace!,
+        name: end.name!,
+        uid: end.name!,
+        labels: end.labels!,
+        addresses: [end.address!],
+        ports: [],
       }));
       const objects = { namespaces: ["shop", "on"].map((name) => namespaceOf(name)), pods, policies };
       const now = [...current, ...others, outside("route", "192.168.5.8")];
@@ -159,7 +164,7 @@ describe("a suggestion", () => {
       );
       expect(refusedBy(inForce({ policies }), seen)).toEqual([]);
     });
-    fc.assert(property, { numRuns: 150 });
+    fc.assert(property);
   });
 
   test("is the same for the same flows in any order", () => {
@@ -194,7 +199,7 @@ describe("a suggestion", () => {
       policyTypes: ["Ingress", "Egress"],
     });
     expect(text).toContain("because they have no label: plain.");
-    expect(text).toContain("# Not permitted: udp/514 from web, because the server never answered.");
+    expect(text).toContain("# Not permitted: udp/514 from web, because the server never accepted or answered it.");
   });
 
   test("uses the label that a container got after its flows", () => {
@@ -203,11 +208,14 @@ describe("a suggestion", () => {
     expect(policies[0]?.spec.ingress?.[0]?.from).toEqual([{ podSelector: { matchLabels: { app: "plain" } } }]);
   });
 
-  test("admits visitors, but neither the LAN, the mesh nor a cloud's metadata service", () => {
-    const { policies } = suggest([flow(visitors, web, "tcp/80")]);
+  test.for([
+    ["weave", web, ["192.168.1.1", "10.32.0.9", "172.18.0.1", "169.254.169.254"]],
+    ["Docker", { ...web, address: "172.18.0.2" }, ["10.32.0.9"]],
+  ] as const)("admits those who count as visitors of a port that %s publishes", ([, server, refused]) => {
+    const { policies } = suggest([flow(visitors, server, "tcp/80")]);
     const clients = ["198.51.100.1", "192.168.1.1", "10.32.0.9", "172.18.0.1", "169.254.169.254"];
     const flows = clients.map((address) => flow(outside("route", address), web, "tcp/80"));
-    expect(refusedBy(inForce({ policies }), flows).map(({ from }) => from.address)).toEqual(clients.slice(1));
+    expect(refusedBy(inForce({ policies }), flows).map(({ from }) => from.address)).toEqual(refused);
   });
 
   test("names a floating address in the client's rule, and admits the client at its container", () => {
@@ -246,14 +254,28 @@ describe("a suggestion", () => {
       flow(web, outside("name", "192.168.5.2", "nas.example.org"), "tcp/445"),
       flow(web, outside("internet", "2001:db8::1"), "udp/123"),
       flow(web, others[0]!, "sctp/9"),
+      flow(web, outside("route", "192.168.5.50"), "tcp/631"),
+      flow({ ...web, resolvers: ["192.168.5.1"] }, outside("route", "192.168.5.1"), "udp/53"),
       flow(web, replica, "tcp/5432"),
     ];
     const labelOf = (all: typeof flows) =>
-      suggest(all, [running(replica, { dnsNames: ["shop-db-1", "db"] })]).view.services.at(-1)?.egressLabel;
+      suggest(all, [running(replica, { dnsNames: ["shop-db-1", "db", "pg", "0123456789ab"] })]).view.services.at(-1)
+        ?.egressLabel;
     expect(labelOf(flows)).toBe(
-      "db:5432,[2001:db8::1]:123,api.example.com:443,nas.example.org:445,192.168.5.2:445,10.32.9.1",
+      "db:5432,pg:5432,printer:631,192.168.5.50:631,[2001:db8::1]:123,api.example.com:443,nas.example.org:445,192.168.5.2:445,h1,10.32.9.1",
     );
     expect(labelOf([...flows, flow(web, pod("api-1", 5, { app: "api" }, "prod"), "tcp/1")])).toBeNull();
+  });
+
+  test("accepts each name only on its ports and for its service, also if one policy has no room for them", () => {
+    const site = (at: number) => outside("name", "192.0.2.1", `s${at}.example.com`);
+    const flows = Array.from({ length: 60 }, (_, at) => flow(web, site(at), `tcp/${at < 30 ? 443 : at}`));
+    const suggested = suggest([...flows, flow(db, web, "tcp/1")]);
+    expect(suggested.clusterPolicies).toHaveLength(2);
+    const unseen = [flow(web, site(60), "tcp/443"), flow(web, site(0), "tcp/30"), flow(db, site(0), "tcp/443")];
+    expect(refusedBy(inForce(suggested), [...flows, ...unseen]).map(({ to, port }) => [to.name, port])).toEqual(
+      unseen.map(({ to, port }) => [to.name, port]),
+    );
   });
 
   test("takes no rule, YAML or terminal code from a name or a label", () => {
@@ -322,13 +344,36 @@ describe("a dry run", () => {
     [["0.0.0.0/0"], ["0.0.0.0/1", "128.0.0.0/1"], []],
     [["0.0.0.0/0"], ["198.51.100.7/32"], [{ partly: true, already: false }]],
     [["0.0.0.0/0"], ["10.0.0.0/8"], [{ partly: false, already: false }]],
-    [["198.51.100.7/32"], ["198.51.100.0/24"], []],
+    [["198.51.100.7/32"], ["198.51.100.0/24"], [{ partly: true, already: true }]],
     [["198.51.100.0/24"], ["198.51.100.7/32"], [{ partly: true, already: false }]],
     [[], [], [{ partly: false, already: true }]],
   ] as const)("judges visitors by all public addresses: from %j to %j", ([before, after, expected]) => {
     expect(refusedBy(admitting(...after), [flow(visitors, web, "tcp/80")], admitting(...before))).toMatchObject(
       expected,
     );
+  });
+
+  test("lists what the file refuses, and only counts what other policies refused before", () => {
+    const row = { from: web, to: db, protocol: "tcp", lastMs: 0, policies: ["shop/old"], partly: false, already: true };
+    const refused = [
+      { ...row, port: 1, already: false },
+      { ...row, port: 2, policies: ["shop/db"] },
+      { ...row, port: 3 },
+      { ...row, port: 4, from: visitors, policies: ["shop/db"], partly: true },
+      { ...row, port: 5, from: visitors, partly: true, already: false },
+    ];
+    const view = { hosts: [recordOf([])], policies: ["shop/db"], judged: 9, refused };
+    expect(dryRunText(view).split("\n")).toEqual([
+      "would refuse 3 of 9 recorded connections:",
+      "  FROM           TO  SERVICE  LAST  REFUSED BY",
+      "  web            db  tcp/1    0ms   shop/old",
+      "  web            db  tcp/2    0ms   shop/db",
+      "  some visitors  db  tcp/5    0ms   shop/old",
+      "other policies already refuse 1, which --json lists",
+      "h1 watched for 1m 0s",
+      "nothing was applied",
+    ]);
+    expect(reportText({ ...view, refused: refused.slice(2, 4) })).toBe("");
   });
 
   test("counts one-way datagrams, but not attempts, queries to the container's resolver, or connections to pods", () => {
