@@ -132,7 +132,7 @@ export function featuresOf(
       directory,
       hosts: () => overview.hosts(),
       routes: () => routes.elections().map(({ network, gateway }) => ({ network, gateway: gateway.host })),
-      resolvedName: (id, address) => names.server.resolvedNames.nameOf(id, address),
+      resolvedNames: (id, address) => names.server.resolvedNames.namesOf(id, address),
       gatewayProbePort: probePort,
       file: flowRecordIn(config.stateDirectory),
     },

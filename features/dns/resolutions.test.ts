@@ -31,7 +31,7 @@ test("the latest addresses stay for good, and earlier ones for the grace period 
   expect(pairs(resolutions)).toEqual(["a 0.0.0.2", "a 0.0.0.3", "a ::1"]);
   resolutions.expire(100 * graceMs);
   expect(pairs(resolutions)).toEqual(["a 0.0.0.3", "a ::1"]);
-  expect([ip(1), ip(3)].map((address) => resolutions.nameOf(address))).toEqual([undefined, "a"]);
+  expect([ip(1), ip(3)].map((address) => resolutions.namesOf(address))).toEqual([[], ["a"]]);
 });
 
 test("a name that rotates its addresses pushes out only its own, unless all are fresh; then the limit reports itself", () => {
@@ -40,7 +40,7 @@ test("a name that rotates its addresses pushes out only its own, unless all are 
     resolutions.record(0, response("steady", ip(0)));
     for (let at = 1; at <= 2 * resolutionsMax; at++) resolutions.record(at * everyMs, response("rotating", ip(at)));
     expect(resolutions.all()).toHaveLength(resolutionsMax);
-    expect(resolutions.nameOf(ip(0))).toBe(everyMs === 1 ? undefined : "steady");
+    expect(resolutions.namesOf(ip(0))[0]).toBe(everyMs === 1 ? undefined : "steady");
     expect(resolutions.overflowedAt !== undefined).toBe(everyMs === 1);
   }
 });
@@ -49,7 +49,7 @@ test("when old names fill the limit, a fresh address outlasts the next response 
   const resolutions = new Resolutions();
   for (let at = 0; at < resolutionsMax; at++) resolutions.record(0, response(`old${at}`, ip(0)));
   for (const at of [1, 2, 3]) resolutions.record(graceMs + at, response("rotating", ip(at)));
-  expect([1, 2, 3].map((at) => resolutions.nameOf(ip(at)))).toEqual(["rotating", "rotating", "rotating"]);
+  expect([1, 2, 3].map((at) => resolutions.namesOf(ip(at))[0])).toEqual(["rotating", "rotating", "rotating"]);
   expect(resolutions.overflowedAt).toBeUndefined();
 });
 

@@ -51,7 +51,7 @@ export class Resolutions {
   readonly #former = new Map<string, Former>();
   #latestCount = 0;
   #all: readonly Resolution[] | undefined = [];
-  #names: ReadonlyMap<string, string> | undefined;
+  #names: ReadonlyMap<string, readonly string[]> | undefined;
 
   /** The same array until a pair comes or goes. A pair stays the same object. */
   all(): readonly Resolution[] {
@@ -59,10 +59,15 @@ export class Resolutions {
     return this.#all;
   }
 
-  /** The name whose response had this address last. */
-  nameOf(address: string): string | undefined {
-    this.#names ??= new Map(this.#oldestFirst().map((resolution) => [resolution.address, resolution.name]));
-    return this.#names.get(address);
+  /** The names whose responses had this address, the latest first. */
+  namesOf(address: string): readonly string[] {
+    this.#names ??= new Map(
+      Array.from(
+        Map.groupBy(this.#oldestFirst().toReversed(), (resolution) => resolution.address),
+        ([shared, resolutions]) => [shared, resolutions.map(({ name }) => name)],
+      ),
+    );
+    return this.#names.get(address) ?? [];
   }
 
   /** Returns whether the response differs from the name's previous one. */

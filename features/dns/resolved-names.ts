@@ -56,9 +56,9 @@ export class ResolvedNames {
     return journal === undefined || journal.endedAt !== undefined ? none : journal.resolutions;
   }
 
-  /** The name for which the container got this address last. `containerId`: as `idOf` its rows. */
-  nameOf(containerId: string, address: string): string | undefined {
-    return this.#journals.get(identityOf({ containerId }))?.resolutions.nameOf(address);
+  /** The names for which the container got this address, the latest first. `containerId`: as `idOf` its rows. */
+  namesOf(containerId: string, address: string): readonly string[] {
+    return this.#journals.get(identityOf({ containerId }))?.resolutions.namesOf(address) ?? [];
   }
 
   record(container: Container, response: Resolved): void {

@@ -26,7 +26,7 @@ import type { FeatureContext } from "../feature.ts";
 import type { Judge } from "../policy/judge.ts";
 import { unjudged } from "../policy/verdict.ts";
 import { AnnouncedProbes } from "./announced-probes.ts";
-import { endCountingFlows, type FlowKey } from "./flow-counters.ts";
+import { type CountedFlow, endCountingFlows, type FlowKey } from "./flow-counters.ts";
 import { FlowReader, type Reading } from "./flow-reader.ts";
 import { type Flow, FlowTable, none, type Past } from "./flow-table.ts";
 import { flowView, hasEnd, listed, recordedView } from "./flow-view.ts";
@@ -46,12 +46,14 @@ const freshMs: Millis = 1_000;
 const pauseMs: Millis = 100;
 const pausePerCounterMs: Millis = 0.5;
 const shownMax = 1_000;
+/** The names under which one connection is recorded. A container can get one address for thousands. */
+const namesMax = 8;
 
 interface Deps extends HoldersDeps, Pick<FeatureContext, "event" | "clock" | "present" | "settings"> {
   /** All hosts of the mesh, also those that are down. */
   hosts(): readonly NamedHost[];
-  /** The name for which a container last got an address from the DNS server. */
-  resolvedName(containerId: string, address: string): string | undefined;
+  /** The names for which a container got an address from the DNS server, the latest first. */
+  resolvedNames(containerId: string, address: string): readonly string[];
   /** The TCP port at which hosts probe the gateways of routes. */
   readonly gatewayProbePort: number;
   /** The path of the week's record. */
@@ -257,12 +259,14 @@ export class HostFlows {
         const then = this.#judges.findLast(({ since }, at) => since <= time || at === 0);
         return then?.judge(flow.client, flow.server, serviceOf(flow)) ?? unjudged;
       },
-      isOwn: (key, grown) => grown.some((flow) => this.#isOwnService(flow)) || this.#probes.excuse(key, grown),
+      isOwn: (key, grown) =>
+        grown.some((flow) => this.#isOwnService(flow) || this.#isResolverQuery(flow, past)) ||
+        this.#probes.excuse(key, grown),
     };
     week.advance(watchedMs);
     // The hosts of the ends record the flows that only pass through this one.
     for (const flow of this.#table.take(now, counts, weight, past))
-      if (flow.from.host === mac || flow.to.host === mac) week.add(recordedView(flow, now));
+      if (flow.from.host === mac || flow.to.host === mac) this.#record(flow, now);
     this.#probes.expire(now);
     this.#judges = this.#judges.slice(
       Math.max(
@@ -284,6 +288,24 @@ export class HostFlows {
       week.miss("under heavy UDP traffic only a sample of the datagrams between containers was counted");
   }
 
+  /**
+   * Packets do not show which of the names of an address the client meant. So an answered connection is recorded under each,
+   * or a suggested allowlist would refuse the queries for the others.
+   */
+  #record(flow: Flow, now: Millis): void {
+    const [{ from, to, answered }, view] = [flow, recordedView(flow, now)];
+    if (to.type === "name" && answered && from.id !== undefined && to.address !== null) {
+      const names = this.#deps.resolvedNames(from.id, to.address);
+      for (const name of names.slice(0, namesMax).filter((other) => other !== to.name))
+        this.#week.add({ ...view, to: { ...view.to, name: dnsNameText(name) } });
+      if (names.length > namesMax)
+        this.#week.miss(
+          `${from.name} got one address for more than ${namesMax} names, and only the latest are recorded`,
+        );
+    }
+    this.#week.add(view);
+  }
+
   /** A container gains nothing by imitating these: only weave's DNS server has those ports, and only hosts have hosts' addresses. */
   #isOwnService({ client, server, protocol, port }: FlowKey): boolean {
     if (server === linkLocalAddress) return port === dnsPort || serverPorts.includes(port ?? 0);
@@ -291,8 +313,21 @@ export class HostFlows {
     return port === this.#deps.gatewayProbePort && protocolName(protocol) === "tcp" && isHost(client) && isHost(server);
   }
 
+  /**
+   * Before Docker 28, and with `--dns`, Docker's resolver asks its servers from inside the container, which policies always permit.
+   * A server that may be a container needs a policy that admits the queries, so those stay flows.
+   */
+  #isResolverQuery(flow: CountedFlow, past: Past): boolean {
+    const { server, port, lastAt } = flow;
+    if (port !== dnsPort) return false;
+    const { from, to } = past.ends(flow, lastAt);
+    if (!from.resolvers?.includes(server) || (to.type !== "host" && to.host !== null)) return false;
+    const isFloating = [...this.#deps.directory.all()].some(({ floating }) => floating?.includes(server));
+    return !isFloating && past.decision(flow, lastAt).verdict !== "denied";
+  }
+
   #nameOf(client: End, address: string): string | undefined {
-    const name = client.id === undefined ? undefined : this.#deps.resolvedName(client.id, address);
+    const name = client.id === undefined ? undefined : this.#deps.resolvedNames(client.id, address)[0];
     return name === undefined ? this.#week.recordedName(client, address) : dnsNameText(name);
   }
 

@@ -80,7 +80,8 @@ export class FlowTable {
     for (const [key, grown] of Map.groupBy(this.#growthOf(counted), textOfKey)) {
       if (past.isOwn(key, grown)) continue;
       for (const flow of this.#flowsOf(grown, hasClient.has(key), weight, past)) {
-        const name = nameOf(flow);
+        // The addresses of one name stay apart here, because each may have other names too.
+        const name = `${nameOf(flow)} ${flow.to.address}`;
         seen.set(name, merged(seen.get(name), flow));
       }
     }

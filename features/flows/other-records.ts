@@ -69,6 +69,8 @@ export class OtherRecords {
 
   /** Never fails. A host that is down costs no time, and one that is silent 12 seconds. */
   fetch(hosts: readonly NamedHost[]): Promise<readonly FlowRecordView[]> {
+    // A request for this host's record alone must not wait for another one's silent hosts.
+    if (hosts.length === 0) return Promise.resolve([]);
     const budget = { endAt: this.#deps.clock.now() + fetchMsMax, bytes: answerBytesMax };
     const limited = atMost(hostsAtOnce);
     return this.#serialize(() => Promise.all(hosts.map((host) => limited(() => this.#recordOf(host, budget)))));

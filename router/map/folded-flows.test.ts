@@ -30,3 +30,13 @@ test("many flows between containers leave a quarter of the places to names", () 
   const folded = foldedFlows([...crawled, ...quiet(100)], 64);
   expect([folded.length, folded.filter(({ to }) => to.type === "name").length]).toEqual([64, 16]);
 });
+
+test("a container with many refused names does not hide the refused name of another", () => {
+  const flood = many(500, (at) => flow("agent", site(`q${at}.example.com`), 0, { protocol: "dns", verdict: "denied" }));
+  expect(foldedFlows([...flood, refusedName], 64)).toContainEqual(refusedName);
+});
+
+test("the map gets no labels", () => {
+  const labelled = flow("web", { ...container("db"), namespace: "shop", labels: { app: "db" } }, 1);
+  expect(foldedFlows([labelled], 64)).toEqual([flow("web", container("db"), 1)]);
+});

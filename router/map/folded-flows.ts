@@ -16,6 +16,15 @@ function isOutside({ type, name, address }: FlowEndView): boolean {
  * @param flows the busiest first
  */
 export function foldedFlows(flows: readonly MapFlowView[], limit: number): readonly MapFlowView[] {
+  return chosen(flows, limit).map((flow) => ({ ...flow, from: drawn(flow.from), to: drawn(flow.to) }));
+}
+
+/** Without the facts for policies, which can have kilobytes. */
+function drawn({ type, address, name, host, ended }: FlowEndView): FlowEndView {
+  return { type, address, name, host, ...(ended && { ended }) };
+}
+
+function chosen(flows: readonly MapFlowView[], limit: number): readonly MapFlowView[] {
   if (flows.length <= limit) return flows;
   const { outside = [], inside = [] } = Object.groupBy(flows, ({ from, to }) =>
     isOutside(from) || isOutside(to) ? "outside" : "inside",
@@ -23,13 +32,22 @@ export function foldedFlows(flows: readonly MapFlowView[], limit: number): reado
   const room = Math.max(limit / 4, limit - inside.length - sumsOf(outside).length);
   // A refused name tells the user what to allow, and has no traffic that would earn it a place.
   const isRefusedName = ({ protocol }: MapFlowView) => protocol === "dns";
-  const ranked = outside.toSorted((a, b) => Number(isRefusedName(b)) - Number(isRefusedName(a)));
+  const { names = [], rest = [] } = Object.groupBy(outside, (flow) => (isRefusedName(flow) ? "names" : "rest"));
+  const ranked = [...inTurns(names), ...rest];
   const { denied = [], passed = [] } = Object.groupBy(ranked, ({ verdict }) =>
     verdict === "denied" ? verdict : "passed",
   );
   const kept = listed([...passed, ...denied], room);
   const others = [...inside, ...sumsOf(outside.filter((flow) => !kept.includes(flow)))].toSorted(busiestFirst);
   return [...kept, ...listed(others, limit - kept.length)].toSorted(busiestFirst);
+}
+
+/** The first flow of each client, then the second of each, and so on. So a client with many flows does not hide those of others. */
+function inTurns(flows: readonly MapFlowView[]): readonly MapFlowView[] {
+  return [...Map.groupBy(flows, ({ from }) => from.name).values()]
+    .flatMap((ofClient) => ofClient.map((flow, turn) => ({ flow, turn })))
+    .toSorted((a, b) => a.turn - b.turn)
+    .map(({ flow }) => flow);
 }
 
 function sumsOf(flows: readonly MapFlowView[]): readonly MapFlowView[] {

@@ -92,6 +92,16 @@ test("the changing addresses of a name are one row", async () => {
   ]);
 });
 
+test("two names of one address are both recorded, and the queries of Docker's resolver are not", async () => {
+  const server = await lab.startNameServer("h1", siteAddressOf("h1"), "198.18.0.3");
+  await sh("h1", "docker exec web sh -c 'wget -qO- a.example.org. && wget -qO- b.example.org.'");
+  await server.stop();
+  expect(await rowsAt("h1", "example.org")).toEqual(
+    ["a", "b"].map((name) => `container web -> name ${name}.example.org tcp/80 answered`),
+  );
+  expect(await rowsAt("h1", "/53 ")).toEqual([]);
+});
+
 test("a restart and a re-created container keep the rows, and the pause is not watched", async () => {
   const file = await fileOf("h1");
   const [before] = await recordsAt("h1");
