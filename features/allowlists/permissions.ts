@@ -1,7 +1,6 @@
 /** The destinations that an allowlist permits now, given the mesh's names and the responses that its container has got. Pure. */
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import { type Ip, prefixContains, prefixOf } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Allowlist } from "../containers/allowlist.ts";
 import { withoutDomain } from "../dns/answer.ts";
 import type { Resolution } from "../dns/resolutions.ts";
@@ -31,13 +30,17 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
   const names = allowlist.filter((entry) => "name" in entry);
   const known = new WeakMap<Resolution, readonly Permit[]>();
   return ({ inMesh, resolutions, isPublic, isOwn }) => {
-    const resolved = resolutions.flatMap((resolution) =>
-      getOrCreate(known, resolution, () => {
-        const { name, address } = resolution;
-        const entries = isPublic(address) ? names.filter((entry) => matchesDomain(entry.name, name)) : [];
-        return entries.map(({ port }) => ({ address, port }));
-      }),
-    );
+    const permitsOf = ({ name, address }: Resolution) =>
+      (isPublic(address) ? names.filter((entry) => matchesDomain(entry.name, name)) : []).map(({ port }) => ({
+        address,
+        port,
+      }));
+    // A response waits for this, and `flatMap` takes several times as long.
+    const resolved: Permit[] = [];
+    for (const resolution of resolutions) {
+      if (!known.has(resolution)) known.set(resolution, permitsOf(resolution));
+      for (const permit of known.get(resolution) ?? []) resolved.push(permit);
+    }
     // Any member can add names below a wildcard, so only a whole name opens addresses of the mesh.
     const containers = names
       .filter(({ name }) => !isWildcard(name))

@@ -5,6 +5,7 @@
  * port that the container connected to, before destination NAT.
  */
 import { familyOf, type IpFamily, ipFamilies, type Prefix } from "../../base/ip.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import {
   type ChainSpec,
@@ -71,23 +72,20 @@ const linkMaintenance: readonly Rule[] = [
 const elements = new WeakMap<Permit, Element>();
 
 function elementOf(permit: Permit): Element {
-  const element = elements.get(permit) ?? {
-    key: permit.port === undefined ? permit.address : [permit.address, permit.port],
-  };
-  elements.set(permit, element);
-  return element;
+  const { address, port } = permit;
+  return getOrCreate(elements, permit, () => ({ key: port === undefined ? address : [address, port] }));
 }
 
 /** `key`: as `Sender.key`. */
 export function ownRules(key: string, { networks, addresses }: Permissions): OwnRules {
   const nameOf = (family: IpFamily, hasPort: boolean) =>
     `${key}_${hasPort ? "ports" : "addresses"}${fields[family].version}`;
-  const bySet = Map.groupBy(addresses, ({ address, port }) => nameOf(familyOf(address), port !== undefined));
+  const byFamily = Object.groupBy(addresses, ({ address }) => familyOf(address));
   const sets = ipFamilies.flatMap((family) =>
     [false, true].map((hasPort): SetSpec => {
-      const name = nameOf(family, hasPort);
+      const permits = byFamily[family]?.filter(({ port }) => (port !== undefined) === hasPort) ?? [];
       const type = hasPort ? ([addressType[family], "inet_service"] as const) : addressType[family];
-      return { name, key: type, elements: (bySet.get(name) ?? []).map(elementOf) };
+      return { name: nameOf(family, hasPort), key: type, elements: permits.map(elementOf) };
     }),
   );
   const rules: readonly Rule[] = [

@@ -39,8 +39,9 @@ test("a name that rotates its addresses pushes out only its own, unless all are 
     const resolutions = new Resolutions();
     resolutions.record(0, response("steady", ip(0)));
     for (let at = 1; at <= 2 * resolutionsMax; at++) resolutions.record(at * everyMs, response("rotating", ip(at)));
-    expect(resolutions.all()).toHaveLength(resolutionsMax);
     expect(resolutions.namesOf(ip(0))[0]).toBe(everyMs === 1 ? undefined : "steady");
+    expect(resolutions.all().length).toBeLessThanOrEqual(resolutionsMax);
+    expect(resolutions.all().length).toBeGreaterThan(0.9 * resolutionsMax);
     expect(resolutions.overflowedAt !== undefined).toBe(everyMs === 1);
   }
 });

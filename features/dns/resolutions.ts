@@ -22,6 +22,8 @@ export interface Resolved {
 
 /** Pairs of a name and an address. A name that gets 8 new addresses every 5 seconds fills it in 20 minutes. */
 export const resolutionsMax = 2_048;
+/** Removing addresses from the rules takes longer than adding them, so few responses must wait for it. */
+const evictedAtOnce = 64;
 export const graceMs: Millis = 3_600_000;
 const ttlSecondsMax = 86_400;
 /** An address that was in a response within this time is very likely still in a cache. */
@@ -78,7 +80,8 @@ export class Resolutions {
       if (ofFamily.length > 0)
         hasChanged = this.#replace(now, `${name} ${family}`, { name, addresses: ofFamily, ttlSeconds }) || hasChanged;
     }
-    while (this.#latestCount + this.#former.size > resolutionsMax) this.#evictOldest(now);
+    const count = () => this.#latestCount + this.#former.size;
+    if (count() > resolutionsMax) while (count() > resolutionsMax - evictedAtOnce) this.#evictOldest(now);
     this.#names = undefined;
     return hasChanged;
   }
@@ -163,9 +166,9 @@ export class Resolutions {
   }
 
   #oldestFirst(): readonly Resolution[] {
-    return [
-      ...Array.from(this.#former.values(), ({ resolution }) => resolution),
-      ...[...this.#latest.values()].flatMap(({ resolutions }) => resolutions),
-    ];
+    const all: Resolution[] = [];
+    for (const { resolution } of this.#former.values()) all.push(resolution);
+    for (const { resolutions } of this.#latest.values()) all.push(...resolutions);
+    return all;
   }
 }
