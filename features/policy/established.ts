@@ -32,8 +32,8 @@ import { isAmong, withFloating } from "./pod-interface.ts";
  * between may forbid a connection that the last state allows, so connections are judged only after a pause in the changes.
  */
 const pauseMs: Millis = 2_000;
-/** After tracking has begun, UDP flows that the kernel took up in the wrong direction are corrected at these times, plus the pause. */
-const correctAfterMs: readonly Millis[] = [500, 10_000];
+/** After tracking has begun, UDP flows that the kernel took up in the wrong direction are corrected at these times. */
+const correctAfterMs: readonly Millis[] = [2_500, 12_000];
 const retryAfterMs: Millis = 30_000;
 
 export interface EstablishedDeps extends Pick<FeatureContext, "clock" | "event"> {
@@ -50,7 +50,6 @@ export class EstablishedConnections {
   #cancelPause = () => {};
   #cancelCorrections: readonly (() => void)[] = [];
   #adoption: Promise<void> | undefined;
-  #isCorrectionDue = false;
 
   constructor(deps: EstablishedDeps) {
     this.#deps = deps;
@@ -91,18 +90,38 @@ export class EstablishedConnections {
 
   async #adopt(): Promise<void> {
     if ((await areBridgedFramesFiltered(4)) && (await areBridgedFramesFiltered(6))) return;
-    for (const row of this.#deps.rows())
-      await connectionsOf(row)
-        .then(trackConnections)
-        .catch(({ message: reason }: Error) =>
-          this.#deps.event(event("warn", "connections-not-tracked", { container: row.name, reason })),
-        );
+    const udpEnds: End[] = [];
+    for (const row of this.#deps.rows()) {
+      try {
+        const sockets = await socketsOf(row);
+        for (const end of row.isPod ? [] : udpEndsOf(row, sockets)) udpEnds.push(end);
+        await trackConnections(connectionsOf(row, sockets));
+      } catch (error) {
+        const reason = (error as Error).message;
+        this.#deps.event(event("warn", "connections-not-tracked", { container: row.name, reason }));
+      }
+    }
+    if (udpEnds.length === 0) return;
     this.#cancelCorrections = correctAfterMs.map((afterMs) =>
-      this.#deps.clock.after(afterMs, () => {
-        this.#isCorrectionDue = true;
-        this.judgeSoon();
-      }),
+      this.#deps.clock.after(afterMs, () => void this.#correct(udpEnds)),
     );
+  }
+
+  /**
+   * `udpEnds`: the UDP sockets from before tracking began. The flows of a later socket have the right direction, whatever their ports. A
+   * container that no policy selects yet is corrected too, because its flows keep their direction until one does.
+   */
+  async #correct(udpEnds: readonly End[]): Promise<void> {
+    const earlier = new Set(udpEnds.map(textOf));
+    const isEarlier = ({ client, server }: Connection) => earlier.has(textOf(client)) || earlier.has(textOf(server));
+    try {
+      const tracked = await listConnections(new Set(udpEnds.map(({ address }) => address)));
+      const reversed = tracked.filter((connection) => isReversed(connection) && isEarlier(connection));
+      await reverseConnections(reversed);
+      if (reversed.length > 0) this.judgeSoon();
+    } catch (error) {
+      this.#deps.event(event("warn", "connections-not-tracked", { reason: (error as Error).message }));
+    }
   }
 
   async #judge(): Promise<void> {
@@ -110,8 +129,6 @@ export class EstablishedConnections {
     if (subjects.size === 0) return;
     // A packet that is still among the earlier rules could label its connection as allowed.
     await packetsGone();
-    if (this.#isCorrectionDue) await reverseConnections((await listConnections(subjects)).filter(isReversed));
-    this.#isCorrectionDue = false;
     // No policy applies to the DNS server.
     const connections = (await listConnections(subjects)).filter(({ server }) => server.address !== linkLocalAddress);
     // This comes first, because the rules would drop the resets too.
@@ -152,11 +169,19 @@ async function abort(connections: readonly TrackedConnection[], rows: readonly E
   }
 }
 
+async function socketsOf({ inside }: EndpointRow): Promise<readonly ContainerSocket[]> {
+  if (inside === undefined) return [];
+  return [...(await listSockets(inside.netns, ipProtocols.TCP)), ...(await listSockets(inside.netns, ipProtocols.UDP))];
+}
+
+/** A socket may be bound to all addresses, so each port counts at each address of the interface. */
+function udpEndsOf(row: EndpointRow, sockets: readonly ContainerSocket[]): readonly End[] {
+  const ports = new Set(sockets.flatMap(({ protocol, local }) => (protocol === ipProtocols.UDP ? local.port : [])));
+  return withFloating(row).flatMap((address) => Array.from(ports, (port) => ({ address, port })));
+}
+
 /** Returns the connections of an interface, as its container's sockets show them. */
-async function connectionsOf(row: EndpointRow): Promise<readonly Connection[]> {
-  if (row.inside === undefined) return [];
-  const { netns } = row.inside;
-  const sockets = [...(await listSockets(netns, ipProtocols.TCP)), ...(await listSockets(netns, ipProtocols.UDP))];
+function connectionsOf(row: EndpointRow, sockets: readonly ContainerSocket[]): readonly Connection[] {
   const serviceOf = ({ protocol, local }: ContainerSocket) => `${protocol} ${local.port}`;
   const services = new Set(sockets.filter(({ remote }) => remote === undefined).map(serviceOf));
   const own = new Set(withFloating(row));

@@ -1,7 +1,8 @@
 """Connections on which only the server sends, after one message of the client (streams.ts).
 
 streams.py serve PORT...            serves TCP and UDP on these ports, in both families
-streams.py receive "tcp HOST PORT"  prints a line of JSON ten times a second: for each argument the messages so far, or "reset"
+streams.py receive "tcp HOST PORT"  prints a line of JSON ten times a second: for each argument the messages so far, or "reset".
+                                    A second port in an argument is the client's own
 """
 import json
 import socket
@@ -33,9 +34,11 @@ def serve(server, port):
 
 
 def receive(stream):
-    protocol, host, port = stream.split()
+    protocol, host, port, *own_ports = stream.split()
     kind = socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM
     client = socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET, kind)
+    for own_port in own_ports:
+        client.bind(("", int(own_port)))
     client.connect((host, int(port)))
     client.settimeout(1)
     while True:
