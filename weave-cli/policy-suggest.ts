@@ -117,7 +117,7 @@ function serviceComments(
   return [...lines, ...abridgedLines(omittedLines(omitted), itemsShown, "that are not permitted. --json lists them")];
 }
 
-/** @example ["Not permitted: udp/514 to logs, because the server never answered."] */
+/** @example ["Not permitted: udp/514 to logs, because the server never accepted or answered it."] */
 function omittedLines(omitted: readonly OmittedConnectionView[]): readonly string[] {
   const order = Object.keys(reasons);
   const sorted = omitted.toSorted(

@@ -75,6 +75,7 @@ test.each([
   ["another replica", 1, container("web-1", { labels: compose }), container("web-2", { labels: compose })],
   ["a pod's next revision", 1, ...["1", "2"].map((at) => container(at, { labels: { "pod-template-hash": at } }))],
   ["a name's next address", 1, site("192.0.2.1"), site("192.0.2.2")],
+  ["a name's other private address", 2, site("192.168.5.1"), site("192.168.5.2")],
 ])("%s: %i rows, with the latest end", (_, count, ...ends) => {
   const { flows } = recordOf(ends.map((to) => [flow(container("client"), { to }), 1])).page(date);
   expect(flows).toHaveLength(count);

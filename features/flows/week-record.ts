@@ -7,7 +7,7 @@
 import { hash } from "node:crypto";
 import * as v from "valibot";
 import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
-import { familyOf } from "../../base/ip.ts";
+import { familyOf, isPrivate } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 import { listOf } from "../../base/wire-fields.ts";
 import { FairTable } from "./fair-table.ts";
@@ -191,10 +191,11 @@ export class WeekRecord {
 
   /**
    * The part of an end's address on which a verdict can depend, although the end is the same. A rule names each address of a host by
-   * itself. An `ipBlock` has one family. Selectors do not recognize a container at an address outside the range, as behind `docker run -p`.
+   * itself, and each private address of a DNS name. An `ipBlock` has one family.
+   * Selectors do not recognize a container at an address outside the range, as behind `docker run -p`.
    */
   #addressKindOf({ type, address }: FlowEndView): string {
-    if (address === null || type === "name") return "";
+    if (address === null || (type === "name" && !isPrivate(address))) return "";
     return type === "container" ? `${familyOf(address)} ${this.#deps.isInRange(address)}` : address;
   }
 

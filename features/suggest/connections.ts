@@ -28,6 +28,8 @@ export interface RunningContainer extends FlowEndView {
 }
 
 export interface Mesh {
+  /** The domain of its DNS. */
+  readonly domain: string;
   /** The CIDRs from which containers get their addresses. */
   readonly ranges: readonly string[];
   readonly running: readonly RunningContainer[];
@@ -44,7 +46,7 @@ const protocolsWithPorts: ReadonlyMap<string, Protocol> = new Map([
 /** Both hosts of a connection record it. A query that `weave.egress` refused is no connection. O(flows). */
 export function connectionsIn(
   records: readonly FlowRecordView[],
-  mesh: Omit<Mesh, "givenNames">,
+  mesh: Pick<Mesh, "ranges" | "running">,
 ): readonly Connection[] {
   const endOf = endReader(mesh);
   // Most flows repeat a few ends, so each is read once. Ends that differ only in `ended` have the same number.
@@ -88,7 +90,7 @@ export function isIdentified({ namespace, isInRange, isFloating }: End): boolean
  * A container that was recorded without labels gets those that its name has on its host now. Otherwise a user who adds the missing
  * label would have to wait a week for the old flows to expire.
  */
-function endReader({ ranges, running }: Omit<Mesh, "givenNames">): (end: FlowEndView) => End {
+function endReader({ ranges, running }: Pick<Mesh, "ranges" | "running">): (end: FlowEndView) => End {
   const prefixes = prefixesOf(ranges);
   const byName = new Map(running.map((container) => [`${container.host} ${container.name}`, container]));
   const byFloating = new Map(running.flatMap((container) => container.floating.map((text) => [text, container])));

@@ -9,11 +9,11 @@ import type { Permission } from "./manifests.ts";
 import type { NamedPeer } from "./peers.ts";
 import { identityOf, type Workload } from "./services.ts";
 
-/** Undefined: the label cannot list all peers, and would cut the service off from the others. */
-export function egressLabelOf(egress: readonly Permission[]): string | undefined {
+/** Undefined: the label cannot list all peers, and would cut the service off from the others. `domain`: the mesh's. */
+export function egressLabelOf(egress: readonly Permission[], domain: string): string | undefined {
   const entries = new Set<string>();
   for (const { peer, services } of egress) {
-    const targets = targetsOf(peer);
+    const targets = targetsOf(peer, domain);
     if (targets.length === 0) return undefined;
     // An entry's port covers only TCP and UDP.
     const needsAll = services.some(({ protocol }) => protocol === "SCTP");
@@ -27,9 +27,12 @@ export function egressLabelOf(egress: readonly Permission[]): string | undefined
 }
 
 /** The record does not say by which name a client found a peer in the mesh, and the label refuses queries for unlisted names. So all are listed. */
-function targetsOf({ workload, domainName, address, meshNames = [] }: NamedPeer): readonly string[] {
-  if (workload !== undefined) return dnsNamesOf(workload);
-  return [domainName ?? [], meshNames.filter(isEntry), address ?? []].flat();
+function targetsOf({ workload, domainName, address, meshNames = [] }: NamedPeer, domain: string): readonly string[] {
+  // Without the domain, a name that has a dot would mean a site on the internet, which the peer could choose.
+  const entriesOf = (names: readonly string[]) =>
+    names.map((name) => (name.includes(".") ? `${name}.${domain}` : name)).filter(isEntry);
+  if (workload !== undefined) return entriesOf(dnsNamesOf(workload));
+  return [domainName ?? [], entriesOf(meshNames), address ?? []].flat();
 }
 
 /** Empty: a container of the service has no name in the mesh's DNS, like a pod. */

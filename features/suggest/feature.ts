@@ -71,7 +71,7 @@ async function dryRun(deps: Deps, manifests: readonly unknown[]): Promise<Policy
 
 async function readRecords(deps: Deps, ranges: readonly string[]) {
   const { hosts } = await deps.records();
-  const mesh = { ranges, running: runningContainers(deps), givenNames: givenNamesOf(deps) };
+  const mesh = { domain: deps.domain, ranges, running: runningContainers(deps), givenNames: givenNamesOf(deps) };
   return { ...mesh, hosts: hosts.map(({ flows: _flows, ...host }) => host), connections: connectionsIn(hosts, mesh) };
 }
 
@@ -104,6 +104,7 @@ function givenNamesOf({ directory, domain }: Deps): ReadonlyMap<string, readonly
   return names;
 }
 
+/** Other hosts ignore a name outside the domain. In a label it would permit the site of that name. */
 function shortNamesOf({ names }: DirectoryEntry, domain: string): readonly string[] {
-  return names.map(({ name }) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name));
+  return names.flatMap(({ name }) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : []));
 }

@@ -57,7 +57,7 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
       uses.get(subject)?.push({ direction, connection, peer });
     }
   }
-  const services = subjects.map((subject) => serviceViewOf(subject, uses.get(subject) ?? []));
+  const services = subjects.map((subject) => serviceViewOf(subject, uses.get(subject) ?? [], input.domain));
   const isUnlabelled = (end: FlowEndView) => isAskedFor(end) && clusterOf(end) === cluster && !workloads.has(end);
   return {
     cluster: cluster ?? null,
@@ -73,7 +73,7 @@ function isResolverQuery({ from, to, protocol, port }: Connection): boolean {
   return port === resolverPort && protocol !== "sctp" && (from.resolvers ?? []).some((server) => server === to.address);
 }
 
-function serviceViewOf(subject: Workload, uses: readonly Use[]): SuggestedServiceView {
+function serviceViewOf(subject: Workload, uses: readonly Use[], domain: string): SuggestedServiceView {
   const [ingress, egress] = [permissionsOf(subject, uses, "ingress"), permissionsOf(subject, uses, "egress")];
   const permitted = { ingress: ingress.permitted, egress: egress.permitted };
   const names = [...new Set(egress.permitted.flatMap(({ peer }) => peer.domainName ?? []))].toSorted();
@@ -89,7 +89,8 @@ function serviceViewOf(subject: Workload, uses: readonly Use[]): SuggestedServic
     manifests: [networkPolicyOf(subject, permitted), ...namePoliciesOf(subject, egress.permitted)],
     blocks: Object.fromEntries(Array.from(textsByBlock, ([cidr, same]) => [cidr, joined(same)])),
     names,
-    egressLabel: names.length > 0 && subject.cluster === undefined ? (egressLabelOf(egress.permitted) ?? null) : null,
+    egressLabel:
+      names.length > 0 && subject.cluster === undefined ? (egressLabelOf(egress.permitted, domain) ?? null) : null,
     omitted: [...ingress.omitted, ...egress.omitted],
   };
 }

@@ -70,7 +70,7 @@ function inForce(objects: Partial<PolicyObjects>, meshRanges: readonly string[] 
 }
 
 function suggest(flows: readonly RecordedFlowView[], now: readonly RunningContainer[] = [], namespace?: string) {
-  const mesh = { ranges, running: now, givenNames: new Map([["192.168.5.50", ["printer"]]]) };
+  const mesh = { domain: "weave.internal", ranges, running: now, givenNames: new Map([["192.168.5.50", ["printer"]]]) };
   const connections = connectionsIn([recordOf(flows)], mesh);
   const view = { hosts: [recordOf([])], ...suggestionOf({ ...mesh, connections, namespace, inForce: inForce({}) }) };
   const text = suggestionText(view);
@@ -265,6 +265,23 @@ describe("a suggestion", () => {
       "db:5432,pg:5432,printer:631,192.168.5.50:631,[2001:db8::1]:123,api.example.com:443,nas.example.org:445,192.168.5.2:445,h1,10.32.9.1",
     );
     expect(labelOf([...flows, flow(web, pod("api-1", 5, { app: "api" }, "prod"), "tcp/1")])).toBeNull();
+  });
+
+  test("writes a peer's name that has a dot with the mesh's domain, so that the label permits no site of that name", () => {
+    const ended = container("leak.example.org", 3, { app: "job" });
+    const flows = [
+      flow(web, outside("name", "192.0.2.1", "api.example.com"), "tcp/443"),
+      ...[db, ended, outside("host", "10.32.9.1", "h1.example.net")].map((to) => flow(web, to, "tcp/1")),
+    ];
+    const { services: all } = suggest(flows, [running(db, { dnsNames: ["db", "my.db"] })]).view;
+    expect(all.at(-1)?.egressLabel?.split(",")).toEqual([
+      "db:1",
+      "my.db.weave.internal:1",
+      "leak.example.org.weave.internal:1",
+      "api.example.com:443",
+      "h1.example.net.weave.internal:1",
+      "10.32.9.1:1",
+    ]);
   });
 
   test("accepts each name only on its ports and for its service, also if one policy has no room for them", () => {
