@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
 import type { FlowEndView, FlowRecordsView, FlowsView, RecordedFlowView } from "../api/mesh-map.ts";
+import { exitStatuses } from "./exit-code.ts";
 import { gapLines, serviceText, watchedLines } from "./flow-records-text.ts";
 import { print, printNext } from "./output.ts";
 import { bytes, duration, table } from "./render.ts";
@@ -23,7 +24,9 @@ export async function flows(ends: readonly string[], options: FlowsOptions): Pro
   const client = new WeaveClient();
   if (week || all) {
     const records = await client.call("GET /v1/flows/week", { ends: [...ends], hosts: all ? "all" : "self" });
-    return print({ json }, records, (view) => weekText(view, ends));
+    print({ json }, records, (view) => weekText(view, ends));
+    if (records.hosts.some(({ state }) => state !== "answered")) process.exitCode = exitStatuses.timeout.status;
+    return;
   }
   const read = () => client.call("GET /v1/flows", { ends: [...ends] });
   const text = (view: FlowsView) => flowsText(view, ends);
@@ -73,11 +76,17 @@ function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
   const same = Map.groupBy(recorded, ({ from, to, protocol, port, verdict }) =>
     JSON.stringify([from.host, endText(from), to.host, endText(to), protocol, port, verdict]),
   );
+  // Containers on different hosts may have the same name.
+  const hostNames = new Map(hosts.length > 1 ? hosts.map(({ id, name }) => [id, name || id]) : []);
+  const placed = (end: FlowEndView) => {
+    const host = end.type === "container" && end.host !== null ? hostNames.get(end.host) : undefined;
+    return host === undefined ? endText(end) : `${endText(end)} (${host})`;
+  };
   const rows = Array.from(same.values(), (copies) => {
     const latest = copies[0] as RecordedFlowView;
     const answered = copies.some((flow) => flow.answered) ? "yes" : "no";
     const ages = [Math.max(...copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
-    return [endText(latest.from), endText(latest.to), serviceText(latest), answered, ...ages, verdictText(latest)];
+    return [placed(latest.from), placed(latest.to), serviceText(latest), answered, ...ages, verdictText(latest)];
   });
   const head = ["FROM", "TO", "SERVICE", "ANSWERED", "FIRST", "LAST", "POLICY"];
   const list = rows.length === 0 ? `no connections${soughtText(ends)} are recorded` : table([head, ...rows]);

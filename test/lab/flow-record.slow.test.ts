@@ -51,7 +51,10 @@ test("doctor, trace and queries to weave's DNS are not flows on either host, but
 
 test("only an admin gets another host's record", async () => {
   expect(await recordsAt("h2", "all")).toMatchObject([{ state: "answered" }, { state: "refused", flows: [] }]);
-  expect(await sh("h1", "weave flows --all h1c1")).toMatch(/h1c1 +\S*h2c1 +tcp\/80 +yes .*watched for \d/s);
+  expect(await sh("h1", "weave flows --all h1c1")).toMatch(
+    /h1c1 \(h1\) +\S*h2c1 \(h2\) +tcp\/80 +yes .*watched for \d/s,
+  );
+  expect(await sh("h2", "weave flows --all || echo $?")).toMatch(/h1 refused to answer.*\n6$/);
 });
 
 test("the visitors of a published port are one row, and 20,000 of them hide no other connection", async () => {
@@ -71,8 +74,11 @@ for at in range(${count}):
   await sh("h1", `docker exec web wget -qO- ${machine}:6783`);
   expect(await rowsAt("h1", "web")).toEqual([
     `container web -> route ${machine} tcp/6783 answered`,
+    // Docker's port leads to another address of the container than weave's, and policies may judge the two differently.
+    "internet null -> container web tcp/80 answered",
     "internet null -> container web tcp/80 answered",
   ]);
+  expect((await sh("h1", "weave flows --week web")).match(/^\(visitors\) +web +tcp\/80 /gm)).toHaveLength(1);
   expect((await recordsAt("h1"))[0]?.incomplete).toEqual([]);
   await soon(async () => (await sh("h1", "weave flows web")).match(/^\(visitors\) +web +tcp\/80 /gm)).toHaveLength(1);
 });

@@ -79,7 +79,7 @@ export function addCommands(program: Command): void {
     usage: "flows [ends...]",
     summary: "List the connections of containers",
     details:
-      "Shows the last hour's connections of this host's containers, most traffic first: names, service, bytes in both directions, and the policy that allowed or denied the connection when it began. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record that --week shows. ENDS are parts of names or addresses. If you give some, only matching connections are shown.",
+      "Shows the last hour's connections of this host's containers, most traffic first: names, service, bytes in both directions, and the policy that allowed or denied the connection when it began. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record that --week shows. ENDS are parts of names or addresses. If you give some, only matching connections are shown. Exit status 6 with --week or --all: the record of a host is missing.",
     examples: [
       ["flows", ""],
       ["flows db --follow", ""],
