@@ -22,7 +22,7 @@ import { allowlistTables, type OwnRules, ownRules, type Permissions, type Sender
 interface Deps extends Pick<FeatureContext, "kernel" | "event">, ScreenDeps {
   readonly names: MeshNames;
   /** Whether a rule with `domainNames` depends on the responses that this container gets. */
-  hasNamesInPolicy(row: EndpointRow): boolean;
+  readonly hasNamesInPolicy: (row: EndpointRow) => boolean;
   /** Connections between two containers pass the rules of IP once this has resolved. @throws HOST_REQUIREMENT_MISSING */
   filterBridgedFrames(): Promise<void>;
 }

@@ -17,11 +17,11 @@ export function entriesFor(allowlist: Allowlist, name: string, domain: string): 
 
 export interface Sources {
   /** The addresses of all replicas that have this name in the mesh. */
-  inMesh(name: string): readonly string[];
+  readonly inMesh: (name: string) => readonly string[];
   readonly resolutions: readonly Resolution[];
-  isPublic(address: Ip): boolean;
+  readonly isPublic: (address: Ip) => boolean;
   /** Whether this host has the address. */
-  isOwn(address: string): boolean;
+  readonly isOwn: (address: string) => boolean;
 }
 
 /** Returns a function that gives the permissions. It judges each resolution once, and returns the same permits for it again. */

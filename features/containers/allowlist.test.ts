@@ -16,18 +16,26 @@ test.each([
 ])("%s is read", (text, entry) => expect(parseAllowlist([text])).toEqual([entry]));
 
 test.each([
-  ...[
-    "*",
-    "*.",
-    "a.*.example.org",
-    "*example.org",
-    "example..org",
-    "https://example.org",
-    "example.org/path",
-    "bücher.example",
-  ],
-  ...["example.org:", "example.org:0", "example.org:65536", "example.org:https", "example.org:80-90", ":80"],
-  ...["192.168.5.1/24", "192.168.5", "192.168.5.256", "2001:db8::/32:22", "[example.org]:80", "[::1"],
+  "*",
+  "*.",
+  "a.*.example.org",
+  "*example.org",
+  "example..org",
+  "https://example.org",
+  "example.org/path",
+  "bücher.example",
+  "example.org:",
+  "example.org:0",
+  "example.org:65536",
+  "example.org:https",
+  "example.org:80-90",
+  ":80",
+  "192.168.5.1/24",
+  "192.168.5",
+  "192.168.5.256",
+  "2001:db8::/32:22",
+  "[example.org]:80",
+  "[::1",
 ])("%s is refused with examples", (text) => expect(() => parseAllowlist([text])).toThrow(/invalid entry .* db:5432/));
 
 test("an empty label permits nothing, which differs from no label; too many entries are refused", () => {
@@ -38,14 +46,15 @@ test("an empty label permits nothing, which differs from no label; too many entr
 });
 
 test("any text is one entry that outlasts the store, or an error of the label", () => {
-  const unit = fc.constantFrom(..."a1.:*[]/-", "::", "10.0.0.0", "/8");
+  const unit = fc.constantFrom(..."a1.:*[]/-".split(""), "::", "10.0.0.0", "/8");
   fc.assert(
     fc.property(fc.string({ unit, maxLength: 8 }), (text) => {
       let entries: unknown;
       try {
         entries = parseAllowlist([text]);
       } catch (error) {
-        return void expect(error).toMatchObject({ code: "API_REQUEST_INVALID" });
+        expect(error).toMatchObject({ code: "API_REQUEST_INVALID" });
+        return;
       }
       expect(JSON.parse(JSON.stringify(entries))).toEqual(entries);
     }),

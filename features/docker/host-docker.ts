@@ -57,7 +57,7 @@ export class HostDocker implements Feature {
   constructor(
     context: FeatureContext,
     socket: string,
-    parts: { readonly overlay: Overlay; readonly names: MeshNames; needsFirstQueries(): boolean },
+    parts: { readonly overlay: Overlay; readonly names: MeshNames; readonly needsFirstQueries: () => boolean },
   ) {
     this.#context = context;
     this.#socket = socket;

@@ -83,8 +83,17 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
         (to = "") => `to-${to.replaceAll(".", "-")}.example.org`,
       );
       const refused = [
-        ...["example.org", "www.example.com", "example.net", "near", forbidden.ipv4, "192.168.5.1:81"],
-        ...[rebound[0], rebound[1], `${rebound[2]}:81`, others[0]?.address, others[1]?.address],
+        "example.org",
+        "www.example.com",
+        "example.net",
+        "near",
+        forbidden.ipv4,
+        "192.168.5.1:81",
+        rebound[0],
+        rebound[1],
+        `${rebound[2]}:81`,
+        others[0]?.address,
+        others[1]?.address,
       ];
       const results = await Promise.all(refused.map(async (url) => ((await gets(`${url}`, 2)) ? url : [])));
       expect(results.flat()).toEqual([]);
