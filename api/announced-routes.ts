@@ -1,6 +1,6 @@
 /** Routes to networks behind hosts in the API: `weave route`. */
 import * as v from "valibot";
-import { about, ChangeView, ipv4, type Json, subnet, withChanged, word } from "./schema.ts";
+import { about, ChangeView, changed, ipv4, type Json, subnet, withChanged, word } from "./schema.ts";
 
 const network = about(word, "An IPv4 network such as `192.168.5.0/24`, or `default`.");
 
@@ -33,6 +33,23 @@ const ApprovalRequest = v.object({
     false,
   ),
 });
+
+export const routeNamesMax = 256;
+export type RouteName = Json<typeof RouteName>;
+const RouteName = v.object({
+  name: about(word, "`printer`. A request may add the mesh's domain, and an answer never does."),
+  address: about(word, "An IPv4 address of the route's network."),
+});
+const ApproveRequest = v.object({
+  ...ApprovalRequest.entries,
+  names: v.optional(
+    about(
+      v.pipe(v.array(RouteName), v.maxLength(routeNamesMax, `a list of at most ${routeNamesMax} names`)),
+      "DNS names of machines in the network. They replace the approval's names. Absent: the names stay. Not with `use`.",
+    ),
+  ),
+});
+const names = about(v.array(RouteName), "The DNS names in the approval, sorted.");
 const host = v.object({ id: v.string(), name: v.string() });
 
 export type RouteView = Json<typeof RouteView>;
@@ -45,6 +62,7 @@ export const RouteView = v.object({
     "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`: an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the route. `refused`: see `services.refusal`.",
   ),
   twoWay: v.boolean(),
+  names,
   conflict: about(
     v.nullable(v.string()),
     "A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to Services.",
@@ -63,6 +81,10 @@ export type RoutesView = Json<typeof RoutesView>;
 export const RoutesView = v.object({
   mode: about(v.nullable(v.picklist(["bridged", "routed"])), "Null: the mesh has no ring yet."),
   routes: v.array(RouteView),
+  approvals: about(
+    v.array(v.object({ network, host, names })),
+    "The hosts that may be gateways, also for networks that they do not announce.",
+  ),
   uses: about(v.array(v.object({ network, host })), "The addresses behind routes that confined hosts may use."),
   accepted: about(v.array(v.string()), "The networks within which this host's root has accepted routes."),
   exported: about(
@@ -109,12 +131,17 @@ export const announcedRoutes = {
   },
   "PUT /v1/routes/approvals": {
     summary: "Allow a host to be the gateway to a network, or to use its route",
-    request: ApprovalRequest,
-    answer: ChangeView,
-    errors: ["ROUTE_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
+    request: ApproveRequest,
+    answer: v.object({
+      changed,
+      names,
+      removedNames: about(v.array(v.string()), "The names that the approval had before, and has no longer."),
+      warnings: v.array(v.string()),
+    }),
+    errors: ["ROUTE_INVALID", "NAME_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "DELETE /v1/routes/approvals": {
-    summary: "Withdraw the approval of a route",
+    summary: "Withdraw the approval of a route, with its names",
     request: ApprovalRequest,
     answer: ChangeView,
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],

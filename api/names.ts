@@ -16,7 +16,7 @@ export const RegisteredName = v.object({
   ),
   owner: about(
     v.string(),
-    "A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.",
+    "A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or `weave:extern` for anything else.",
   ),
 });
 
@@ -38,7 +38,10 @@ export const NamesView = v.object({
     v.object({
       ...RegisteredName.entries,
       container: v.optional(about(v.string(), "The name of its container, if that runs.")),
-      host: about(v.object({ id: v.string(), name: v.string() }), "The host that published it."),
+      host: about(
+        v.object({ id: v.string(), name: v.string() }),
+        "The host that published it, or the route's gateway.",
+      ),
       away: about(
         v.boolean(),
         "That host is not reachable. Its addresses are only used if no other host has the name.",

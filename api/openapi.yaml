@@ -1177,6 +1177,23 @@ paths:
                       an admin must approve the route. `closed`: this host is confined, and no admin has approved that
                       it uses the route. `refused`: see `services.refusal`."
                   twoWay: {type: boolean}
+                  names:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          minLength: 1
+                          maxLength: 4096
+                          description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                        address:
+                          type: string
+                          minLength: 1
+                          maxLength: 4096
+                          description: An IPv4 address of the route's network.
+                      required: [name, address]
+                    description: The DNS names in the approval, sorted.
                   conflict:
                     anyOf: [{type: string}, {type: "null"}]
                     description: A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to
@@ -1198,7 +1215,7 @@ paths:
                     description: "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the
                       domain."
                   changed: {type: boolean, description: "False: it was already so."}
-                required: [network, host, state, twoWay, conflict, unaccepted, services, changed]
+                required: [network, host, state, twoWay, names, conflict, unaccepted, services, changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1323,6 +1340,25 @@ paths:
                   type: boolean
                   description: The approval lets a confined host use the routes to the network, and not be their gateway.
                   default: false
+                names:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        minLength: 1
+                        maxLength: 4096
+                        description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                      address:
+                        type: string
+                        minLength: 1
+                        maxLength: 4096
+                        description: An IPv4 address of the route's network.
+                    required: [name, address]
+                  maxItems: 256
+                  description: "DNS names of machines in the network. They replace the approval's names. Absent: the names stay. Not with
+                    `use`."
               required: [network, host]
       responses:
         "200":
@@ -1331,13 +1367,36 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
-                required: [changed]
+                properties:
+                  changed: {type: boolean, description: "False: it was already so."}
+                  names:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          minLength: 1
+                          maxLength: 4096
+                          description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                        address:
+                          type: string
+                          minLength: 1
+                          maxLength: 4096
+                          description: An IPv4 address of the route's network.
+                      required: [name, address]
+                    description: The DNS names in the approval, sorted.
+                  removedNames:
+                    type: array
+                    items: {type: string}
+                    description: The names that the approval had before, and has no longer.
+                  warnings: {type: array, items: {type: string}}
+                required: [changed, names, removedNames, warnings]
         default:
-          description: Failure, ROUTE_INVALID, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
+          description: Failure, ROUTE_INVALID, NAME_INVALID, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Withdraw the approval of a route
+      summary: Withdraw the approval of a route, with its names
       parameters:
         - name: network
           in: query
@@ -1780,7 +1839,8 @@ paths:
                     description: The container's health check has not passed. It is only used if no healthy one has the name.
                   owner:
                     type: string
-                    description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
+                    description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
+                      `weave:extern` for anything else.
                   warnings: {type: array, items: {type: string}}
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [name, addresses, services, owner, warnings, changed]
@@ -2361,7 +2421,8 @@ components:
           description: The container's health check has not passed. It is only used if no healthy one has the name.
         owner:
           type: string
-          description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
+          description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
+            `weave:extern` for anything else.
         warnings: {type: array, items: {type: string}}
       required: [name, addresses, services, owner, warnings]
     AddressesView:
@@ -3475,13 +3536,14 @@ components:
                 description: The container's health check has not passed. It is only used if no healthy one has the name.
               owner:
                 type: string
-                description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
+                description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
+                  `weave:extern` for anything else.
               container: {type: string, description: "The name of its container, if that runs."}
               host:
                 type: object
                 properties: {id: {type: string}, name: {type: string}}
                 required: [id, name]
-                description: The host that published it.
+                description: The host that published it, or the route's gateway.
               away:
                 type: boolean
                 description: That host is not reachable. Its addresses are only used if no other host has the name.
@@ -4114,7 +4176,8 @@ components:
           description: The container's health check has not passed. It is only used if no healthy one has the name.
         owner:
           type: string
-          description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
+          description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
+            `weave:extern` for anything else.
       required: [name, addresses, services, owner]
     ReleaseRequest:
       type: object
@@ -4184,6 +4247,23 @@ components:
             an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the
             route. `refused`: see `services.refusal`."
         twoWay: {type: boolean}
+        names:
+          type: array
+          items:
+            type: object
+            properties:
+              name:
+                type: string
+                minLength: 1
+                maxLength: 4096
+                description: "`printer`. A request may add the mesh's domain, and an answer never does."
+              address:
+                type: string
+                minLength: 1
+                maxLength: 4096
+                description: An IPv4 address of the route's network.
+            required: [name, address]
+          description: The DNS names in the approval, sorted.
         conflict:
           anyOf: [{type: string}, {type: "null"}]
           description: A network of this host that overlaps. Only containers with `--route` use the route then, unless it leads to
@@ -4204,7 +4284,7 @@ components:
             - {type: "null"}
           description: "The route leads to the Services of a cluster. `refusal`: why hosts do not use the range, or else the
             domain."
-      required: [network, host, state, twoWay, conflict, unaccepted, services]
+      required: [network, host, state, twoWay, names, conflict, unaccepted, services]
     RouterView:
       type: object
       properties:
@@ -4290,6 +4370,39 @@ components:
           anyOf: [{enum: [bridged, routed], type: string}, {type: "null"}]
           description: "Null: the mesh has no ring yet."
         routes: {type: array, items: {$ref: "#/components/schemas/RouteView"}}
+        approvals:
+          type: array
+          items:
+            type: object
+            properties:
+              network:
+                type: string
+                minLength: 1
+                maxLength: 4096
+                description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+              host:
+                type: object
+                properties: {id: {type: string}, name: {type: string}}
+                required: [id, name]
+              names:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    name:
+                      type: string
+                      minLength: 1
+                      maxLength: 4096
+                      description: "`printer`. A request may add the mesh's domain, and an answer never does."
+                    address:
+                      type: string
+                      minLength: 1
+                      maxLength: 4096
+                      description: An IPv4 address of the route's network.
+                  required: [name, address]
+                description: The DNS names in the approval, sorted.
+            required: [network, host, names]
+          description: The hosts that may be gateways, also for networks that they do not announce.
         uses:
           type: array
           items:
@@ -4315,7 +4428,7 @@ components:
           items: {type: string}
           description: "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed
             mesh the host's blocks."
-      required: [mode, routes, uses, accepted, exported]
+      required: [mode, routes, approvals, uses, accepted, exported]
     SharedAddressView:
       type: object
       properties:

@@ -17,6 +17,7 @@ import { HostAddress } from "../features/containers/host-address.ts";
 import { HostRecord } from "../features/containers/host-record.ts";
 import { Ingress } from "../features/containers/ingress.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
+import { routeOwner } from "../features/containers/owners.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { StoredContainers } from "../features/containers/stored-containers.ts";
 import { StoredNames } from "../features/containers/stored-names.ts";
@@ -107,6 +108,7 @@ export function featuresOf(
     containerRoutes: containers.hostRoutes,
     isNode,
     hasServices: config.isNode,
+    dns: { domain: config.dns.domain, takeoversOf: (gateway, name) => names.takeoversOf(routeOwner, name, gateway) },
   });
   routes.accepted.changed = (network) => hostAddress.acceptanceChanged(network);
   routes.accepted.assertRemovable = (network) => exposure.assertIndependentOf(network);
@@ -170,7 +172,13 @@ export function featuresOf(
     ownTrafficFeature(context),
     lanFeature(context, { networks, directory }),
     flows,
-    suggestFeature({ directory, policy, domain: config.dns.domain, records: () => flows.week("all") }),
+    suggestFeature({
+      directory,
+      policy,
+      routeNames: () => names.routeNames.all(),
+      domain: config.dns.domain,
+      records: () => flows.week("all"),
+    }),
     // Claims the addresses that containers have, before anything allocates one.
     containers,
     dnsAddressFeature(context, config.dns, { networks, hostAddress }),

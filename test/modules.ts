@@ -121,7 +121,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/dns": {
     job: "names of containers: answers DNS queries from the directory",
-    imports: ["features/containers", "features/networks"],
+    imports: ["features/containers", "features/networks", "features/subnet-routes"],
     shells: {
       "dns-address.ts": [],
       "local-names.ts": [],

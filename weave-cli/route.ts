@@ -38,23 +38,22 @@ export async function approve(
   { json = false, use = false, name: texts = [] }: ApprovalOptions & { readonly name?: readonly string[] },
 ): Promise<void> {
   const client = new WeaveClient();
-  const names = texts.map((text) => machineIn(network, text));
-  const answers = [await client.call("PUT /v1/routes/approvals", { network, host, use })];
-  const warnings: string[] = [];
-  for (const { name, address } of names) {
-    const added = await client.call("POST /v1/names", { name, addresses: [address] });
-    warnings.push(...added.warnings);
-    const former = added.addresses.filter((one) => one !== address);
-    answers.push(former.length > 0 ? await client.call("DELETE /v1/names", { name, addresses: former }) : added);
-  }
-  print({ json }, { changed: answers.some(({ changed }) => changed), warnings }, () =>
+  const names = texts.filter((text) => text !== "none").map((text) => machineIn(network, text));
+  const answer = await client.call("PUT /v1/routes/approvals", {
+    network,
+    host,
+    use,
+    ...(texts.length > 0 && { names }),
+  });
+  print({ json }, answer, () =>
     [
       `${host} may ${use ? "use the route" : "be the gateway"} to ${network}`,
-      ...names.map(({ name, address }) => `${name} is ${address}`),
+      ...answer.names.map(({ name, address }) => `${name} is ${address}`),
+      ...answer.removedNames.map((name) => `removed the name ${name}`),
     ].join("\n"),
   );
   if (json) return;
-  for (const warning of warnings) note(`weave: warning: ${warning}`);
+  for (const warning of answer.warnings) note(`weave: warning: ${warning}`);
   await noteAcceptance(client, network, use ? host : undefined);
 }
 

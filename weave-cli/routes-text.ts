@@ -6,17 +6,25 @@ import { table } from "./render.ts";
 
 /** `datapath`: only of a routed mesh. */
 export function routesText(
-  { routes, uses, accepted, exported }: RoutesView,
+  { routes, approvals, uses, accepted, exported }: RoutesView,
   datapath: DatapathView | undefined,
 ): string {
   const direct = datapath && directRoutesText(datapath);
   const tunnels = (datapath?.peers ?? []).flatMap(({ id, name, candidates }) =>
     candidates.filter(({ carrier = "route" }) => carrier !== "route").map(({ why }) => [hostLabel({ id, name }), why]),
   );
-  const label = hostLabels([...routes, ...uses].map(({ host }) => host));
+  const label = hostLabels([...routes, ...approvals, ...uses].map(({ host }) => host));
   const rows = routes.map((one) => [one.network, label(one.host), one.state, noteOf(one)]);
+  const unannounced = approvals.filter(
+    ({ network, host, names }) =>
+      names.length > 0 && !routes.some((route) => route.network === network && route.host.id === host.id),
+  );
   return [
     rows.length > 0 ? table([["NETWORK", "HOST", "STATE", ""], ...rows]) : "No host announces a route.",
+    ...unannounced.map(
+      ({ network, host, names }) =>
+        `${label(host)} does not announce ${network}, but its approval names ${namesText(names)}.`,
+    ),
     ...uses.map(({ host, network }) => `${label(host)} may use the route to ${network}.`),
     ...(accepted.length > 0 ? [`This host accepts the routes within ${accepted.join(", ")}.`] : []),
     ...(exported.length > 0 ? [`Two-way networks reach ${exported.join(", ")} through this host.`] : []),
@@ -36,6 +44,10 @@ export function unacceptedText({ network, unaccepted }: RouteView): string | nul
   return unaccepted && `${unacceptedReasons[unaccepted]}. To agree, run weave route accept ${network}`;
 }
 
+function namesText(names: RouteView["names"]): string {
+  return names.map(({ name, address }) => `${name}=${address}`).join(", ");
+}
+
 function noteOf(route: RouteView): string {
   const { twoWay, conflict, services } = route;
   const waiting = unacceptedText(route);
@@ -47,6 +59,7 @@ function noteOf(route: RouteView): string {
   const conflicts = conflict === null ? [] : [`only for containers: this host has its own route to ${conflict}`];
   return [
     ...(twoWay ? ["two-way"] : []),
+    ...(route.names.length > 0 ? [namesText(route.names)] : []),
     ...conflicts,
     ...(waiting === null ? [] : [`only for containers: ${waiting}`]),
   ].join("; ");

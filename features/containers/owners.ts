@@ -19,6 +19,8 @@ export const exposedKey = "expose/host";
 export const exposedOwner = `${hostsPrefix}expose`;
 /** The owner of DNS names that belong neither to a container nor to the host. */
 export const externOwner = `${hostsPrefix}extern`;
+/** The owner of the DNS names in a route's approval. */
+export const routeOwner = `${hostsPrefix}route`;
 /** The host as the gateway of the containers of CNI and podman. */
 export const gatewayOwner = `${hostsPrefix}gateway`;
 /** Networks of other CNI plugins that take addresses from `weave-ipam`. */

@@ -99,6 +99,11 @@ export function lossOf(loser: NameRecord, { level, addresses }: NameRecord, host
   return `the name ${loser.name} does not lead to ${loser.addresses.join(" and ")}, because it belongs to ${owner}. Choose another name`;
 }
 
+/** Whether a name in the mesh's domain needs an admin. `outside`: its addresses outside the mesh. */
+export function needsAdmin(name: string, outside: readonly string[]): boolean {
+  return isWildcard(name) || outside.length > 0;
+}
+
 function isWildcard(name: string): boolean {
   return name.startsWith("*");
 }

@@ -53,6 +53,7 @@ export async function addName(
   const given = Array.from(byNetwork, ([network, onIt]) => ({ network, addresses: onIt }));
   for (const one of given.length > 0 ? given : [undefined])
     await own.add(owner, { name, services, source: "user", given: one });
+  await names.approveOwn(name, addresses);
   const all = own.of(owner).filter((one) => one.name === name);
   return names.viewOf({
     owner,
@@ -78,14 +79,17 @@ async function add(parts: NamesParts, request: Parsed<typeof NameRequest>): Prom
 }
 
 async function remove(
-  { own }: NamesParts,
+  { names, own }: NamesParts,
   { container, name, addresses: given }: Parsed<typeof RemoveNamesRequest>,
 ): Promise<{ readonly changed: boolean }> {
   const addresses = given.map(checkedAddress);
   if (container === undefined && name === undefined && addresses.length === 0)
     throw missing("name", "container, name or addresses");
   const { id } = await ownerOf(container);
-  return { changed: (await own.remove(id, name && checkedName(name, own.domain), addresses)) > 0 };
+  const before = new Set(own.of(id).map((removed) => removed.name));
+  const changed = (await own.remove(id, name && checkedName(name, own.domain), addresses)) > 0;
+  for (const former of changed ? before : []) await names.revokeOwn(former);
+  return { changed };
 }
 
 async function ownerOf(container = externOwner): Promise<{ readonly id: string; readonly name?: string }> {

@@ -5,6 +5,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { withNames } from "../containers/endpoint-row.ts";
 import { exposedOwner, externOwner } from "../containers/owners.ts";
 import { a, b, domain, inSandbox, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
+import { routeApprovals } from "../subnet-routes/approval.ts";
 import { MeshNames } from "./mesh-names.ts";
 import { NameIndex } from "./name-index.ts";
 
@@ -75,6 +76,37 @@ test("an admin's name that hides a running container is reported as a takeover",
   await home.add(`printer.${domain}`, "192.168.5.50");
   expect([office.find("game"), takeovers("printer")]).toEqual([["10.32.0.9"], []]);
   expect(takeovers("game")).toEqual([expect.stringContaining("no longer leads to the container game on office")]);
+});
+
+test("a name in a route's approval needs no admin's host, is given once by two gateways, and ends with the approvals", () => {
+  const { mesh, home, launch } = twoHosts();
+  const approve = (host: PeerKey, names?: { name: string; address: string }[]) =>
+    mesh.set(routeApprovals.nameOf({ host, id: "192.168.5.0/24" }), routeApprovals.write(names && { names }));
+  const printer = { name: "printer", address: "192.168.5.50" };
+  const invalid = [
+    { name: "*", address: "192.168.5.1" },
+    { name: "scanner", address: "nonsense" },
+  ];
+  approve(a, [printer]);
+  approve(b, [...invalid, printer]);
+  expect([home.find("printer"), home.find("scanner")]).toEqual([[printer.address], []]);
+  expect(home.dns.status().names).toMatchObject([{ name: `printer.${domain}`, owner: "weave:route" }]);
+  approve(a);
+  expect(launch(a).find("printer")).toEqual([printer.address]);
+  approve(b);
+  expect(launch(a).find("printer")).toEqual([]);
+});
+
+test("a former admin keeps the names that it approved for itself, and warns about the others", async () => {
+  const { home, office, setAdmin } = twoHosts();
+  setAdmin(a, true);
+  await home.add(`nas.${domain}`, "192.0.2.1");
+  await home.dns.approveOwn(`nas.${domain}`, ["192.0.2.1"]);
+  await home.add(`*.apps.${domain}`, "10.32.0.9");
+  expect(home.dns.warnings()).toEqual([]);
+  setAdmin(a, false);
+  expect([office.find("nas"), office.find(`x.apps.${domain}`)]).toEqual([["192.0.2.1"], []]);
+  expect(home.dns.warnings()).toEqual([expect.stringContaining(`weave dns approve '*.apps.${domain}'`)]);
 });
 
 test("a stopped container keeps its name from later networks and levels, also over a reboot, until it is removed", async () => {
@@ -149,9 +181,10 @@ test("a name outside the domain counts on a separate network, and on the default
   const found = (network: number) =>
     home.dns.server.index.seenFrom([network]).outside("xmpp.meet.jitsi", domain).length;
   expect([found(0), found(7)]).toEqual([0, 1]);
-  expect(office.dns.warnings()).toEqual([expect.stringContaining("weave dns approve xmpp.meet.jitsi")]);
+  const wildcard = expect.stringContaining("it is a wildcard");
+  expect(office.dns.warnings()).toEqual([expect.stringContaining("weave dns approve xmpp.meet.jitsi"), wildcard]);
   await home.dns.approve(b, "xmpp.meet.jitsi");
-  expect([found(0), office.dns.warnings()]).toEqual([1, []]);
+  expect([found(0), office.dns.warnings()]).toEqual([1, [wildcard]]);
 });
 
 test("a user's names end with their container, and others outlast the router", async () => {

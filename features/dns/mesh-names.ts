@@ -23,6 +23,7 @@ import type { Task } from "../../host/periodic.ts";
 import { ownAddresses } from "../../host/underlay-devices.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
+import { routeOwner } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
@@ -32,6 +33,7 @@ import {
   countedNames,
   lossOf,
   nameApprovals,
+  needsAdmin,
   type Publisher,
   refusalOf,
 } from "./approval.ts";
@@ -39,6 +41,7 @@ import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
 import { HeldSockets } from "./held-sockets.ts";
 import type { NameRecord } from "./name-index.ts";
 import { ResolvedNames } from "./resolved-names.ts";
+import { RouteNames } from "./route-names.ts";
 import { sendHeartbeat } from "./sandbox.ts";
 import { DnsServer } from "./server.ts";
 
@@ -95,6 +98,7 @@ export class MeshNames {
     { everyMs: expireEveryMs, run: async () => this.server.resolvedNames.expire() },
   ];
   readonly server: DnsServer;
+  readonly routeNames: RouteNames;
   readonly #options: NamesOptions;
   readonly #deps: NamesDeps;
   readonly #held: HeldSockets;
@@ -119,6 +123,12 @@ export class MeshNames {
       onUse: (hosts) => deps.check(hosts),
       clients: () => this.#currentClients(),
       networkName: this.#networkName,
+    });
+    this.routeNames = new RouteNames({
+      ...deps,
+      index: this.server.index,
+      domain: options.domain,
+      isVisible: () => grantsNetwork(deps.confinement(), defaultNetwork),
     });
     for (const host of new Set(deps.directory.all().map((entry) => entry.host))) this.#readHost(host);
     deps.directory.watch((change) => this.#take(change));
@@ -153,8 +163,10 @@ export class MeshNames {
     return `no DNS server answers at ${address}: ${failures[address] ?? "it has not started"}`;
   }
 
-  update(names: Iterable<string>): void {
+  update(changed: Iterable<string>): void {
+    const names = [...changed];
     for (const { host } of this.#approvals.update(names)) this.#readHost(host);
+    this.routeNames.update(names);
   }
 
   /** The first ring brings the ranges of reverse look-ups. */
@@ -169,6 +181,7 @@ export class MeshNames {
 
   /** Reads the hosts that have become reachable or unreachable, or have another role. */
   hostsChanged(): void {
+    this.routeNames.membersChanged();
     // A copy, because `#readHost` adds the host again.
     for (const [host, { isAway, isAdmin, isConfined }] of new Map(this.#hosts))
       if (
@@ -236,7 +249,13 @@ export class MeshNames {
       ([address, reason]) =>
         `no DNS server answers at ${address}: ${reason}. Stop the program that ss -tulpn shows there`,
     );
-    return [...unserved, ...unapproved, ...this.#lossesOf(entries)];
+    // A name that this host published as an admin stops counting when the host is an admin no longer.
+    const refused = entries.flatMap(({ names, outside }) =>
+      names
+        .filter(({ name }) => name.endsWith(`.${domain}`) && needsAdmin(name, outside))
+        .flatMap(({ name }) => this.refusalOf(name, outside)?.message ?? []),
+    );
+    return [...unserved, ...unapproved, ...new Set(refused), ...this.#lossesOf(entries)];
   }
 
   /** Why DNS servers ignore names of one owner on this host, or some of their addresses. With `name`, only about that one. */
@@ -252,18 +271,19 @@ export class MeshNames {
     return [...new Set(refusals), ...this.#lossesOf(entries, name)];
   }
 
-  /** A warning for each running container that loses `name` to this owner on this host. O(entries of the mesh). */
-  takeoversOf(owner: string, name: string): readonly string[] {
+  /** A warning for each running container that loses `name` to this owner on `host`. O(entries of the mesh). */
+  takeoversOf(owner: string, name: string, host = this.#deps.self): readonly string[] {
     const isTaken = (record: NameRecord) => {
       const winner = record.name === name ? this.server.index.winnerOver(record) : undefined;
-      return winner?.host === this.#deps.self && winner.owner === owner;
+      return winner?.host === host && winner.owner === owner;
     };
+    const remedy = owner === routeOwner ? "Approve the route with another name" : "weave dns rm gives it back";
     const containers = this.#deps.directory.all().filter(({ kind }) => kind === "container");
     return containers
       .filter((entry) => this.#recordsOf(entry).some(isTaken))
       .map(
         (entry) =>
-          `the name ${name} no longer leads to the container ${entry.name ?? entry.id} on ${entry.hostName}, nor do ports that are published to this name. weave dns rm gives it back`,
+          `the name ${name} no longer leads to the container ${entry.name ?? entry.id} on ${entry.hostName}, nor do ports that are published to this name. ${remedy}`,
       );
   }
 
@@ -290,6 +310,22 @@ export class MeshNames {
   /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
   approve(host: PeerKey, name: string): Promise<boolean> {
     return this.#approvals.change(approvalKey(host, name), {});
+  }
+
+  /** On an admin: approves its own name if that needs an approval, so that the name stays when another host becomes the admin. */
+  async approveOwn(name: string, addresses: readonly string[]): Promise<void> {
+    const { self, isAdmin } = this.#deps;
+    const outside = addresses.filter(
+      (address) => this.#deps.ipam().addressOwners?.isOwner(self, address) === undefined,
+    );
+    if (isAdmin(self) && needsAdmin(name, outside)) await this.approve(self, name);
+  }
+
+  /** On an admin: withdraws its approval of an own name that it has removed. */
+  async revokeOwn(name: string): Promise<void> {
+    const { self, isAdmin, directory } = this.#deps;
+    const isUsed = directory.of(self).some(({ names }) => names.some((other) => other.name === name));
+    if (isAdmin(self) && !isUsed && this.#publisher(self).hasApproval(name)) await this.revoke(self, name);
   }
 
   /** @throws NOT_AN_ADMIN, NAME_UNKNOWN */
@@ -326,6 +362,9 @@ export class MeshNames {
         })),
       ),
     );
+    const ofRoutes = this.routeNames
+      .all()
+      .map((record) => ({ ...this.viewOf(record), host: this.#hostView(record.host), away: false }));
     const approvals = this.#approvals.all().flatMap(([{ host, id }]) => {
       const name = approvedName(id);
       return name === undefined ? [] : [{ name, host: this.#hostView(host) }];
@@ -338,7 +377,7 @@ export class MeshNames {
       failures: listening.failures,
       upstream,
       queries: { ...counts },
-      names: names.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+      names: [...names, ...ofRoutes].toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     };
   }
 

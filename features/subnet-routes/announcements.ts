@@ -1,5 +1,6 @@
 /** The routes that all hosts announce, and the changes that this host makes to them. A change returns false if it was already so. */
 
+import type { RouteName } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
@@ -150,9 +151,17 @@ export class Announcements {
 
   /** The subnets of the range for which an admin lets a host's containers route. No host announces these. */
   approvedWithin(range: Cidr): readonly Approval[] {
-    return approvalsIn(this.#deps.values, routeApprovals).filter(({ network }) =>
-      covers(rangeOf(range), rangeOf(network)),
-    );
+    return this.approvals().filter(({ network }) => covers(rangeOf(range), rangeOf(network)));
+  }
+
+  /** The hosts that an admin lets be gateways. */
+  approvals(): readonly Approval[] {
+    return approvalsIn(this.#deps.values, routeApprovals);
+  }
+
+  /** The DNS names in an approval; none without an approval. */
+  namesOf({ host, network }: Approval): readonly RouteName[] {
+    return this.#approvals.get({ host, id: formatCidr(network) })?.names ?? [];
   }
 
   /** The addresses that an admin lets confined hosts use. */
@@ -198,9 +207,14 @@ export class Announcements {
     return true;
   }
 
-  /** The route may be announced later. `isForUse`: the host may use it, and not be its gateway. @throws NOT_AN_ADMIN */
-  approve(host: PeerKey, network: Cidr, isForUse = false): Promise<boolean> {
-    return (isForUse ? this.#uses : this.#approvals).change({ host, id: formatCidr(network) }, {});
+  /** Lets a host be the gateway. The route may be announced later. Without `names`, the approval keeps its names. @throws NOT_AN_ADMIN */
+  approve(host: PeerKey, network: Cidr, names = this.namesOf({ host, network })): Promise<boolean> {
+    return this.#approvals.change({ host, id: formatCidr(network) }, names.length > 0 ? { names } : {});
+  }
+
+  /** Lets a confined host use the routes to a network. @throws NOT_AN_ADMIN */
+  approveUse(host: PeerKey, network: Cidr): Promise<boolean> {
+    return this.#uses.change({ host, id: formatCidr(network) }, {});
   }
 
   /** @throws NOT_AN_ADMIN, ROUTE_UNKNOWN */

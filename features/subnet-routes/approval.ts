@@ -4,19 +4,32 @@
  * write these names.
  */
 import * as v from "valibot";
-import { type Cidr, parseCidr } from "../../base/address.ts";
+import { type RouteName, routeNamesMax } from "../../api/announced-routes.ts";
+import { type Cidr, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
-import { SharedValue } from "../shared-value.ts";
+import { SharedValue, validItems } from "../shared-value.ts";
 
 export interface Approval {
   readonly host: PeerKey;
   readonly network: Cidr;
 }
 
-/** Only its existence counts. */
-export const routeApprovals = new SharedValue({ name: "route/KEY/NAME", schema: v.object({}) });
+const routeName: v.GenericSchema<unknown, RouteName> = v.object({
+  name: v.string(),
+  address: v.pipe(
+    v.string(),
+    v.check((text) => parseIpv4(text) !== undefined),
+  ),
+});
 
+/** `names`: the DNS names of machines in the network, without the mesh's domain. */
+export const routeApprovals = new SharedValue({
+  name: "route/KEY/NAME",
+  schema: v.object({ names: v.optional(validItems(routeName, routeNamesMax)) }),
+});
+
+/** Only its existence counts. */
 export const useApprovals = new SharedValue({ name: "route-use/KEY/NAME", schema: v.object({}) });
 
 /** Sorted by name, without revoked ones. O(values). */

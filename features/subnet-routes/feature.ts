@@ -1,12 +1,12 @@
 /** Routes to networks behind hosts: `weave route`. */
 import type { Ingress } from "../containers/ingress.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
-import { routesHandlers, unacceptedRoutesLine } from "./handlers.ts";
+import { type RoutesDns, routesHandlers, unacceptedRoutesLine } from "./handlers.ts";
 import { MeshRoutes, type MeshRoutesDeps, routesKernel } from "./mesh-routes.ts";
 
 export function routesFeature(
   context: FeatureContext,
-  others: { readonly ingress: Pick<Ingress, "apply" | "routes"> } & Pick<
+  others: { readonly ingress: Pick<Ingress, "apply" | "routes">; readonly dns: RoutesDns } & Pick<
     MeshRoutesDeps,
     "hostAddress" | "containerRoutes" | "isNode" | "hasServices"
   >,
@@ -14,6 +14,6 @@ export function routesFeature(
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, machine });
   others.ingress.routes = () => routes.destinations();
-  const parts = { ...context, routes };
+  const parts = { ...context, routes, dns: others.dns };
   return Object.assign(routes, { handlers: routesHandlers(parts), statusLine: () => unacceptedRoutesLine(parts) });
 }

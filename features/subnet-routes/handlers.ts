@@ -1,15 +1,17 @@
 /** The API's handlers for `weave route`. */
 
-import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
+import type { RouteName, RoutesView, RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
 import {
   type Cidr,
+  cidrContains,
   formatCidr,
   formatIpv4,
   isSameCidr,
   parseAddressWithPrefix,
   parseCidr,
+  parseIpv4,
   subnetOf,
 } from "../../base/address.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
@@ -18,6 +20,7 @@ import { abridged } from "../../base/lists.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
 import { alignedBlocks, joined } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
+import { checkedName, invalid } from "../containers/dns-name.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRoute } from "./announcements.ts";
 import { clientAddress } from "./anonymous-client.ts";
@@ -28,12 +31,26 @@ import { problemOf } from "./offers.ts";
 
 type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
 
-type RoutesParts = FeatureContext & { readonly routes: MeshRoutes };
+/** The mesh's DNS, which serves the names in approvals. */
+export interface RoutesDns {
+  readonly domain: string;
+  /** A warning for each running container that loses the whole name `name` to an approval of this gateway. */
+  takeoversOf(gateway: PeerKey, name: string): readonly string[];
+}
+
+type RoutesParts = FeatureContext & { readonly routes: MeshRoutes; readonly dns: RoutesDns };
+
+interface ApprovalRequest {
+  readonly network: string;
+  readonly host: string;
+  readonly use: boolean;
+  readonly names?: readonly RouteName[] | undefined;
+}
 
 const routesNamedMax = 3;
 
 export function routesHandlers(parts: RoutesParts): RoutesHandlers {
-  const { routes } = parts;
+  const { routes, dns } = parts;
   const applied = async (changed: boolean) => {
     // The change has succeeded although the host may have no address for other routes. `reconcile` makes that a warning.
     await routes
@@ -68,7 +85,15 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
       routes.accepted.add(parseDestination(network, "accept")).then(applied),
     "DELETE /v1/routes/accepted": async ({ network }) =>
       routes.accepted.remove(parseDestination(network, "accept")).then(applied),
-    "PUT /v1/routes/approvals": (request) => setApproval(parts, request, true).then(applied),
+    "PUT /v1/routes/approvals": async (request) => {
+      const approval = { host: parts.peerKeyOf(request.host), network: parseDestination(request.network) };
+      const namesNow = () => (request.use ? [] : routes.announcements.namesOf(approval));
+      const before = new Set(namesNow().map(({ name }) => name));
+      const { changed } = await setApproval(parts, request, true).then(applied);
+      const after = new Set(namesNow().map(({ name }) => name));
+      const warnings = [...after].flatMap((name) => dns.takeoversOf(approval.host, `${name}.${dns.domain}`));
+      return { changed, names: namesNow(), removedNames: [...before.difference(after)], warnings };
+    },
     "DELETE /v1/routes/approvals": (request) => setApproval(parts, request, false).then(applied),
   };
 }
@@ -83,14 +108,34 @@ export function unacceptedRoutesLine(parts: RoutesParts): string | undefined {
 }
 
 function setApproval(
-  { routes: { announcements }, peerKeyOf, ipam }: RoutesParts,
-  request: { readonly network: string; readonly host: string; readonly use: boolean },
+  { routes: { announcements }, peerKeyOf, ipam, dns }: RoutesParts,
+  request: ApprovalRequest,
   isApproved: boolean,
 ): Promise<boolean> {
   const [host, network, { range }] = [peerKeyOf(request.host), parseDestination(request.network), ipam()];
   const offer = announcements.all(range).find((one) => one.host === host && isSameCidr(one.network, network))?.offer;
+  const [named] = request.names ?? [];
+  if (named !== undefined && request.use)
+    throw invalid("", `cannot add the name ${named.name} with --use. Add it to the approval of the route's gateway`);
+  if (named !== undefined && (offer !== undefined || isDefault(network)))
+    throw invalid("", `cannot add the name ${named.name}: only a route to a LAN has names. Use weave dns add`);
   if (offer !== undefined && !request.use) return announcements.approveOffer(offer, range, isApproved);
-  return announcements[isApproved ? "approve" : "revoke"](host, network, request.use);
+  if (!isApproved) return announcements.revoke(host, network, request.use);
+  if (request.use) return announcements.approveUse(host, network);
+  return announcements.approve(host, network, request.names && checkedNames(request.names, network, dns.domain));
+}
+
+/** Returns the names without the domain, sorted and each once, so that equal requests give equal approvals. @throws NAME_INVALID */
+function checkedNames(names: readonly RouteName[], network: Cidr, domain: string): readonly RouteName[] {
+  const byText = new Map<string, RouteName>();
+  for (const given of names) {
+    const name = checkedName(given.name, domain).slice(0, -`.${domain}`.length);
+    const address = parseIpv4(given.address);
+    if (address === undefined || !cidrContains(network, address))
+      throw invalid("", `cannot name ${given.address}: it is not an address of ${formatCidr(network)}`);
+    byText.set(`${name} ${formatIpv4(address)}`, { name, address: formatIpv4(address) });
+  }
+  return [...byText].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, name]) => name);
 }
 
 /** @throws ROUTE_INVALID, ROUTE_REFUSED */
@@ -141,7 +186,12 @@ function routesView(parts: RoutesParts): RoutesView {
   const routes = isShown ? announcements.all(parts.ipam().range).toSorted(compareCandidates) : [];
   return {
     mode: parts.ipam().mode ?? null,
-    routes: [...routes.map((route) => routeView(parts, route, elections)), ...approvedSubnets(parts)],
+    routes: [...routes.map((route) => routeView(parts, route, elections)), ...approvedSubnets(parts, isShown)],
+    approvals: (isShown ? announcements.approvals() : []).map((approval) => ({
+      network: destinationText(approval.network),
+      host: hostView(parts, approval.host),
+      names: announcements.namesOf(approval),
+    })),
     uses: (isShown ? announcements.uses() : []).map(({ host, network }) => ({
       network: destinationText(network),
       host: hostView(parts, host),
@@ -155,13 +205,15 @@ function hostView(parts: RoutesParts, host: PeerKey): RouteView["host"] {
   return { id: hostIdOf(parts.crypto, keyBytes(host)), name: parts.host(host)?.name ?? "" };
 }
 
-function approvedSubnets(parts: RoutesParts): readonly RouteView[] {
+/** `isShown`: this host may learn the names of the default network. */
+function approvedSubnets(parts: RoutesParts, isShown: boolean): readonly RouteView[] {
   const { range } = parts.ipam();
   return (range === undefined ? [] : parts.routes.announcements.approvedWithin(range)).map(({ host, network }) => ({
     network: destinationText(network),
     host: hostView(parts, host),
     state: "active",
     twoWay: true,
+    names: isShown ? parts.routes.announcements.namesOf({ host, network }) : [],
     conflict: null,
     unaccepted: null,
     services: null,
@@ -179,6 +231,7 @@ function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Ele
     host: hostView(parts, host),
     state,
     twoWay,
+    names: parts.routes.announcements.namesOf(route),
     conflict: conflict === undefined ? null : formatCidr(conflict),
     unaccepted: (isForHost && conflict === undefined ? parts.routes.acceptanceCheck()(network) : undefined) ?? null,
     services: offer

@@ -18,6 +18,8 @@ import { suggestionOf } from "./suggestion.ts";
 interface Deps {
   readonly directory: Pick<DirectoryView, "all">;
   readonly policy: Pick<HostPolicy, "preview">;
+  /** The whole names in the approvals of routes. */
+  routeNames(): readonly { readonly name: string; readonly addresses: readonly string[] }[];
   /** The domain of the mesh's DNS. */
   readonly domain: string;
   /** Asks all hosts. */
@@ -96,15 +98,18 @@ function runningContainers({ directory, domain }: Deps): readonly RunningContain
   });
 }
 
-function givenNamesOf({ directory, domain }: Deps): ReadonlyMap<string, readonly string[]> {
+function givenNamesOf({ directory, domain, routeNames }: Deps): ReadonlyMap<string, readonly string[]> {
   const names = new Map<string, string[]>();
   for (const entry of directory.all())
     for (const address of entry.kind === "name" ? [...entry.addresses, ...entry.outside] : [])
       getOrCreate(names, address, () => []).push(...shortNamesOf(entry, domain));
+  for (const record of routeNames())
+    for (const address of record.addresses)
+      getOrCreate(names, address, () => []).push(...shortNamesOf({ names: [record] }, domain));
   return names;
 }
 
 /** Other hosts ignore a name outside the domain. In a label it would permit the site of that name. */
-function shortNamesOf({ names }: DirectoryEntry, domain: string): readonly string[] {
+function shortNamesOf({ names }: Pick<DirectoryEntry, "names">, domain: string): readonly string[] {
   return names.flatMap(({ name }) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : []));
 }

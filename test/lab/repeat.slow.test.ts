@@ -127,6 +127,8 @@ describe("two hosts", () => {
     for (const [host, line, wrong] of rows) {
       expect.soft([await changed(host, line), await changed(host, line)], line).toEqual([true, false]);
       if (wrong) expect.soft((await shell(host, `weave ${wrong[0]}`)).status, wrong[0]).toBe(wrong[1]);
+      const named = /printer=(\S+)/.exec(line)?.[1];
+      if (named) expect.soft(await lab.ok("h1", "weave", "dns", "lookup", "printer")).toBe(`${named}\n`);
       if (line !== "launch") continue;
       // With a token for all networks, `host accept` would have nothing to change.
       const { token } = await lab.client("h1").call("POST /v1/members/invitations", { networks: ["weave"] });
@@ -137,7 +139,8 @@ describe("two hosts", () => {
     // A host without an identity can have settings.
     expect([await changed("h2", "set relay=off"), await changed("h2", "reset --force")]).toEqual([true, true]);
     expect(await changed("h1", "found")).toBe(false);
-    expect(await lab.ok("h1", "weave", "dns", "lookup", "printer")).toBe("192.168.5.51\n");
+    // The name has ended with the route's approval.
+    expect((await shell("h1", "weave dns lookup printer")).status).toBe(4);
   });
 
   test("join takes a token file, and any token of its mesh, also after a new recovery phrase", {

@@ -42,6 +42,7 @@ export function exampleMesh(size: number): MeshAnswers {
         state: "active",
         twoWay: false,
         conflict: null,
+        names: [],
         unaccepted: null,
         services: null,
       },

@@ -15,7 +15,7 @@ export function serveMesh(answers: () => MeshAnswers): ServedMesh {
   const handlers = {
     "GET /v1/map": () => answers().map,
     "GET /v1/members": () => members,
-    "GET /v1/routes": () => ({ mode: null, routes, uses: [], accepted: [], exported: [] }),
+    "GET /v1/routes": () => ({ mode: null, routes, approvals: [], uses: [], accepted: [], exported: [] }),
   };
   const folder = mkdtempSync(`${tmpdir()}/weave-map-`);
   const options = { port: 0, self: "02:00:00:00:00:00", keyFile: `${folder}/map.key` };

@@ -56,7 +56,7 @@ export function addCommands(program: Command): void {
     usage: "approve <network> <host>",
     summary: "Allow a host to be a gateway, or to use a route",
     details:
-      "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.\n\nA confined host uses a route only after an approval with --use, which may name a part of the route's network.",
+      "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.\n\nThe names are part of the approval, and end with it. --name replaces all its names, and --name none removes them. Without --name they stay.\n\nA confined host uses a route only after an approval with --use, which may name a part of the route's network.",
     examples: [
       ["route approve 192.168.5.0/24 office", "office may be the gateway"],
       ["route approve 192.168.5.0/24 office --name printer=192.168.5.50", ""],
@@ -64,11 +64,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--use", "let a confined host use the route, and not be its gateway")
-    .option(
-      "--name <NAME=ADDRESS>",
-      "name a machine of the network, until weave dns rm on this host; repeatable",
-      repeated,
-    )
+    .option("--name <NAME=ADDRESS>", "name a machine of the network; repeatable", repeated)
     .action(lazily(async () => (await import("../route.ts")).approve));
 
   command(route, {

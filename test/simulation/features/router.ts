@@ -125,6 +125,7 @@ export class FeatureRouter {
         containerRoutes: this.containers.hostRoutes,
         isNode: false,
         hasServices: false,
+        dns: { domain: "weave.internal", takeoversOf: () => [] },
       },
       this.#routesKernel(),
     );

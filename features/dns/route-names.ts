@@ -1,0 +1,65 @@
+/**
+ * The names of machines behind routes. An admin writes them into a route's approval, so they count as long as the approval does, whichever
+ * host is the admin and whether or not the gateway is reachable.
+ */
+import type { PeerKey } from "../../base/host-id.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { nameOf } from "../containers/dns-name.ts";
+import { routeOwner } from "../containers/owners.ts";
+import type { SharingDeps } from "../shared-value.ts";
+import { routeApprovals } from "../subnet-routes/approval.ts";
+import type { NameIndex, NameRecord } from "./name-index.ts";
+
+interface Deps extends SharingDeps {
+  readonly index: Pick<NameIndex, "add" | "delete">;
+  readonly domain: string;
+  /** False on a host that may not use the default network, and so must not learn its names. */
+  isVisible(): boolean;
+}
+
+export class RouteNames {
+  readonly #deps: Deps;
+  readonly #approvals: ReturnType<typeof routeApprovals.on>;
+  #records: readonly NameRecord[] = [];
+  #isVisible = false;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#approvals = routeApprovals.on(deps);
+    this.#read();
+  }
+
+  /** The name records in the index. Their `host` is the gateway. */
+  all(): readonly NameRecord[] {
+    return this.#records;
+  }
+
+  /** `names`: of the shared values that have changed. */
+  update(names: Iterable<string>): void {
+    if (this.#approvals.update(names).length > 0) this.#read();
+  }
+
+  membersChanged(): void {
+    if (this.#isVisible !== this.#deps.isVisible()) this.#read();
+  }
+
+  #read(): void {
+    const { index } = this.#deps;
+    this.#isVisible = this.#deps.isVisible();
+    const named = (this.#isVisible ? this.#approvals.all() : []).flatMap(([{ host }, { names = [] }]) =>
+      names.flatMap(({ name, address }) => this.#recordOf(host, name, address) ?? []),
+    );
+    for (const record of this.#records) index.delete(record);
+    // The gateways of one network may all name the same machine, and a response must have its address only once.
+    this.#records = [...new Map(named.map((record) => [`${record.name} ${record.addresses[0]}`, record])).values()];
+    for (const record of this.#records) index.add(record);
+  }
+
+  /** Undefined: the name is not valid in this domain. A wildcard for the whole domain is never valid. */
+  #recordOf(host: PeerKey, relativeName: string, address: string): NameRecord | undefined {
+    const name = relativeName === "*" ? undefined : nameOf(`${relativeName}.${this.#deps.domain}`);
+    if (name === undefined) return undefined;
+    const common = { host, owner: routeOwner, network: defaultNetwork, isAway: false };
+    return { ...common, name, addresses: [address], level: "approved" };
+  }
+}
