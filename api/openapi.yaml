@@ -409,7 +409,8 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/vouch:
     post:
-      summary: Ask the admin that invited a cluster to admit or eject a node. The list of members shows the result
+      summary: Ask an admin to admit a node of a cluster, or the admin that invited the cluster to eject one. The list of
+        members shows the result
       requestBody:
         required: true
         content:

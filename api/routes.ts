@@ -209,7 +209,8 @@ export const routes = {
     errors: ["NOT_AN_ADMIN", "ADMIN_FULL"],
   },
   "POST /v1/members/vouch": {
-    summary: "Ask the admin that invited a cluster to admit or eject a node. The list of members shows the result",
+    summary:
+      "Ask an admin to admit a node of a cluster, or the admin that invited the cluster to eject one. The list of members shows the result",
     request: VouchRequest,
     answer: done,
     errors: ["NOT_A_MEMBER", "INVITATION_UNKNOWN", "ADMIN_FULL", "ADMIN_UNREACHABLE"],

@@ -491,7 +491,9 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#maker.ended(this.#now, connection.id, end);
     if (connection.outbound) this.#limit.neighboursChanged(this.#now);
     if (!isUneventful(end)) this.#count(`ended ${end.code}`);
-    if (["ejected", "not-a-member"].includes(end.code) && end.byRemote) this.#credentialsShown(connection, end.record);
+    // A host that returns with an ended token learns only from the refusal that it has left.
+    const mayHaveProof = ["ejected", "not-a-member", "invitation-invalid", "invitation-expired"].includes(end.code);
+    if (mayHaveProof && end.byRemote) this.#credentialsShown(connection, end.record);
     // The peer's router may be restarting, and its TCP port then shows the same.
     if (!connection.isTcp && !connection.remote) return;
     const isNeighbour = connection.remote !== undefined && this.#neighbours.active.has(connection.remote.key);

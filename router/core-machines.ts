@@ -49,8 +49,12 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
   const { crypto, random, durable, decodeCache } = deps;
   const identity = identityOf(crypto, options.identitySeed);
   const clockAheadMs = (peer: PeerKey): number | undefined => mesh.clockAheadMs(peer);
+  const isLive = (host: PeerKey): boolean => {
+    const peer = mesh.view.peers.get(host);
+    return peer?.reachable === true && !peer.stale;
+  };
   const members = new Members(
-    { crypto, durable, decodeCache, clockAheadMs },
+    { crypto, durable, decodeCache, clockAheadMs, isLive },
     { identity, name: options.name, ...options.membership },
   );
   const mesh = new Mesh(
@@ -131,10 +135,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
           peer ? members.wasMember(peer) : mesh.isNeighbourAt(target),
         ]),
       isAdmin: (host) => members.isAdmin(host),
-      isLive: (host) => {
-        const peer = mesh.view.peers.get(host);
-        return peer?.reachable === true && !peer.stale;
-      },
+      isLive,
       hasRing: () => ipam.hasRing(),
       needsRing: () => ipam.needsRing(),
     },

@@ -9,7 +9,7 @@ import { exclusionOf } from "./status/exclusion.ts";
 
 export function isAboutMembers(body: RouterRequest): body is MembersRequest {
   const ofAdmins = ["invite", "cancel-invitation", "eject", "admit", "admit-node", "rename", "confine", "recover"];
-  return [...ofAdmins, "vouch", "replace-key", "accept-key", "accept-networks"].includes(body.kind);
+  return [...ofAdmins, "vouch", "depart", "replace-key", "accept-key", "accept-networks"].includes(body.kind);
 }
 
 /** Also at each start: the router may have ended after it stored an ejection, and before it acted on it. */
@@ -51,6 +51,12 @@ export function replyIfExcluded(
   if (message === undefined) return undefined;
   // No member would accept its addresses: an admin takes them.
   return kind === "leave" ? { ok: true, done: true } : { ok: false, code: "NOT_A_MEMBER", message };
+}
+
+/** A host that left with addresses could assign them after its return, although an admin has taken them meanwhile. */
+export function replyIfOwner({ self, ipam }: Machines, { kind }: RouterRequest): IpamReply | undefined {
+  if (kind !== "depart" || !ipam.owners().has(self)) return undefined;
+  return { ok: false, code: "IPAM_BUSY", message: "no peer has taken this host's addresses" };
 }
 
 /** Undefined: no twin of this host was seen, or the request does not conflict with one. */

@@ -24,6 +24,7 @@ import {
   membersStatusOf,
   replyIfExcluded,
   replyIfFenced,
+  replyIfOwner,
 } from "./core-members.ts";
 import { overlayOf, presentIn } from "./core-overlay.ts";
 import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core-ownership.ts";
@@ -149,7 +150,8 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   }
 
   #request(request: number, body: RouterRequest): void {
-    const reply = replyIfExcluded(this.#machines, body) ?? replyIfFenced(this.#machines, body);
+    const machines = this.#machines;
+    const reply = replyIfExcluded(machines, body) ?? replyIfFenced(machines, body) ?? replyIfOwner(machines, body);
     if (reply) this.#reply(request, reply);
     else if (body.kind === "connect" || body.kind === "forget" || body.kind === "stop" || body.kind === "found") {
       this.#inner.push(body.kind === "found" ? { to: "founding", input: body } : { to: "mesh", input: body });

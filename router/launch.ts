@@ -58,6 +58,7 @@ import { bringUpNetwork } from "./network.ts";
 import { dialRefusal, proxyAddressesFeature } from "./own-traffic.ts";
 import { packetPathOf } from "./packet-path.ts";
 import { PortGuard } from "./port-guard.ts";
+import { leaveAtPowerOff } from "./power-off.ts";
 import { PrivateAddresses } from "./private-addresses.ts";
 import { recoveryPhraseWarnings } from "./recovery-phrase-file.ts";
 import { assertSameRole, recordRole, roleOf } from "./role.ts";
@@ -284,11 +285,13 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     servers,
   );
 
+  const powerOff = { ...parts, drive: driver, leavesAtPowerOff: () => members.leavesAtPowerOff(), report };
   const tasksEnd = new AbortController();
   const ends = endsOf(
     {
       drive: driver,
       datapath: path.process,
+      leaveAtPowerOff: (signal) => leaveAtPowerOff(powerOff, signal),
       leaveDocker: () => features.docker.leave(),
       unmapPort: async () => portMapping?.end(),
       saveFlows: () => features.flows.end(),

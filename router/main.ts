@@ -1,6 +1,7 @@
 /**
  * The router's process: `node router/main.ts [FLAGS] [PEER...]`, flags as in `weave launch`. SIGTERM and SIGINT end the
- * router alone, as for an upgrade: the datapath process and containers' traffic go on. Exit statuses are those of
+ * router alone, as for an upgrade: the datapath process and containers' traffic go on. SIGPWR does the same, and
+ * announces a power-off (power-off.ts). Exit statuses are those of
  * `exit-status.ts`: 0 as asked, 1 a failure that a new start may fix, 64 a flag, 69 the host, 70 a broken assertion
  * (the log has its stack), 73 the state directory, 78 the identity.
  */
@@ -56,9 +57,9 @@ async function main(): Promise<void> {
     const ends = await launchRouter({ config, paths, log, environment: process.env, exit, crash });
     announce(paths);
     announceReady(paths);
-    for (const signal of ["SIGTERM", "SIGINT"] as const)
+    for (const signal of ["SIGTERM", "SIGINT", "SIGPWR"] as const)
       process.on(signal, () => {
-        ends.interrupt().catch((error: Error) => log.logger.error({ reason: error.message }, "end-failed"));
+        ends.interrupt(signal).catch((error: Error) => log.logger.error({ reason: error.message }, "end-failed"));
       });
   } catch (error) {
     log.logger.error({ code: (error as WeaveError).code, reason: (error as Error).message }, "launch-failed");

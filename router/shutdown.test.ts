@@ -9,6 +9,7 @@ function running(more: Partial<Running> = {}) {
   const parts: Running = {
     drive: { request: async () => ({ ok: true, done: true }), end: () => {} } as unknown as Running["drive"],
     datapath: { end: vi.fn() } as unknown as Running["datapath"],
+    leaveAtPowerOff: async () => {},
     leaveDocker: async () => {},
     closeFastPath: async () => {},
     saveFlows: async () => {},

@@ -1,8 +1,8 @@
 /**
  * The ends of a router. *Stop*: notify the peers, end the datapath process, leave bridge, containers and state.
  * *Leave*: hand the addresses over first and remove everything afterwards. *Signal* (SIGTERM, SIGINT): the router alone
- * ends, as for an upgrade; the datapath process goes on and peers keep us as stale. Whatever happens, the process is
- * gone `endMsMax` later at most.
+ * ends, as for an upgrade; the datapath process goes on and peers keep us as stale. At a power-off an ephemeral host
+ * leaves the mesh first (power-off.ts). Whatever happens, the process is gone `endMsMax` later at most.
  */
 
 import type { RunPaths } from "../api/paths.ts";
@@ -18,6 +18,8 @@ import { removeState } from "./state-dir.ts";
 export interface Running {
   readonly drive: Drive<unknown>;
   readonly datapath: DatapathSupervision;
+  /** Never fails. */
+  leaveAtPowerOff(signal: NodeJS.Signals): Promise<void>;
   /** Removes Docker's networks. */
   leaveDocker(): Promise<void>;
   /** Withdraws the kernel's own path. */
@@ -37,8 +39,8 @@ export interface Running {
 }
 
 export interface Ends {
-  /** The router alone, for a restart or an upgrade. */
-  interrupt(): Promise<void>;
+  /** The router alone, for a restart, an upgrade or a shutdown. */
+  interrupt(signal?: NodeJS.Signals): Promise<void>;
   stop(): Promise<void>;
   /** @throws the code of the reason why no host can take the addresses, unless forced; then nothing has changed */
   leave(force: boolean): Promise<void>;
@@ -76,7 +78,11 @@ export function endsOf(running: Running, exit: () => void): Ends {
   };
 
   return {
-    interrupt: () => once(() => close()),
+    interrupt: (signal) =>
+      once(async () => {
+        if (signal !== undefined) await running.leaveAtPowerOff(signal);
+        await close();
+      }),
     stop: () =>
       once(async () => {
         await running.drive.request({ kind: "stop", leave: false });

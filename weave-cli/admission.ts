@@ -14,7 +14,7 @@ const admissionRoundTrips = 8;
 const foundingMs = 2_500;
 const pollMs = 200;
 const firewallAdvice = [
-  "The admin that printed the token must be running, and a member must accept TCP and UDP at an address of the token.",
+  "An admin must be running (for a token for one host, the admin that printed it), and a member must accept TCP and UDP at an address of the token.",
   "Run weave doctor on that member: it finds a rule of its firewall. Check the provider's firewall too.",
   "If all members are behind NATs, run `weave connect ADDRESS` on the admin, with the public address of this host.",
   "If this network permits only HTTPS, see docs/guides/https.md.",

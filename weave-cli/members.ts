@@ -59,12 +59,14 @@ export async function invite({ json = false, ...options }: InviteOptions): Promi
           ]
         : [
             clusterSteps(token, ipam),
-            `invitation ${id}, for the cluster ${cluster}. This host must be running to add and remove its nodes`,
+            `invitation ${id}, for the cluster ${cluster}. Any admin adds its nodes. This host must be running to remove one`,
           ]),
       ...(networks === null
         ? []
         : [`confined to ${networks.map(({ name, subnet }) => (subnet ? `${name} (${subnet})` : name)).join(", ")}`]),
-      ...(ephemeralSeconds === null ? [] : [`a host that is gone for ${options.ephemeral} is ejected`]),
+      ...(ephemeralSeconds === null
+        ? []
+        : [`a host that is gone for ${options.ephemeral} is ejected, and one that powers off leaves at once`]),
     ].join("\n"),
   );
   if (options.connect !== undefined && invited.addresses.length === 0) await noteUnreached(client, options.connect);
@@ -340,6 +342,7 @@ export function membersText({
       ...termsCells(terms),
     ]);
     parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES", ...termsHeadings], ...open]));
+    parts.push(...invitations.flatMap(excessText));
   }
   if (admission !== "invitation")
     return `${parts.join("\n\n")}\n\nevery host that ${admission === "open" ? "reaches this mesh" : "has the password"} can join, and becomes an admin when a command needs it`;
@@ -348,6 +351,14 @@ export function membersText({
     `fingerprint of the recovery key: ${fingerprint?.slice(0, 8)}... (--json shows all of it)\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,
   );
   return parts.join("\n\n");
+}
+
+/** Empty unless the invitation has admitted more hosts than its count. */
+function excessText({ id, uses, used }: MembersView["invitations"][number]): readonly string[] {
+  if (used <= uses) return [];
+  return [
+    `invitation ${id} has admitted ${used} hosts, ${used - uses} more than its limit, because admins could not reach each other. It admits no further host. To remove one: weave host rm --keep-token HOST`,
+  ];
 }
 
 /** Undefined unless an admin has granted the host more networks than its root has agreed to. */

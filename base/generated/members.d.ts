@@ -80,6 +80,8 @@ export namespace members {
         renames: number;
         revision: number;
         termsUnknown: boolean;
+        sequence: number;
+        left: boolean;
         static encode(message: members.Host.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Host & members.Host.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -98,6 +100,8 @@ export namespace members {
             renames?: (number|null);
             revision?: (number|null);
             termsUnknown?: (boolean|null);
+            sequence?: (number|null);
+            left?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Host.$Properties;
@@ -212,6 +216,7 @@ export namespace members {
         records: Uint8Array;
         invitation: Uint8Array;
         signature: Uint8Array;
+        notice?: (members.Notice.$Properties|null);
         static encode(message: members.Credentials.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Credentials & members.Credentials.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -222,9 +227,34 @@ export namespace members {
             records?: (Uint8Array|null);
             invitation?: (Uint8Array|null);
             signature?: (Uint8Array|null);
+            notice?: (members.Notice.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Credentials.$Properties;
+    }
+
+    interface INotice extends members.Notice.$Properties {
+    }
+
+    class Notice {
+        constructor(properties?: members.Notice.$Properties);
+        $unknowns?: Uint8Array[];
+        sequence: number;
+        leaves: boolean;
+        signature: Uint8Array;
+        static encode(message: members.Notice.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Notice & members.Notice.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Notice {
+        interface $Properties {
+            sequence?: (number|null);
+            leaves?: (boolean|null);
+            signature?: (Uint8Array|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = members.Notice.$Properties;
     }
 
     interface IAdmissionRequest extends members.AdmissionRequest.$Properties {
@@ -238,6 +268,7 @@ export namespace members {
         invitation: Uint8Array;
         signature: Uint8Array;
         ejects: boolean;
+        notice?: (members.Notice.$Properties|null);
         static encode(message: members.AdmissionRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.AdmissionRequest & members.AdmissionRequest.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -250,6 +281,7 @@ export namespace members {
             invitation?: (Uint8Array|null);
             signature?: (Uint8Array|null);
             ejects?: (boolean|null);
+            notice?: (members.Notice.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.AdmissionRequest.$Properties;

@@ -268,6 +268,8 @@ export const members = $root.members = (() => {
         Host.prototype.renames = 0;
         Host.prototype.revision = 0;
         Host.prototype.termsUnknown = false;
+        Host.prototype.sequence = 0;
+        Host.prototype.left = false;
 
         Host.encode = function (message, writer, _depth) {
             if (!writer)
@@ -298,6 +300,10 @@ export const members = $root.members = (() => {
                 writer.uint32(80).uint32(message.revision);
             if (message.termsUnknown != null && $Object.hasOwnProperty.call(message, "termsUnknown") && message.termsUnknown !== false)
                 writer.uint32(88).bool(message.termsUnknown);
+            if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence") && message.sequence !== 0)
+                writer.uint32(96).uint32(message.sequence);
+            if (message.left != null && $Object.hasOwnProperty.call(message, "left") && message.left !== false)
+                writer.uint32(104).bool(message.left);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -425,6 +431,24 @@ export const members = $root.members = (() => {
                             message.termsUnknown = value;
                         else
                             delete message.termsUnknown;
+                        continue;
+                    }
+                case 12: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.sequence = value;
+                        else
+                            delete message.sequence;
+                        continue;
+                    }
+                case 13: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.left = value;
+                        else
+                            delete message.left;
                         continue;
                     }
                 }
@@ -937,6 +961,7 @@ export const members = $root.members = (() => {
         Credentials.prototype.records = $util.newBuffer([]);
         Credentials.prototype.invitation = $util.newBuffer([]);
         Credentials.prototype.signature = $util.newBuffer([]);
+        Credentials.prototype.notice = null;
 
         Credentials.encode = function (message, writer, _depth) {
             if (!writer)
@@ -951,6 +976,8 @@ export const members = $root.members = (() => {
                 writer.uint32(18).bytes(message.invitation);
             if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
                 writer.uint32(26).bytes(message.signature);
+            if (message.notice != null && $Object.hasOwnProperty.call(message, "notice"))
+                $root.members.Notice.encode(message.notice, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1011,6 +1038,12 @@ export const members = $root.members = (() => {
                             delete message.signature;
                         continue;
                     }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.notice = $root.members.Notice.decode(reader, reader.size(), $undefined, _depth + 1, message.notice);
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1037,6 +1070,118 @@ export const members = $root.members = (() => {
         return Credentials;
     })();
 
+    members.Notice = (function() {
+
+        const Notice = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Notice.prototype.sequence = 0;
+        Notice.prototype.leaves = false;
+        Notice.prototype.signature = $util.newBuffer([]);
+
+        Notice.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence") && message.sequence !== 0)
+                writer.uint32(8).uint32(message.sequence);
+            if (message.leaves != null && $Object.hasOwnProperty.call(message, "leaves") && message.leaves !== false)
+                writer.uint32(16).bool(message.leaves);
+            if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
+                writer.uint32(26).bytes(message.signature);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Notice.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.members.Notice();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.sequence = value;
+                        else
+                            delete message.sequence;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.leaves = value;
+                        else
+                            delete message.leaves;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.signature = value;
+                        else
+                            delete message.signature;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Notice.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/members.Notice";
+        };
+
+        return Notice;
+    })();
+
     members.AdmissionRequest = (function() {
 
         const AdmissionRequest = function (properties) {
@@ -1051,6 +1196,7 @@ export const members = $root.members = (() => {
         AdmissionRequest.prototype.invitation = $util.newBuffer([]);
         AdmissionRequest.prototype.signature = $util.newBuffer([]);
         AdmissionRequest.prototype.ejects = false;
+        AdmissionRequest.prototype.notice = null;
 
         AdmissionRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1069,6 +1215,8 @@ export const members = $root.members = (() => {
                 writer.uint32(34).bytes(message.signature);
             if (message.ejects != null && $Object.hasOwnProperty.call(message, "ejects") && message.ejects !== false)
                 writer.uint32(40).bool(message.ejects);
+            if (message.notice != null && $Object.hasOwnProperty.call(message, "notice"))
+                $root.members.Notice.encode(message.notice, writer.uint32(50).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1145,6 +1293,12 @@ export const members = $root.members = (() => {
                             message.ejects = value;
                         else
                             delete message.ejects;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        message.notice = $root.members.Notice.decode(reader, reader.size(), $undefined, _depth + 1, message.notice);
                         continue;
                     }
                 }

@@ -113,7 +113,7 @@ export class Admissions {
     if (this.#config.first !== self.key && !nodes.some(({ meshId }) => meshId)) await this.#config.setFirst(self.key);
     await this.#options.router.call("POST /v1/members/vouch", { token: secret.text, ...self });
     const targets = status.targets.map(({ target }) => target).join(", ") || "no address";
-    return `the admin that made the token to admit the router of its node, which dials ${targets}. ${status.router.excluded ?? "That admin must be running"}`;
+    return `an admin of the mesh to admit the router of its node, which dials ${targets}. ${status.router.excluded ?? "An admin must be running"}`;
   }
 
   async #govern(round: Round): Promise<Awaited> {

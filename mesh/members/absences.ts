@@ -1,6 +1,6 @@
 /**
- * Finds an admin's ephemeral hosts that have been absent longer than their limit. The times are kept in memory, so they
- * restart with the admin's router.
+ * Finds the ephemeral hosts that an admin must eject, because they have been absent longer than their limit. The times are kept in
+ * memory, so they restart with the admin's router.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
@@ -16,12 +16,19 @@ export class Absences {
     const deadlines = new Map<PeerKey, Millis>();
     let hasPermanent = false;
     let reachesAny = false;
-    for (const peer of membership.isAdmin(self) ? membership.hosts() : []) {
-      if (peer === self || !membership.isMember(peer)) continue;
-      const { terms, proof } = membership.standingOf(peer);
+    const members = [...(membership.isAdmin(self) ? membership.hosts() : [])].filter((peer) =>
+      membership.isMember(peer),
+    );
+    const reachesMost = 2 * members.filter((peer) => peer === self || present.has(peer)).length > members.length;
+    // In the absence of the admin that admitted a host, the smaller side of a partition must not eject the larger one.
+    const isResponsible = (admitter: PeerKey) => admitter === self || (reachesMost && !present.has(admitter));
+    for (const peer of members) {
+      if (peer === self) continue;
+      const admitter = membership.standingOf(peer).proof.at(-1)?.author as PeerKey;
+      const { terms } = membership.standingOf(peer);
       hasPermanent ||= terms.ephemeralSeconds === undefined;
       reachesAny ||= present.has(peer);
-      if (terms.ephemeralSeconds !== undefined && !present.has(peer) && proof.at(-1)?.author === self)
+      if (terms.ephemeralSeconds !== undefined && !present.has(peer) && isResponsible(admitter))
         deadlines.set(peer, this.#deadlines.get(peer) ?? now + 1_000 * terms.ephemeralSeconds);
     }
     // An admin that reaches no member, not even a permanent one, has probably lost its own connection.

@@ -7,11 +7,13 @@ import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
 import { clusterNameRefusal } from "./clusters.ts";
 import type { AdmissionRequest } from "./credentials.ts";
+import { decidingAdmin } from "./deciding-admin.ts";
 import { isHostName } from "./host-name.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
 import type { MemberRecords } from "./member-records.ts";
 import { type AdminRequest, done, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
-import type { Membership } from "./membership.ts";
+import type { Membership, OpenInvitation } from "./membership.ts";
+import { isNoticeOf, type Notice } from "./notice.ts";
 import {
   adminsMax,
   admissionOf,
@@ -19,6 +21,7 @@ import {
   appointmentOf,
   changedInvitations,
   changesMax,
+  deferredRelease,
   encodeStatement,
   endsWithUse,
   type HostStatement,
@@ -26,10 +29,11 @@ import {
   type InvitationsChange,
   type InvitationsStatement,
   invitationsMax,
+  isDeferred,
   type Statement,
 } from "./statement.ts";
 import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
-import { fitsRecord, isSameNetwork, noTerms, type Terms } from "./terms.ts";
+import { fitsRecord, isSameNetwork, noTerms, strictestOf, type Terms } from "./terms.ts";
 
 /** This host at one moment. */
 export interface AdminContext {
@@ -40,6 +44,10 @@ export interface AdminContext {
   /** The recovery key, if it follows from the password of this host. */
   readonly password: Identity | undefined;
   readonly present: ReadonlySet<PeerKey>;
+  /** The admins whose routers answer now, sorted by key. They include this host if it is one. */
+  readonly reachableAdmins: readonly PeerKey[];
+  /** False while this host may lack the records of another admin (deciding-admin.ts). */
+  readonly hasCaughtUp: boolean;
   /** The current Unix time. */
   readonly seconds: number;
   /** Signs the statements, and adds all of them or none. */
@@ -119,20 +127,80 @@ export class Admin {
     this.#sign([...formerMembersOf(before, seconds), ...succession].filter(isNeeded));
   }
 
-  /** Admits a host that proves that it has a token. Only the issuer does, so no partition can make it admit too many. */
+  /** Admits a host that proves that it has a token. A host that has left also needs its own notice. */
   admitInvited(request: AdmissionRequest): void {
     const { crypto, mesh, seconds } = this.#context;
     const invitation = this.#membership.invitation(request.invitation);
-    if (!invitation || !this.#membership.isAdmin(this.#self) || this.#isFull()) return;
-    if (invitation.issuer !== this.#self || invitation.expires <= seconds) return;
+    if (!invitation || !this.#decidesAbout(invitation) || invitation.expires <= seconds || this.#isFull()) return;
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
+    const { notice } = request;
+    // Members have seen the token's signature, and could admit a host that is off with it.
+    if (notice ? !this.#isNew(request.peer, notice) : this.#membership.hasLeft(request.peer)) return;
     const { cluster } = invitation.terms;
     if (cluster !== undefined && !this.#mayBecomeNode(request.peer, cluster)) return;
     // In one write: after a crash between two, the invitation would admit another host.
     const used = endsWithUse(invitation) ? [this.#invitationsWith(without(invitation.key))] : [];
     const host = { peer: request.peer, name: this.#membership.freeNameFor(request.peer, request.name, cluster) };
-    this.#sign([{ ...admissionOf(host, seconds), invitation: invitation.key, terms: invitation.terms }, ...used]);
+    const admission = this.#membership.hasLeft(host.peer)
+      ? this.#returnOf(host, invitation)
+      : { ...admissionOf(host, seconds), terms: invitation.terms };
+    this.#sign([{ ...admission, invitation: invitation.key, sequence: notice?.sequence ?? 0 }, ...used]);
+  }
+
+  #decidesAbout(invitation: OpenInvitation): boolean {
+    const { reachableAdmins, hasCaughtUp } = this.#context;
+    return decidingAdmin(invitation, reachableAdmins) === this.#self && (invitation.uses === 1 || hasCaughtUp);
+  }
+
+  /** The host keeps the terms that it had. Another token can only narrow them. */
+  #returnOf(host: NamedPeer, invitation: Invitation): HostStatement {
+    const before = this.#statementOf(host);
+    const terms = before.invitation === invitation.key ? before.terms : strictestOf([before.terms, invitation.terms]);
+    return renamed({ ...before, terms }, this.#membership.freeNameFor(host.peer, before.name));
+  }
+
+  /** Signs that an ephemeral member has left. Or that it stays, which makes its unanswered notice of leaving void. */
+  honourNotice(peer: PeerKey, notice: Notice): void {
+    const { state, terms } = this.#membership.standingOf(peer);
+    if (!this.#membership.isAdmin(this.#self) || state !== "member" || terms.ephemeralSeconds === undefined) return;
+    if (!this.#isNew(peer, notice) || this.#isFull()) return;
+    const statement = { ...this.#statementOf({ peer, name: "" }), sequence: notice.sequence };
+    if (notice.leaves) this.#sign([{ ...statement, left: true, releaseSeconds: this.#releaseSecondsOf(peer) }]);
+    else if (this.#mayRenew(statement)) this.#sign([statement]);
+  }
+
+  /** Another admin may have honoured the notice of leaving and filled the place, which a token for one host must not allow. */
+  #mayRenew({ peer, invitation }: HostStatement): boolean {
+    if (this.#membership.admitterOf(peer) === this.#self) return true;
+    return this.#membership.invitations().some(({ key, uses }) => key === invitation && uses > 1);
+  }
+
+  /** Whether the host signed the notice, and no admin has honoured this one or a later one. */
+  #isNew(peer: PeerKey, notice: Notice): boolean {
+    const { crypto, mesh, seconds } = this.#context;
+    if (notice.sequence <= this.#membership.sequenceOf(peer)) return false;
+    // Each record makes all members write to their disks, so a host returns once for each reading of our clock. It repeats its notice.
+    const own = this.#membership.statementsAbout(peer).find(({ statement }) => statement.author === this.#self);
+    const isTooSoon = own !== undefined && own.statement.value.sequence > 0 && own.statement.value.at === seconds;
+    return (notice.leaves || !isTooSoon) && isNoticeOf(crypto, peer, mesh.recoveryKey, notice);
+  }
+
+  /** Only the admin that admitted an ephemeral host takes its addresses. Otherwise both sides of a partition could take them. */
+  #releaseSecondsOf(peer: PeerKey): number {
+    return this.#membership.admitterOf(peer) === this.#self ? releaseSeconds : deferredRelease;
+  }
+
+  /** Repeats the ejections and departures whose addresses a substitute has left to this admin. O(hosts). */
+  acceptDeferred(): void {
+    const statements = [...this.#membership.hosts()].flatMap((peer) => {
+      const ending = this.#membership.ejectionOf(peer);
+      if (!ending || !isDeferred(ending.value)) return [];
+      if ((this.#membership.admitterOf(peer) ?? ending.author) !== this.#self) return [];
+      const { ejected, left, keepsToken } = ending.value;
+      return { ...this.#statementOf(ending.value), ejected, left, keepsToken, releaseSeconds };
+    });
+    if (statements.length > 0) this.#sign(statements);
   }
 
   /** Ejects a node for the holder of its cluster's token. The token has no power over any other host, or over an admin. */
@@ -149,7 +217,7 @@ export class Admin {
   /** Ejects ephemeral hosts that are gone. Their invitations stay valid. */
   ejectGone(peers: readonly PeerKey[]): void {
     const nameOf = (peer: PeerKey) => this.#membership.nameOf(peer);
-    this.#sign(peers.map((peer) => this.#ejectionOf({ peer, name: nameOf(peer) }, releaseSeconds, true)));
+    this.#sign(peers.map((peer) => this.#ejectionOf({ peer, name: nameOf(peer) }, this.#releaseSecondsOf(peer), true)));
   }
 
   #invite({

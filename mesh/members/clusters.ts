@@ -1,8 +1,9 @@
 /**
  * The invitation of a Kubernetes cluster (decision 0127). Only the cluster's controller has the token. It vouches for the keys of
- * its nodes, and the admin that issued the invitation signs their admissions and ejections.
+ * its nodes, and admins sign their admissions. Only the invitation's issuer signs ejections, because it takes the addresses at once.
  */
 import type { PeerKey } from "../../base/host-id.ts";
+import { decidingAdmin } from "./deciding-admin.ts";
 import { shortId } from "./invitation.ts";
 import { type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
@@ -26,12 +27,12 @@ export function clusterNameRefusal(membership: Membership, cluster: string, seco
   );
 }
 
-/** The admin that carries out a request of the cluster, or the reason why none will. `present`: the reachable hosts. */
-export function issuerFor(
+/** The admin that carries out a request of the cluster, or the reason why none will. `reachableAdmins`: sorted by key. */
+export function adminForCluster(
   membership: Membership,
   invitation: PeerKey,
   ejects: boolean,
-  present: ReadonlySet<PeerKey>,
+  reachableAdmins: readonly PeerKey[],
 ): PeerKey | MembersReply {
   const open = membership.invitations().find(({ key }) => key === invitation);
   if (open?.terms.cluster === undefined)
@@ -41,10 +42,10 @@ export function issuerFor(
       "ADMIN_FULL",
       `the cluster's invitation admits no more nodes. On an admin, run weave invite --cancel ${shortId(invitation)} and weave invite --cluster ${open.terms.cluster}`,
     );
-  if (present.has(open.issuer)) return open.issuer;
-  const admin = membership.nameOf(open.issuer);
+  const admin = ejects ? open.issuer : decidingAdmin(open, reachableAdmins);
+  if (reachableAdmins.includes(admin)) return admin;
   return refused(
     "ADMIN_UNREACHABLE",
-    `the admin ${admin} admits and ejects this cluster's nodes, and is not reachable`,
+    `the admin ${membership.nameOf(admin)} ${ejects ? "ejects" : "admits"} this cluster's nodes, and is not reachable`,
   );
 }

@@ -6,6 +6,7 @@ import { decodeSafely, plain } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
+import type { Notice } from "./notice.ts";
 import { hostNameBytesMax } from "./statement.ts";
 
 export interface ShownInvitation {
@@ -18,41 +19,51 @@ export interface Credentials {
   /** Signed records, as gossip sends them. */
   readonly records: Uint8Array;
   readonly invitation: ShownInvitation | undefined;
+  /** Only from an ephemeral host that returns. */
+  readonly notice?: Notice | undefined;
 }
 
-/** A member asks an admin to admit a host, or to eject a node of the invitation's cluster. */
+/** A member asks an admin to admit a host, to eject a node of the invitation's cluster, or to honour a host's notice. */
 export interface AdmissionRequest extends ShownInvitation {
   readonly peer: PeerKey;
   readonly name: string;
   readonly ejects?: boolean;
+  readonly notice?: Notice | undefined;
 }
 
-export function encodeCredentials({ records, invitation }: Credentials): Uint8Array {
+export function encodeCredentials({ records, invitation, notice }: Credentials): Uint8Array {
   const shown = invitation && { invitation: keyBytes(invitation.invitation), signature: invitation.signature };
-  return plain(wire.Credentials.encode({ records, ...shown }).finish());
+  return plain(wire.Credentials.encode({ records, ...shown, ...(notice && { notice }) }).finish());
 }
 
 /** Credentials that are not valid are empty. */
 export function decodeCredentials(bytes: Uint8Array): Credentials {
   const decoded = decodeSafely(bytes, (input) => wire.Credentials.decode(input));
   if (!decoded.ok) return { records: new Uint8Array(0), invitation: undefined };
-  const { records, invitation, signature } = decoded.value;
-  return { records: plain(records), invitation: shownIn(invitation, signature) };
+  const { records, invitation, signature, notice } = decoded.value;
+  return { records: plain(records), invitation: shownIn(invitation, signature), ...noticeIn(notice) };
 }
 
-export function encodeAdmissionRequest({ peer, name, invitation, signature, ejects }: AdmissionRequest): Uint8Array {
+export function encodeAdmissionRequest(request: AdmissionRequest): Uint8Array {
+  const { peer, name, invitation, signature, ejects, notice } = request;
   const fields = { key: keyBytes(peer), name, invitation: keyBytes(invitation), signature, ...(ejects && { ejects }) };
-  return plain(wire.AdmissionRequest.encode(fields).finish());
+  return plain(wire.AdmissionRequest.encode({ ...fields, ...(notice && { notice }) }).finish());
 }
 
 /** Undefined: not valid. */
 export function decodeAdmissionRequest(bytes: Uint8Array): AdmissionRequest | undefined {
   const decoded = decodeSafely(bytes, (input) => wire.AdmissionRequest.decode(input));
   if (!decoded.ok) return undefined;
-  const { key, name, invitation, signature, ejects } = decoded.value;
+  const { key, name, invitation, signature, ejects, notice } = decoded.value;
   const shown = shownIn(invitation, signature);
   if (shown === undefined || key.length !== 32 || !isPrintable(name, hostNameBytesMax)) return undefined;
-  return { peer: peerKeyOf(key), name, ...shown, ...(ejects && { ejects }) };
+  return { peer: peerKeyOf(key), name, ...shown, ...(ejects && { ejects }), ...noticeIn(notice) };
+}
+
+function noticeIn(decoded: wire.Notice.$Properties | null | undefined): { readonly notice?: Notice } {
+  if (!decoded?.sequence || decoded.signature?.length !== 64) return {};
+  const { sequence, leaves, signature } = decoded;
+  return { notice: { sequence, leaves: leaves === true, signature: plain(signature) } };
 }
 
 function shownIn(invitation: Uint8Array, signature: Uint8Array): ShownInvitation | undefined {

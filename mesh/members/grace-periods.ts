@@ -7,6 +7,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Membership } from "./membership.ts";
+import { isDeferred } from "./statement.ts";
 
 const runningKey = "members/running-ms";
 const endPrefix = "members/grace-end/";
@@ -44,6 +45,7 @@ export class GracePeriods {
     for (const peer of membership.isAdmin(this.#self) ? membership.hosts() : []) {
       const ejection = membership.ejectionOf(peer);
       if (ejection?.author !== this.#self || ejection.value.releaseSeconds === 0) continue;
+      if (isDeferred(ejection.value)) continue;
       ends.set(ejection.id, this.#ends.get(ejection.id) ?? this.#runningMs + 1_000 * ejection.value.releaseSeconds);
     }
     const changed = [...this.#ends.keys(), ...ends.keys()].filter((id) => ends.has(id) !== this.#ends.has(id));

@@ -44,6 +44,8 @@ export interface MembersDeps {
   readonly decodeCache?: DecodeCache | undefined;
   /** A neighbour's clock minus ours; undefined: unknown. */
   readonly clockAheadMs?: (peer: PeerKey) => number | undefined;
+  /** Whether the router of a present peer answers, which that of a stale peer does not. Absent: all do. */
+  readonly isLive?: (peer: PeerKey) => boolean;
 }
 
 interface Dismissal {

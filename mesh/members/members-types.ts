@@ -30,6 +30,8 @@ export interface NamedPeer {
 export type MembersRequest =
   | AdminRequest
   | Vouch
+  /** Asks an admin to sign that this ephemeral host has left. The reply waits for that record, so the caller needs a timeout. */
+  | { readonly kind: "depart" }
   /** Raises this host's own limit by these networks; undefined: ends it. */
   | { readonly kind: "accept-networks"; readonly networks: Terms["networks"] }
   /** Replaces the recovery key on this host, which becomes the only admin. */
@@ -37,7 +39,7 @@ export type MembersRequest =
   /** Changes to the recovery key that another host made. The reply takes up to 28 s. */
   | { readonly kind: "accept-key"; readonly recoveryKey: PeerKey };
 
-/** Asks the admin that invited a cluster to admit or eject one of its nodes. `secret`: of the cluster's token. */
+/** Asks an admin to admit or eject a node of a cluster. `secret`: of the cluster's token. */
 export interface Vouch extends NamedPeer {
   readonly kind: "vouch";
   readonly secret: Uint8Array;

@@ -8,7 +8,7 @@ import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { contentBytesMax, encodeRecords, signRecord } from "../../gossip/signed-record.ts";
 import { Admin } from "./admin.ts";
-import { clusterNameRefusal, foundingCluster, issuerFor } from "./clusters.ts";
+import { adminForCluster, clusterNameRefusal, foundingCluster } from "./clusters.ts";
 import { encodeCredentials } from "./credentials.ts";
 import { GracePeriods } from "./grace-periods.ts";
 import { invitationKeys, signInvitation } from "./invitation.ts";
@@ -99,6 +99,8 @@ function meshWith(...records: readonly Signed[]) {
       name,
       password,
       present: new Set(),
+      reachableAdmins: [keys.self.key, keys.second.key].toSorted(),
+      hasCaughtUp: true,
       seconds,
       write(signer, statements) {
         written.push(...statements);
@@ -394,7 +396,7 @@ function issuerOrRefusal({ invitation, cluster, keys: count, ejects, isPresent }
   const uses = Array.from({ length: count }, (_, at) => ({ author: keys.former.key, value, version: at }));
   membership.update(uses as MemberRecord[]);
   if (cluster === undefined && count > 0) return membership.invitation(open.key) ? "self" : "ADMIN_FULL";
-  const issuer = issuerFor(membership, invitationOf(invitation).key, ejects, new Set(isPresent ? [keys.self.key] : []));
+  const issuer = adminForCluster(membership, invitationOf(invitation).key, ejects, isPresent ? [keys.self.key] : []);
   return issuer === keys.self.key ? "self" : codeOf(issuer as MembersReply);
 }
 
@@ -829,7 +831,11 @@ testVariants(
   ({ isMember, isForSelf, ejects }: typeof vouch) => {
     const admin = new Host(1, { found: recoveryKey });
     const token = inviteOn(admin, 5, { cluster: "shop" });
-    const host = isMember ? admin : new Host(2, { join: { ...token, secret: new Uint8Array(0) } });
+    const host = new Host(2, { join: isMember ? token : { ...token, secret: new Uint8Array(0) } });
+    if (isMember) {
+      host.meet(admin);
+      host.exchange(admin);
+    }
     return host.request({
       kind: "vouch",
       secret: token.secret,
@@ -843,7 +849,7 @@ testVariants(
   [
     ["isForSelf", false, "NOT_A_MEMBER"],
     ["ejects", true, "NOT_A_MEMBER"],
-    // It has no connection, so it does not count itself as present.
+    // It has no connection, so it reaches no admin.
     ["isMember", true, "ADMIN_UNREACHABLE"],
   ],
 );

@@ -346,10 +346,11 @@ test("a token stays cancelled when a host that has not heard of this dismisses t
 const robots = { name: "robots", number: 7, subnet: { address: 0x0a280000, prefixLength: 20 } };
 const cameras = { name: "cameras", number: 8, subnet: { address: 0x0a290000, prefixLength: 20 } };
 
-test("a token admits as many hosts as it has uses, also while the admins are apart", () => {
+test("a token admits as many hosts as it has uses while the admins reach each other", () => {
   const [issuer, other] = withTwoAdmins();
   const join = inviteOn(issuer, 2, {});
   other.exchange(issuer);
+  other.members.step(0, { kind: "peers", present: new Set([issuer.key, other.key]) });
   const hosts = [joined(4, join, other), ...[5, 6, 7].map((number) => joined(number, join, issuer))];
   other.exchange(issuer);
   expect(hosts.map(({ key }) => other.members.isMember(key))).toEqual([false, true, true, false]);

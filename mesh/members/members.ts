@@ -17,7 +17,7 @@ import { authorOf, decodeRecords, encodeRecords, payloadsOf } from "../../gossip
 import { Absences } from "./absences.ts";
 import { Admin, type AdminContext } from "./admin.ts";
 import { membersChannel } from "./channel.ts";
-import { issuerFor } from "./clusters.ts";
+import { adminForCluster } from "./clusters.ts";
 import {
   type AdmissionRequest,
   decodeAdmissionRequest,
@@ -26,6 +26,8 @@ import {
   encodeCredentials,
   type ShownInvitation,
 } from "./credentials.ts";
+import { CatchUp, decidingAdmin } from "./deciding-admin.ts";
+import { Departure } from "./departure.ts";
 import { MemberEvents } from "./events.ts";
 import { GracePeriods } from "./grace-periods.ts";
 import { invitationKeys, signInvitation } from "./invitation.ts";
@@ -51,6 +53,7 @@ import {
 import { NameClaim } from "./name-claim.ts";
 import { NetworkLimit } from "./network-limit.ts";
 import { NextKey } from "./next-key.ts";
+import { type Notice, signNotice } from "./notice.ts";
 import { openKeyOf } from "./password.ts";
 import { expiryText, refusalProof, whyRefuse, withoutDismissed } from "./refusal.ts";
 import { admissionOf, membersKindName, type Statement } from "./statement.ts";
@@ -92,6 +95,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** Only with a password, in a launch that began without other members. */
   #nameClaim: NameClaim | undefined;
   readonly #absences = new Absences();
+  readonly #catchUp = new CatchUp();
+  readonly #departure: Departure;
   readonly #gracePeriods: GracePeriods;
   readonly #limit: NetworkLimit;
   #present: ReadonlySet<PeerKey> = new Set();
@@ -108,6 +113,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#self = options.identity.key;
     this.#gracePeriods = new GracePeriods(deps.durable, this.#self);
     this.#limit = new NetworkLimit(deps.durable);
+    this.#departure = new Departure(deps.durable, this.#self);
     this.#unixMs = options.unixMs ?? 0;
     const recoveryKey = storedRecoveryKey(deps.durable);
     this.#mesh = recoveryKey && new MemberRecords(deps, options.identity, recoveryKey);
@@ -188,7 +194,16 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   credentials(): Uint8Array {
     if (!this.#mesh) return none;
     const { proof } = this.#mesh.membership.standingOf(this.#self);
-    return encodeCredentials({ records: encodeRecords(proof), invitation: this.#invitation });
+    const notice = this.#departure.notice?.leaves ? undefined : this.#signedNotice(this.#mesh);
+    const invitation = this.#invitation ?? (notice && this.#departure.invitation);
+    return encodeCredentials({ records: encodeRecords(proof), invitation, notice });
+  }
+
+  /** Whether this host is an ephemeral member that can return by itself. The nodes of a cluster are removed by their controller. */
+  leavesAtPowerOff(): boolean {
+    const { ephemeralSeconds, cluster } = this.termsOf(this.#self);
+    const isEphemeral = ephemeralSeconds !== undefined && cluster === undefined;
+    return isEphemeral && this.isMember(this.#self) && this.#departure.invitation !== undefined;
   }
 
   /** Why an authenticated peer that showed `credentials` may not connect. */
@@ -223,7 +238,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#now = now;
     this.#outputs = [];
     this.#persist(this.#gracePeriods.count(now));
-    if (!this.#started) this.#start();
+    const isFirstStep = !this.#started;
+    if (isFirstStep) this.#start();
+    if (input.kind === "peers") this.#present = input.present;
+    const isOther = (admin: PeerKey) => admin !== this.#self;
+    this.#catchUp.update(now, this.admins().filter(isOther).length, this.#reachableAdmins().filter(isOther));
     if (this.#mesh && this.#mesh.wakeAt() <= now) this.#noticed(this.#mesh.wake(now));
     if (this.#next && this.#next.decidesAt <= now) this.#decideAbout(this.#next);
     switch (input.kind) {
@@ -241,7 +260,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         break;
       }
       case "peers":
-        this.#present = input.present;
+        this.#departure.repeatNow();
         if (this.#mesh) this.#absences.update(now, this.#mesh.membership, this.#self, this.#present);
         break;
       case "admin-needed":
@@ -256,9 +275,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         break;
       }
     }
-    if (this.#outputs.some(({ kind }) => kind === "members-changed") || (this.#nameClaim?.wakeAt() ?? never) <= now)
-      this.#reconcileName();
+    const haveMembersChanged = this.#outputs.some(({ kind }) => kind === "members-changed");
+    if (haveMembersChanged || (this.#nameClaim?.wakeAt() ?? never) <= now) this.#reconcileName();
     if (this.#mesh && this.#absences.wakeAt() <= now) this.#adminOf(this.#mesh).ejectGone(this.#absences.takeDue(now));
+    if (this.#mesh && (haveMembersChanged || isFirstStep) && this.isAdmin(this.#self))
+      this.#adminOf(this.#mesh).acceptDeferred();
+    if (this.#mesh) this.#advanceDeparture(this.#mesh);
     if (this.#mesh?.membership.presentAdmins(this.#present).length) this.#adminHeardAt = now;
     return this.#outputs;
   }
@@ -269,6 +291,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       this.#mesh?.wakeAt() ?? never,
       this.#next?.decidesAt ?? never,
       this.#absences.wakeAt(),
+      this.#departure.wakeAt(),
       this.#nameClaim?.wakeAt() ?? never,
     );
   }
@@ -292,6 +315,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#started = true;
     this.#wasMember = this.#mesh?.membership.isMember(this.#self) ?? false;
     if (this.#mesh) this.#persist(this.#gracePeriods.update(this.#mesh.membership));
+    this.#persist(this.#departure.start(this.#deps.durable));
     // The router may have ended after it stored its admission, and before it stored the limit.
     if (this.#wasMember) this.#finishJoining();
     const { found, join, password } = this.#options;
@@ -338,6 +362,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #forgetMesh(): void {
     this.#mesh = undefined;
     this.#setInvitation(undefined);
+    this.#persist(this.#departure.keep(undefined));
     if (this.#limit.networks !== undefined) this.#persist([this.#limit.set(undefined)]);
     this.#persist(this.#deps.durable.keys(`${membersKindName}/`).map((key) => ({ key, value: undefined })));
   }
@@ -362,9 +387,45 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** Call it when this host is a member. The networks of its first admission become its limit, which a later token does not raise. */
   #finishJoining(): void {
     if (!this.#invitation) return;
-    const { networks } = this.termsOf(this.#self);
-    if (networks !== undefined && this.#limit.networks === undefined) this.#persist([this.#limit.set(networks)]);
+    const { networks, ephemeralSeconds } = this.termsOf(this.#self);
+    const isFirst = this.#departure.invitation === undefined;
+    if (isFirst && networks !== undefined && this.#limit.networks === undefined)
+      this.#persist([this.#limit.set(networks)]);
+    if (ephemeralSeconds !== undefined) this.#persist(this.#departure.keep(this.#invitation));
     this.#setInvitation(undefined);
+  }
+
+  /** Undefined: the reply follows when this host has left. */
+  #depart(request: number, { membership }: MemberRecords): MembersReply | undefined {
+    if (!this.leavesAtPowerOff()) return refused("NOT_A_MEMBER", "this host is not an ephemeral member");
+    if (this.#reachableAdmins().length === 0) return refused("ADMIN_UNREACHABLE", "no admin is reachable");
+    this.#persist(this.#departure.leave(request, membership));
+    return undefined;
+  }
+
+  /** A member sends its notice to an admin. A host that has left shows it in handshakes instead. */
+  #advanceDeparture(mesh: MemberRecords): void {
+    const { membership } = mesh;
+    this.#persist(this.#departure.review(membership));
+    for (const request of this.#departure.takeAnswered(membership))
+      this.#outputs.push({ kind: "reply", request, reply: done });
+    const { invitation } = this.#departure;
+    if (!this.#departure.takeRepeat(this.#now) || !invitation || !membership.isMember(this.#self)) return;
+    const reachable = this.#reachableAdmins();
+    const admin = reachable.find((peer) => peer === membership.admitterOf(this.#self)) ?? reachable[0];
+    const host = { peer: this.#self, name: this.nameOf(this.#self) };
+    if (admin) this.#ask(mesh, admin, { ...host, ...invitation, notice: this.#signedNotice(mesh) });
+  }
+
+  #signedNotice({ recoveryKey }: MemberRecords): Notice | undefined {
+    const { notice } = this.#departure;
+    return notice && signNotice(this.#deps.crypto, this.#options.identity, recoveryKey, notice);
+  }
+
+  /** Sorted by key. They include this host if it is an admin. */
+  #reachableAdmins(): readonly PeerKey[] {
+    const isReachable = (peer: PeerKey) => this.#present.has(peer) && (this.#deps.isLive?.(peer) ?? true);
+    return this.admins().filter((peer) => peer === this.#self || isReachable(peer));
   }
 
   /** `networks` undefined: all, which ends the limit. */
@@ -384,17 +445,17 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   #credentialsShown(peer: NamedPeer, credentials: Uint8Array): void {
     if (!this.#mesh) return;
-    const { records, invitation } = decodeCredentials(credentials);
+    const { records, invitation, notice } = decodeCredentials(credentials);
     if (records.length > 0) this.#merge(this.#next ? records : withoutDismissed(this.#mesh, records));
     const isUnknown = this.#mesh.membership.standingOf(peer.peer).state === "unknown";
-    if (invitation && isUnknown) this.#askForAdmission(this.#mesh, { ...peer, ...invitation });
+    if (invitation && isUnknown) this.#askForAdmission(this.#mesh, { ...peer, ...invitation, notice });
   }
 
-  /** Passes the request to the issuer of the invitation. */
+  /** Passes the request to the admin that decides about the invitation. */
   #askForAdmission(mesh: MemberRecords, request: AdmissionRequest): void {
     const invitation = mesh.membership.invitation(request.invitation);
     if (!invitation || invitation.expires <= this.#secondsOn(invitation.issuer) || !this.isMember(this.#self)) return;
-    this.#ask(mesh, invitation.issuer, request);
+    this.#ask(mesh, decidingAdmin(invitation, this.#reachableAdmins()), request);
   }
 
   #ask(mesh: MemberRecords, admin: PeerKey, request: AdmissionRequest): void {
@@ -404,7 +465,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   #carryOut(mesh: MemberRecords, request: AdmissionRequest): void {
     if (request.ejects) this.#adminOf(mesh).ejectNode(request);
-    else this.#adminOf(mesh).admitInvited(request);
+    else if (request.notice && mesh.membership.isMember(request.peer))
+      this.#adminOf(mesh).honourNotice(request.peer, request.notice);
+    else if (!request.notice?.leaves) this.#adminOf(mesh).admitInvited(request);
   }
 
   /** The admin does not answer: its record shows the result. */
@@ -413,9 +476,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const signature = signInvitation(crypto, { recoveryKey: mesh.recoveryKey, secret }, peer, ejects);
     const shown = { invitation: invitationKeys(crypto, secret).key, signature };
     if (this.isMember(this.#self)) {
-      const issuer = issuerFor(mesh.membership, shown.invitation, ejects, this.#present);
-      if (typeof issuer !== "string") return issuer;
-      this.#ask(mesh, issuer, { ...shown, peer, name, ejects });
+      const admin = adminForCluster(mesh.membership, shown.invitation, ejects, this.#reachableAdmins());
+      if (typeof admin !== "string") return admin;
+      this.#ask(mesh, admin, { ...shown, peer, name, ejects });
       return done;
     }
     if (peer !== this.#self || ejects) return refused("NOT_A_MEMBER", "only a member can vouch for another host");
@@ -433,6 +496,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       return meshIsOpen;
     if (admission === "password" && ["invite", "confine"].includes(body.kind)) return meshHasPassword;
     if (body.kind === "vouch") return this.#vouch(mesh, body);
+    if (body.kind === "depart") return this.#depart(request, mesh);
     if (body.kind === "accept-key") return this.#acceptKey(request, body.recoveryKey);
     if (body.kind === "accept-networks") return this.#raiseLimit(body.networks);
     // An admin writes policies and approvals for all networks. So a root that makes its host an admin agrees to all of them.
@@ -498,6 +562,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       name,
       password: this.#passwordKey,
       present: this.#present,
+      reachableAdmins: this.#reachableAdmins(),
+      hasCaughtUp: this.#catchUp.isOver(this.#now),
       seconds: this.#seconds(),
       write: write ?? ((signer, statements) => this.#publish(mesh.write(this.#unixMs, signer, statements))),
     });
@@ -534,8 +600,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const isMember = membership.isMember(this.#self);
     if (isMember) this.#finishJoining();
     this.#absences.update(this.#now, membership, this.#self, this.#present);
-    if (isMember !== this.#wasMember)
-      this.#outputs.push(isMember ? event("info", "admitted") : event("error", "ejected"));
+    const end = membership.hasLeft(this.#self) ? event("info", "left") : event("error", "ejected");
+    if (isMember !== this.#wasMember) this.#outputs.push(isMember ? event("info", "admitted") : end);
     this.#wasMember = isMember;
   }
 }

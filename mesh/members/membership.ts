@@ -3,7 +3,7 @@
  * clocks, votes or orders in it.
  *
  * A host is a member if it is an admin, or if an admin or the recovery key admitted it and no admin ejects it. The recovery key alone
- * appoints and dismisses admins. Statements of a dismissed admin are ignored.
+ * appoints and dismisses admins. Statements of a dismissed admin are ignored. An ephemeral host that has left is unknown again.
  */
 
 import type { PeerKey } from "../../base/host-id.ts";
@@ -28,7 +28,7 @@ type AdminRecord = SignedRecord<AdminStatement>;
 /** Whether a host may take part, and which admin decided that. */
 export interface Standing {
   readonly state: "admin" | "member" | "ejected" | "unknown";
-  /** The records that prove the state to another host. */
+  /** The records that prove the state to another host. An unknown host has some only if it has left. */
   readonly proof: readonly MemberRecord[];
   /** An admin has none but its cluster. */
   readonly terms: Terms;
@@ -36,7 +36,7 @@ export interface Standing {
 
 export interface OpenInvitation extends Invitation {
   readonly issuer: PeerKey;
-  /** The hosts that joined with it, except those that an ejection replaced. */
+  /** The hosts that joined with it, except those that have left or that an ejection replaced. It can exceed `uses` after a partition. */
   readonly used: number;
 }
 
@@ -115,7 +115,7 @@ export class Membership {
     return getOrCreate(this.#standings, peer, () => this.#findStanding(peer));
   }
 
-  /** An ejection wins. The oldest admission names the admin that admitted the host first. */
+  /** An ejection wins, then the host's latest notice. The oldest admission names the admin that admitted the host first. */
   #findStanding(peer: PeerKey): Standing {
     const appointment = this.#appointments.get(peer);
     const statements = this.statementsAbout(peer);
@@ -125,6 +125,7 @@ export class Membership {
     const [first] = statements.toSorted(
       ({ statement: a }, { statement: b }) =>
         Number(b.value.ejected) - Number(a.value.ejected) ||
+        (a.value.ejected ? 0 : b.value.sequence - a.value.sequence || Number(a.value.left) - Number(b.value.left)) ||
         a.value.releaseSeconds - b.value.releaseSeconds ||
         a.version - b.version,
     );
@@ -132,23 +133,40 @@ export class Membership {
       const admission = this.passwordAdmissionOf(peer);
       return admission ? { state: "member", proof: [admission], terms: noTerms } : unknown;
     }
-    return {
-      state: first.statement.value.ejected ? "ejected" : "member",
-      proof: [first.admin, first.statement],
-      terms,
-    };
+    const { ejected, left } = first.statement.value;
+    return { state: ejected ? "ejected" : left ? "unknown" : "member", proof: [first.admin, first.statement], terms };
+  }
+
+  /** Whether the host has left by its own notice, and has not returned. */
+  hasLeft(peer: PeerKey): boolean {
+    const { state, proof } = this.standingOf(peer);
+    return state === "unknown" && proof.length > 0;
+  }
+
+  /** The number of the host's latest notice that an admin has honoured; 0: none. */
+  sequenceOf(peer: PeerKey): number {
+    return Math.max(0, ...this.statementsAbout(peer).map(({ statement }) => statement.value.sequence));
+  }
+
+  /** The admin that admitted the host at its latest return, or else at first. Undefined: no admin's admission is left. */
+  admitterOf(peer: PeerKey): PeerKey | undefined {
+    return this.statementsAbout(peer)
+      .flatMap(({ statement }) => (statement.value.ejected || statement.value.left ? [] : statement))
+      .toSorted((a, b) => b.value.sequence - a.value.sequence || a.version - b.version)[0]?.author;
   }
 
   /**
    * The invitation and terms that the next statement about a host must repeat. If no admin has signed one, those of
    * dismissed admins count here: a host that lost its admission must not return with more rights.
    */
-  originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms" | "revision"> {
+  originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms" | "revision" | "sequence"> {
     const all = this.#statementsWithTerms(peer);
     const current = this.statementsAbout(peer).flatMap(({ statement }) => (all.includes(statement) ? statement : []));
     const statements = (current.length > 0 ? current : all).map(({ value }) => value);
     return {
-      invitation: statements.find(({ invitation }) => invitation)?.invitation,
+      invitation: statements.toSorted((a, b) => b.sequence - a.sequence).find(({ invitation }) => invitation)
+        ?.invitation,
+      sequence: this.sequenceOf(peer),
       terms: current.length > 0 ? newestTerms(statements) : strictestOf(statements.map(({ terms }) => terms)),
       revision: revisionOf(statements),
     };
@@ -230,10 +248,10 @@ export class Membership {
     );
   }
 
-  /** The ejection with the shortest grace period. Undefined: the host is not ejected. */
+  /** The ejection or the departure with the shortest grace period. Undefined: the host is not ejected, and has not left. */
   ejectionOf(peer: PeerKey): HostRecord | undefined {
     const { state, proof } = this.standingOf(peer);
-    return state === "ejected" ? (proof.at(-1) as HostRecord) : undefined;
+    return state === "ejected" || state === "unknown" ? (proof.at(-1) as HostRecord) : undefined;
   }
 
   /** All hosts that have a statement or were ever admins. */
@@ -260,18 +278,20 @@ export class Membership {
   }
 
   #used(invitation: PeerKey): number {
-    const isReplaced = (peer: PeerKey) => {
-      const statement = this.standingOf(peer).proof.at(-1)?.value;
-      return statement?.kind === "host" && statement.ejected && statement.keepsToken;
+    const holdsPlace = ({ peer, sequence }: HostStatement) => {
+      if (this.standingOf(peer).state === "unknown" || this.ejectionOf(peer)?.value.keepsToken) return false;
+      // The host may have returned with another token.
+      return sequence >= this.sequenceOf(peer) || this.originOf(peer).invitation === invitation;
     };
-    const hosts = new Set(Array.from(this.#uses.get(invitation) ?? [], ({ value }) => value.peer));
-    return [...hosts].filter((peer) => !isReplaced(peer)).length;
+    const statements = Array.from(this.#uses.get(invitation) ?? [], ({ value }) => value);
+    return new Set(statements.filter(holdsPlace).map(({ peer }) => peer)).size;
   }
 
   /** Returns the invitation unless it is unknown, used up or cancelled. The caller checks its expiry. */
   invitation(key: PeerKey): OpenInvitation | undefined {
     const open = this.invitations().find((one) => one.key === key && one.used < one.uses);
-    return open?.terms.cluster !== undefined && (this.#uses.get(key)?.size ?? 0) >= clusterKeysMax ? undefined : open;
+    const reusesPlaces = open?.terms.cluster !== undefined || open?.terms.ephemeralSeconds !== undefined;
+    return reusesPlaces && (this.#uses.get(key)?.size ?? 0) >= clusterKeysMax ? undefined : open;
   }
 
   /** Whether an admin lists the invitation as open, although another one may have cancelled it. */

@@ -2,7 +2,7 @@
  * The content of the signed membership records. All hosts keep the same ones (gossip/record-set.ts).
  *
  *   admin         by the recovery key: a host is an admin, or is dismissed
- *   host          by an admin: a host is admitted, or ejected. By the recovery key: a host has admitted itself (password.ts)
+ *   host          by an admin: a host is admitted, is ejected, or has left. By the recovery key: a host has admitted itself (password.ts)
  *   invitations   by an admin: its open invitations, and those of others that it cancelled
  *
  * The versions of one author rise with each record, so its oldest records are those with the lowest version.
@@ -35,8 +35,10 @@ const adminsLimit = { group: "admins", records: adminsMax, bytes: 65_536 };
 /** The limit per admin. Beyond it the oldest statements are lost, so an admin stops admitting at half and can always eject. */
 const statementsMax = 131_072;
 export const admissionsMax = statementsMax / 2;
-/** Keys that one invitation of a cluster admits in its life, so that a stolen token cannot use up its admin's admissions. */
+/** Keys that one invitation of a cluster or of ephemeral hosts admits in its life, so that a thief cannot use up an admin's admissions. */
 export const clusterKeysMax = admissionsMax / 4;
+/** As `releaseSeconds`: the author never takes the addresses, and leaves them to the admin that admitted the host. */
+export const deferredRelease = 0xffff_ffff;
 const authorBytesMax = 67_108_864;
 const clocksDifferSeconds = 86_400;
 
@@ -62,7 +64,7 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
 /** The recovery key appoints and admits. Ejections and invitations need an admin, which acts on them later. */
 function maySign(isRecoveryKey: boolean, statement: Statement): boolean {
   if (!isRecoveryKey) return statement.kind !== "admin";
-  return statement.kind === "admin" || (statement.kind === "host" && !statement.ejected);
+  return statement.kind === "admin" || (statement.kind === "host" && !statement.ejected && !statement.left);
 }
 
 export function appointmentOf(peer: PeerKey, name: string, dismissed: boolean, at: number): AdminStatement {
@@ -83,7 +85,14 @@ export function admissionOf({ peer, name }: Pick<HostStatement, "peer" | "name">
     revision: 0,
     keepsToken: false,
     termsUnknown: false,
+    sequence: 0,
+    left: false,
   };
+}
+
+/** Whether a substitute ended the membership of an ephemeral host, and left its addresses to the admin that admitted it. */
+export function isDeferred({ releaseSeconds, terms }: HostStatement): boolean {
+  return releaseSeconds === deferredRelease && terms.ephemeralSeconds !== undefined;
 }
 
 /** Whether the invitation ends with its first host. Others stay open, because an ejection may free one of their uses. */
@@ -168,6 +177,10 @@ const statements = {
       keepsToken: v.boolean(),
       /** For an ejected host: the author had received no admission of the host, so `terms` says nothing. */
       termsUnknown: v.boolean(),
+      /** The number of the host's latest notice (notice.ts). It orders departures and returns. */
+      sequence: v.number(),
+      /** The host has left by that notice. Unlike an ejected host, it may return. */
+      left: v.boolean(),
     }),
     v.transform(({ key, ...others }) => ({ peer: key, ...others })),
   ),

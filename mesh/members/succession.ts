@@ -4,7 +4,7 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Membership } from "./membership.ts";
-import { admissionOf, type HostStatement } from "./statement.ts";
+import { admissionOf, type HostStatement, isDeferred } from "./statement.ts";
 
 export interface Succession {
   readonly self: PeerKey;
@@ -33,7 +33,8 @@ export function successionOf(
     const record = ejection ?? membership.standingOf(peer).proof.at(-1);
     if (!record || record.value.kind === "invitations") continue;
     const statement = record.value.kind === "admin" ? admissionOf(record.value, seconds) : record.value;
-    const grace = statement.ejected && dismissed.has(record.author) ? releaseSeconds : statement.releaseSeconds;
+    const isDoubtful = (statement.ejected || statement.left) && dismissed.has(record.author) && !isDeferred(statement);
+    const grace = isDoubtful ? releaseSeconds : statement.releaseSeconds;
     const isCertain = peer === self || present.has(peer) || statements.some(({ author }) => !dismissed.has(author));
     (isCertain ? certain : inherited).push({
       ...statement,
@@ -53,7 +54,7 @@ export function successionOf(
  */
 export function formerMembersOf(membership: Membership, seconds: number): readonly HostStatement[] {
   return [...membership.hosts()]
-    .filter((peer) => membership.standingOf(peer).state === "unknown")
+    .filter((peer) => membership.standingOf(peer).proof.length === 0)
     .slice(0, inheritedMax)
     .map((peer) => ({
       ...admissionOf({ peer, name: membership.nameOf(peer) }, seconds),

@@ -161,7 +161,7 @@ testVariants(
 );
 
 const joining = { ...settled, hasRing: false, first: undefined };
-const theAdmin = waitsFor("the admin that made");
+const theAdmin = waitsFor("an admin of the");
 
 testVariants(
   "without a ring, a token joins the mesh and founds none",

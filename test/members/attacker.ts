@@ -10,6 +10,7 @@ import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { encodeRecords, signRecord, versionMax } from "../../gossip/signed-record.ts";
 import { type AdmissionRequest, encodeAdmissionRequest } from "../../mesh/members/credentials.ts";
 import { signInvitation } from "../../mesh/members/invitation.ts";
+import { signNotice } from "../../mesh/members/notice.ts";
 import {
   admissionOf,
   changesMax,
@@ -22,7 +23,7 @@ import { noTerms } from "../../mesh/members/terms.ts";
 import { chance, pick } from "../simulation/draw.ts";
 import type { SimHost } from "./sim-host.ts";
 import type { SimWorld } from "./sim-world.ts";
-import { clusterNames, grants, requestOf, type Ticket } from "./tickets.ts";
+import { clusterNames, grants, noticeText, requestOf, type Ticket } from "./tickets.ts";
 
 /** The part of `history.ts` that the attacker uses. */
 interface Target {
@@ -83,10 +84,12 @@ export class Attacker {
     const { world, appointed, accused, tampered } = this.#history;
     const { random } = world;
     const victim = pick(random, world.hosts);
-    const kind = pick(random, ["ejection", "terms", "accomplice", "accomplice"] as const);
+    const kind = pick(random, ["ejection", "departure", "terms", "accomplice", "accomplice"] as const);
     world.log(`the attacker forges as ${from.name}: ${kind}${kind === "accomplice" ? "" : ` of ${victim.name}`}`);
     if (kind === "accomplice") return this.statement(from, this.accomplice, {});
-    if (appointed.has(from)) (kind === "ejection" ? accused : tampered).add(victim);
+    if (appointed.has(from)) (kind === "terms" ? tampered : accused).add(victim);
+    if (kind === "departure")
+      return this.statement(from, victim.key, { left: true, sequence: pick(random, [1, 2, changesMax]) });
     if (kind === "ejection") return this.statement(from, victim.key, { ejected: true });
     const terms = { ...noTerms, networks: pick(random, grants), cluster: pick(random, [undefined, ...clusterNames]) };
     return this.statement(from, victim.key, { terms, revision: pick(random, [0, 1, changesMax]) });
@@ -101,7 +104,7 @@ export class Attacker {
     if (world.seenRequests.length > 0 && chance(random, 0.4)) {
       const seen = pick(random, world.seenRequests);
       const changes = [{}, { ejects: !seen.ejects }, { peer: victim.key }, { invitation: pick(random, tickets).key }];
-      return { ...seen, ...pick(random, changes) };
+      return { ...seen, ...pick(random, [...changes, this.#forgedNotice(seen), this.#forgedNotice(seen)]) };
     }
     const ofClusters = tickets.filter(({ terms }) => terms.cluster !== undefined);
     // The token of a host may have leaked too. It is used only to eject, so that it admits no host but its joiners.
@@ -113,6 +116,25 @@ export class Attacker {
     );
     const signature = signInvitation(crypto, ticket.token, victim.key, ejects);
     return { invitation: ticket.key, signature, peer: victim.key, name: victim.name, ejects };
+  }
+
+  /** Changes the notice of a request, or signs one with a stolen key. Only a notice about the stolen host itself is valid. */
+  #forgedNotice({ peer, notice }: AdmissionRequest): Pick<AdmissionRequest, "notice"> {
+    const { world, recoveryKey, accused } = this.#history;
+    const wanted = { sequence: pick(world.random, [1, 2, 3, 100]), leaves: chance(world.random, 0.7) };
+    const thief = this.#someStolenHost();
+    if (!thief) return { notice: notice && { ...notice, ...wanted } };
+    world.notices.add(noticeText(thief.key, wanted));
+    if (thief.key === peer) accused.add(thief);
+    return { notice: signNotice(crypto, thief.identity, recoveryKey.key, wanted) };
+  }
+
+  /** Sends an admin every request about the host that was ever seen: unchanged, without its notice, and with forged notices. */
+  replayAbout(host: SimHost, to: SimHost): void {
+    const { world } = this.#history;
+    for (const seen of world.seenRequests.filter(({ peer }) => peer === host.key))
+      for (const change of [{}, { notice: undefined }, this.#forgedNotice(seen)])
+        world.deliverRequest(to, to, encodeAdmissionRequest({ ...seen, ...change }));
   }
 
   #signed({ identity }: SimHost, statement: Statement): Uint8Array {

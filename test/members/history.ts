@@ -19,6 +19,9 @@ import { TokenAudit, type TokenRequest } from "./token-audit.ts";
 const hourMs = 3_600_000;
 const none = new Uint8Array(0);
 const hostsMax = 14;
+/** A partition can outlast the short time, so an admin may eject such a host. No history lasts the long time. */
+const shortAbsenceSeconds = 500;
+const longAbsenceSeconds = 864_000;
 
 /** A successful `weave host confine`. */
 interface Confinement {
@@ -31,7 +34,7 @@ export class History {
   readonly world: SimWorld;
   readonly recoveryKey: Identity = identityOf(crypto, new Uint8Array(32).fill(99));
   readonly tickets: Ticket[] = [];
-  readonly audit = new TokenAudit(this.tickets);
+  readonly audit = new TokenAudit(this.tickets, (text) => this.world.notices.has(text));
   readonly attacker: Attacker;
   /** The hosts that were ever made admins. */
   readonly appointed = new Set<SimHost>();
@@ -55,6 +58,8 @@ export class History {
   readonly vouched = new Map<SimHost, Set<SimHost>>();
   /** By admin: the ejected hosts that it knew when it last dismissed another one. */
   readonly outcasts = new Map<SimHost, Set<SimHost>>();
+  /** The ephemeral hosts that have powered off. Their token may not let them return. */
+  readonly departed = new Set<SimHost>();
   /** A successor listed the attacker's host among the members, so the user saw it. */
   isAccompliceKept = false;
   readonly #copies = new Map<SimHost, Disk>();
@@ -73,6 +78,8 @@ export class History {
     for (let i = randomBelow(random, 6); i >= 0; i--) this.#inviteHost(founder);
     for (const cluster of clusterNames) if (chance(random, 0.5)) this.inviteCluster(founder, cluster);
     for (const host of world.hosts) for (let i = 0; i < 2; i++) world.meet(host, founder);
+    // Without a second admin from the start, few histories have a substitute that honours a token.
+    if (chance(random, 0.5)) this.recover(pick(random, this.members()), []);
     world.lossPercent = pick(random, [0, 10, 40]);
     world.repeatPercent = pick(random, [0, 20]);
     for (let i = 20 + randomBelow(random, 45); i > 0; i--) {
@@ -159,6 +166,10 @@ export class History {
       () => admin && this.confine(admin, host, pick(random, grants)),
       () => admin && this.confine(admin, host, pick(random, grants)),
       () => this.#joinAgain(),
+      () => this.#joinAgain(),
+      () => this.#cyclePower(),
+      () => this.#cyclePower(),
+      () => this.#cyclePower(),
       () => admin && this.#eject(admin, host),
       () => admin && this.#takeBack(admin),
       () => admin && this.#cancel(admin),
@@ -180,9 +191,35 @@ export class History {
 
   #inviteHost(issuer: SimHost): void {
     const { random } = this.world;
-    const uses = chance(random, 0.3) ? 2 : 1;
-    const terms = { ...noTerms, networks: chance(random, 0.3) ? [robots] : undefined };
+    const uses = pick(random, [1, 1, 2, 3]);
+    const ephemeralSeconds = pick(random, [undefined, undefined, shortAbsenceSeconds, longAbsenceSeconds]);
+    const terms = { networks: chance(random, 0.3) ? [robots] : undefined, ephemeralSeconds };
     this.#invite(issuer, { uses, terms, seconds: pick(random, [600, 36_000, 864_000]) });
+  }
+
+  /** Launches the first of two ephemeral hosts. */
+  inviteWorkers(issuer: SimHost): Ticket | undefined {
+    const terms = { ...noTerms, ephemeralSeconds: longAbsenceSeconds };
+    return this.#invite(issuer, { uses: 2, terms, seconds: 864_000 });
+  }
+
+  /** The host asks to leave. It goes on sending its notice, which arrives late, until it is restarted. */
+  powerOff(host: SimHost): void {
+    this.departed.add(host);
+    this.world.log(`${host.name} powers off: ${host.request(this.world.nowMs, { kind: "depart" }) ?? "waits"}`);
+  }
+
+  powerOn(host: SimHost): void {
+    this.world.log(`${host.name} starts`);
+    host.restart();
+    host.setTime(this.world.nowMs);
+  }
+
+  #cyclePower(): void {
+    const { random, hosts } = this.world;
+    const ephemeral = hosts.filter(({ members }) => members.leavesAtPowerOff());
+    if (this.departed.size > 0 && chance(random, 0.5)) this.powerOn(pick(random, [...this.departed]));
+    else if (ephemeral.length > 0) this.powerOff(pick(random, ephemeral));
   }
 
   /** Launches one host with the new token. Undefined: the issuer refused, or crashed. */
@@ -206,6 +243,7 @@ export class History {
     const host = this.world.launch({ join: ticket.token });
     const { issuer, uses, terms } = ticket;
     ticket.joiners.push(host);
+    if (terms.ephemeralSeconds === shortAbsenceSeconds) this.accused.add(host);
     ticket.signed.add(requestOf(host.key, false));
     const cluster = terms.cluster === undefined ? "" : ` of ${terms.cluster}`;
     this.world.log(
@@ -295,7 +333,8 @@ export class History {
       for (const entry of this.ejections.values()) if (entry[1] === host) this.forgotten.add(entry);
       for (const ticket of this.tickets) if (ticket.cancelledBy === host) ticket.cancelledBy = undefined;
       if (host.clockOffMs !== 0) this.unreliable.add(host);
-      for (const ticket of this.tickets) if (ticket.issuer === host) ticket.isExcused = true;
+      for (const ticket of this.tickets)
+        if (ticket.issuer === host || (ticket.uses > 1 && this.appointed.has(host))) ticket.isExcused = true;
     } else host.crashAfter = randomBelow(world.random, 5);
   }
 

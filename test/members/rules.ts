@@ -30,6 +30,7 @@ function* violations(history: History): Generator<string> {
     host.clockOffMs = 0;
     host.crashAfter = undefined;
   }
+  for (const host of history.departed) history.powerOn(host);
   yield* settle(history);
   if (dismissStolen(history)) yield* settle(history);
   yield* hostsAgree(history);
@@ -40,6 +41,7 @@ function* violations(history: History): Generator<string> {
   yield* ejectionsHold(world);
   yield* ticketsHold(history);
   yield* clustersWork(history);
+  yield* departuresWork(history);
   for (const from of history.members().slice(-2)) history.attacker.sendRequests(from, 10);
   yield* history.audit.violations;
 }
@@ -162,7 +164,7 @@ function* promisesHold(history: History): Generator<string> {
     if (!isAccused(history, host) && judge.members.whyRefuse(host.key, new Uint8Array(0)) === "ejected")
       yield `${host.name} is ejected, although no admin and no cluster wanted that`;
   for (const [admin, members] of vouched)
-    for (const host of members)
+    for (const host of members.difference(history.departed))
       if (counts(admin) && !isAccused(history, host) && host.isHonest && !judge.members.isMember(host.key))
         yield `${host.name} was a member for ${admin.name}, and nobody ejected it`;
   for (const [admin, hosts] of outcasts)
@@ -171,7 +173,9 @@ function* promisesHold(history: History): Generator<string> {
         yield `${host.name} was ejected for ${admin.name}, and is back`;
   for (const ticket of tickets) {
     const admitted = admittedBy(history, judge, ticket);
-    if (!ticket.isExcused && admitted.length > ticket.uses)
+    // Each admin that was cut off from the others may have filled a token for many hosts.
+    const most = ticket.uses === 1 ? 1 : ticket.uses * history.appointed.size;
+    if (!ticket.isExcused && admitted.length > most)
       yield `a token for ${ticket.uses} admitted ${admitted.map(({ name }) => name).join(" ")}`;
   }
 }
@@ -248,6 +252,30 @@ function* clustersWork(history: History): Generator<string> {
     history.world.deliverAll();
     if (controller.members.clusterOf(node.key) !== (ejects ? undefined : "last"))
       yield `a new cluster cannot ${ejects ? "eject" : "admit"} its node`;
+  }
+}
+
+/** Whatever records the history has left, an ephemeral host can leave and return, and no replayed request undoes either. */
+function* departuresWork(history: History): Generator<string> {
+  const { world, attacker } = history;
+  const [admin] = history.admins();
+  const worker = admin && history.inviteWorkers(admin)?.joiners[0];
+  if (!admin || !worker) return;
+  const rounds = () => {
+    for (let round = 0; round < 3; round++) {
+      for (const other of history.admins()) world.meet(worker, other);
+      world.pass(roundMs);
+      world.deliverAll();
+    }
+  };
+  rounds();
+  for (const isOn of [false, true]) {
+    if (isOn) history.powerOn(worker);
+    else history.powerOff(worker);
+    rounds();
+    if (admin.members.isMember(worker.key) !== isOn) yield `an ephemeral host cannot ${isOn ? "return" : "leave"}`;
+    attacker.replayAbout(worker, admin);
+    if (admin.members.isMember(worker.key) !== isOn) yield `a replay undid that a host ${isOn ? "returned" : "left"}`;
   }
 }
 

@@ -8,9 +8,11 @@ import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
-import { type AdmissionRequest, decodeAdmissionRequest } from "../../mesh/members/credentials.ts";
+import { type AdmissionRequest, decodeAdmissionRequest, decodeCredentials } from "../../mesh/members/credentials.ts";
 import type { MembersOptions } from "../../mesh/members/members-types.ts";
+import type { Notice } from "../../mesh/members/notice.ts";
 import { type Sent, SimHost } from "./sim-host.ts";
+import { noticeText } from "./tickets.ts";
 
 interface Message {
   readonly from: SimHost;
@@ -40,6 +42,8 @@ export class SimWorld {
     deliver();
   /** The requests that an attacker has seen. */
   readonly seenRequests: AdmissionRequest[] = [];
+  /** The notices that hosts have signed with their own keys, as `noticeText` names them. */
+  readonly notices = new Set<string>();
   #groups = new Map<SimHost, number>();
   #inFlight: Message[] = [];
   readonly #refusals = new Map<SimHost, Map<SimHost, { states: readonly Uint8Array[]; retryAtMs: number }>>();
@@ -146,6 +150,9 @@ export class SimWorld {
 
   #judge(host: SimHost, peer: SimHost, credentials: Uint8Array): RefusalCode | undefined {
     if (host.members.isMember(peer.key)) return undefined;
+    const { invitation, notice } = decodeCredentials(credentials);
+    this.#noteNotice(peer, notice);
+    if (invitation) this.seenRequests.push({ peer: peer.key, name: peer.name, ...invitation, notice });
     const [first, proof] = [
       host.members.whyRefuse(peer.key, credentials),
       host.members.refusalProof(peer.key, credentials),
@@ -185,7 +192,13 @@ export class SimWorld {
       return;
     }
     const to = this.hostOf(output.to);
+    const request = decodeAdmissionRequest(output.payload);
+    if (request?.peer === from.key) this.#noteNotice(from, request.notice);
     if (to) this.#inFlight.push({ from, to, kind: "unicast", payload: output.payload });
+  }
+
+  #noteNotice(host: SimHost, notice: Notice | undefined): void {
+    if (notice) this.notices.add(noticeText(host.key, notice));
   }
 
   #percent(share: number): boolean {

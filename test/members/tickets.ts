@@ -1,6 +1,7 @@
 /** Invitations as their users know them, and the terms that the histories draw from. */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Token } from "../../mesh/members/invitation.ts";
+import type { UnsignedNotice } from "../../mesh/members/notice.ts";
 import type { Terms } from "../../mesh/members/terms.ts";
 import type { SimHost } from "./sim-host.ts";
 
@@ -18,12 +19,16 @@ export interface Ticket {
   /** The requests that a holder of the token signed, as `requestOf` names them. */
   readonly signed: Set<string>;
   cancelledBy: SimHost | undefined;
-  /** The issuer lost its state, so it may admit too many hosts. */
+  /** An admin that honours the token lost its state, so it may admit too many hosts. */
   isExcused: boolean;
 }
 
 export function requestOf(peer: PeerKey, ejects: boolean): string {
   return `${ejects ? "eject" : "admit"} ${peer}`;
+}
+
+export function noticeText(peer: PeerKey, { sequence, leaves }: UnsignedNotice): string {
+  return `${peer} ${leaves ? "leaves" : "returns"} ${sequence}`;
 }
 
 export const robots = { name: "robots", number: 7, subnet: { address: 0x0a280000, prefixLength: 20 } };

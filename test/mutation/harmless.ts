@@ -88,8 +88,6 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "termsOut: cluster !== undefined -> true": "The encoder leaves out an undefined field.",
   },
   "mesh/members/admin.ts": {
-    "admitInvited: !this.#membership.isAdmin(this.#self) -> false":
-      "Only admins have open invitations, and the next line requires that this host is the issuer.",
     "#eject: statement.value.invitation -> true": "Cancelling an undefined invitation is refused without a change.",
     "#eject: !reply.ok -> true": narrows,
     "#recover: cancelled.length > 0 -> true": "Signs the same list of invitations again.",

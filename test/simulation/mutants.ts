@@ -333,8 +333,8 @@ export const mutants: readonly Mutant[] = [
     story: "confined hosts",
     violation: "more networks than its token",
     file: "mesh/members/admin.ts",
-    find: "terms: invitation.terms }, ...used]",
-    replace: "terms: { ...invitation.terms, networks: undefined } }, ...used]",
+    find: "seconds), terms: invitation.terms }",
+    replace: "seconds), terms: { ...invitation.terms, networks: undefined } }",
   },
   {
     name: "a confined host gets addresses anywhere",
@@ -373,8 +373,8 @@ export const mutants: readonly Mutant[] = [
     story: "two clusters",
     violation: "as a node of no cluster",
     file: "mesh/members/admin.ts",
-    find: "terms: invitation.terms }, ...used]",
-    replace: "terms: { ...invitation.terms, cluster: undefined } }, ...used]",
+    find: "seconds), terms: invitation.terms }",
+    replace: "seconds), terms: { ...invitation.terms, cluster: undefined } }",
   },
   {
     name: "a cluster ejects the nodes of another",

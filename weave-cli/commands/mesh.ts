@@ -40,7 +40,7 @@ export function addCommands(program: Command): void {
     usage: "invite",
     summary: "Print a token with which a new host can join",
     details:
-      "Run it on an admin host, normally the first host of the mesh. This admin must be running when a host joins with the token.",
+      "Run it on an admin host, normally the first host of the mesh. A token for one host works only while this admin runs. Any admin honours a token for several hosts; admins that cannot reach each other may together exceed its count.",
     examples: [
       ["invite", "for one host, within an hour"],
       ["invite --uses 20 --expires 30d", "for hosts that are started automatically"],
@@ -57,9 +57,10 @@ export function addCommands(program: Command): void {
     )
     .option("--network <NAME>", "confine the hosts to this network; weave is the default network; repeatable", repeated)
     .addOption(
-      new Option("--ephemeral [TIME]", "eject a host that is gone for TIME; the token then admits another one").preset(
-        "1h",
-      ),
+      new Option(
+        "--ephemeral [TIME]",
+        "let a host leave at power-off, and eject one that is gone for TIME; the token then admits another one",
+      ).preset("1h"),
     )
     .option("--cluster <NAME>", "invite the nodes of a Kubernetes cluster, which gets this name in the mesh")
     .option(
