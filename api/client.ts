@@ -29,6 +29,8 @@ const probingReads: ReadonlySet<RouteName> = new Set([
   "GET /v1/hosts",
   "GET /v1/hosts/containers",
   "GET /v1/trace",
+  "GET /v1/settings",
+  "GET /v1/settings/hosts",
   "GET /v1/flows/week",
 ]);
 const answerBytesMax = 64 * 1024 * 1024;

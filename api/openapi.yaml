@@ -1502,6 +1502,10 @@ paths:
                   type: boolean
                   description: The port follows the container's name to any host.
                   default: false
+                mayBeAbsent:
+                  type: boolean
+                  description: The container need not run yet. Give `host` or `mayMove` too.
+                  default: false
               required: [name, ports]
       responses:
         "200":
@@ -1728,6 +1732,231 @@ paths:
                 required: [changed]
         default:
           description: Failure, LAN_PORT_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/settings:
+    get:
+      summary: Get the settings that a mesh file describes, as this host has them. Waits until the mesh has a ring
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  self: {type: string, description: This host's key.}
+                  range: {type: string}
+                  domain: {type: string}
+                  own:
+                    type: object
+                    properties:
+                      exposed:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            network: {type: string, minLength: 1, maxLength: 4096}
+                            from: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                            names: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                          required: [network, from, names]
+                        maxItems: 1000
+                      routes:
+                        type: array
+                        items:
+                          type: object
+                          properties: {network: {type: string, minLength: 1, maxLength: 4096}, twoWay: {type: boolean}}
+                          required: [network, twoWay]
+                        maxItems: 1000
+                      acceptedRoutes: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                      names:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            name: {type: string, minLength: 1, maxLength: 4096}
+                            addresses: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                          required: [name, addresses]
+                        maxItems: 1000
+                        description: Names of addresses outside the mesh.
+                      published:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            name: {type: string, minLength: 1, maxLength: 4096}
+                            network: {type: string, minLength: 1, maxLength: 4096}
+                            ports: {type: string, minLength: 1, maxLength: 4096, description: Such as `8080:80/tcp`.}
+                            masquerade: {type: boolean}
+                            host:
+                              anyOf: [{type: string, pattern: "^[0-9a-f]{64}$"}, {type: "null"}]
+                              description: "The key of the container's host. Null: the port may move."
+                          required: [name, network, ports, masquerade, host]
+                        maxItems: 1000
+                    required: [exposed, routes, acceptedRoutes, names, published]
+                  networks:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        subnet: {type: string}
+                        ipv6: {type: boolean}
+                        users:
+                          type: array
+                          items: {type: string}
+                          description: Names of the reachable hosts that use it.
+                        ofRuntime: {type: boolean, description: "Docker, podman or a CNI plugin created it."}
+                      required: [name, subnet, ipv6, users, ofRuntime]
+                    description: The networks that this host may use.
+                  policies:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id:
+                          type: string
+                          description: "`policy/NAMESPACE/NAME`, `cluster-policy/NAME` or `namespace/NAME`."
+                        content: {description: "The spec of a policy, or the labels of a namespace."}
+                        by:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: The key of the admin that wrote it last.
+                      required: [id, content, by]
+                    description: Empty unless this host is an admin.
+                  grants:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        kind: {enum: [route, route-use, name, publish], type: string}
+                        host: {type: string, description: The key of the host that has the approval.}
+                        id:
+                          type: string
+                          description: A route's network, a whole DNS name, or `NETWORK/CONTAINER/PORTS/PROTOCOL`.
+                        names:
+                          type: array
+                          items:
+                            type: object
+                            properties: {name: {type: string}, address: {type: string}}
+                            required: [name, address]
+                          description: The whole DNS names in a route's approval.
+                        by:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: The key of the admin that wrote it last.
+                      required: [kind, host, id, names, by]
+                    description: The approvals of all hosts on an admin, and elsewhere those of this host.
+                  confinements:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        host: {type: string}
+                        by:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: The key of the admin that wrote it last.
+                      required: [host, by]
+                    description: Who set the networks of each member.
+                  accepted:
+                    type: array
+                    items:
+                      type: object
+                      properties: {key: {type: string}, name: {type: string}}
+                      required: [key, name]
+                    description: From `PUT /v1/settings/accepted`.
+                required: [self, range, domain, own, networks, policies, grants, confinements, accepted]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/settings/hosts:
+    get:
+      summary: Ask other members for their own settings. A silent host takes 9 s
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    key: {type: string}
+                    settings:
+                      anyOf:
+                        - type: object
+                          properties:
+                            exposed:
+                              type: array
+                              items:
+                                type: object
+                                properties:
+                                  network: {type: string, minLength: 1, maxLength: 4096}
+                                  from: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                                  names: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                                required: [network, from, names]
+                              maxItems: 1000
+                            routes:
+                              type: array
+                              items:
+                                type: object
+                                properties: {network: {type: string, minLength: 1, maxLength: 4096}, twoWay: {type: boolean}}
+                                required: [network, twoWay]
+                              maxItems: 1000
+                            acceptedRoutes: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                            names:
+                              type: array
+                              items:
+                                type: object
+                                properties:
+                                  name: {type: string, minLength: 1, maxLength: 4096}
+                                  addresses: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
+                                required: [name, addresses]
+                              maxItems: 1000
+                              description: Names of addresses outside the mesh.
+                            published:
+                              type: array
+                              items:
+                                type: object
+                                properties:
+                                  name: {type: string, minLength: 1, maxLength: 4096}
+                                  network: {type: string, minLength: 1, maxLength: 4096}
+                                  ports: {type: string, minLength: 1, maxLength: 4096, description: Such as `8080:80/tcp`.}
+                                  masquerade: {type: boolean}
+                                  host:
+                                    anyOf: [{type: string, pattern: "^[0-9a-f]{64}$"}, {type: "null"}]
+                                    description: "The key of the container's host. Null: the port may move."
+                                required: [name, network, ports, masquerade, host]
+                              maxItems: 1000
+                          required: [exposed, routes, acceptedRoutes, names, published]
+                        - {type: "null"}
+                      description: "As the host claims them. Null: it gave no valid answer."
+                  required: [key, settings]
+        default:
+          description: Failure, NOT_AN_ADMIN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/settings/accepted:
+    put:
+      summary: Accept that a member is the host that mesh files mean by its present name
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                key: {type: string, pattern: "^[0-9a-f]{64}$"}
+                name: {type: string, minLength: 1, maxLength: 4096}
+              required: [key, name]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                required: [changed]
+        default:
+          description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/ring:
     get:

@@ -48,6 +48,10 @@ export const publishRoutes = {
         "The name, id or key of the host with which the port stays. Absent: its present host, or the only one that has the container.",
       ),
       mayMove: v.optional(mayMove, false),
+      mayBeAbsent: v.optional(
+        about(v.boolean(), "The container need not run yet. Give `host` or `mayMove` too."),
+        false,
+      ),
     }),
     answer: v.object({ ...PublicationView.entries, changed }),
     errors: [...refusals, "PEER_UNKNOWN", "PEER_AMBIGUOUS"],

@@ -41,6 +41,7 @@ import {
   RenameRequest,
   VouchRequest,
 } from "./members.ts";
+import { settingsRoutes } from "./mesh-file.ts";
 import {
   EventView,
   FlowRecordsRequest,
@@ -361,6 +362,7 @@ export const routes = {
   ...announcedRoutes,
   ...publishRoutes,
   ...lanRoutes,
+  ...settingsRoutes,
 
   "GET /v1/ring": {
     summary: "Wait until the mesh has a ring of addresses",

@@ -99,6 +99,8 @@ export interface SharedValuesView {
   get(name: string): Uint8Array | undefined;
   /** Withdrawn ones too. */
   all(): Iterable<NamedValue>;
+  /** The host that wrote the value that holds. */
+  authorOf?(name: string): PeerKey | undefined;
 }
 
 /** Letters, digits and the few that names of Kubernetes' objects have; at most 512. */
@@ -207,6 +209,10 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
 
   get(name: string): Uint8Array | undefined {
     return this.#void.has(name) ? undefined : this.#newest(name)?.value.value;
+  }
+
+  authorOf(name: string): PeerKey | undefined {
+    return this.#newest(name)?.author;
   }
 
   *all(): Iterable<NamedValue> {

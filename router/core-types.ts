@@ -8,7 +8,14 @@ import type { DatapathInput, DatapathOptions, DatapathOutput } from "../datapath
 import type { ToProcess } from "../datapath/process-messages.ts";
 import type { DecodeCache } from "../gossip/decode-cache.ts";
 import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../gossip/shared-values.ts";
-import type { FlowInput, FlowOutput, SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
+import type {
+  FlowInput,
+  FlowOutput,
+  SettingsInput,
+  SettingsOutput,
+  SurveyInput,
+  SurveyOutput,
+} from "../gossip/survey/survey-types.ts";
 import type { IpamOptions, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
@@ -59,6 +66,7 @@ export type RouterInput =
   | { readonly kind: "check"; readonly hosts: readonly PeerKey[] }
   | Extract<SurveyInput, { readonly kind: "look" | "description" }>
   | FlowInput
+  | SettingsInput
   | Extract<MeshInput, { readonly kind: "own-addresses" | "spare-addresses" | "redial" | "unix-time" }>
   | Extract<
       DatapathInput,
@@ -82,5 +90,6 @@ export type RouterOutput =
   | Extract<MembersOutput, { readonly kind: "members-changed" }>
   | Extract<SurveyOutput, { readonly kind: "describe" }>
   | FlowOutput
+  | SettingsOutput
   | PersistOutput
   | EventOutput;

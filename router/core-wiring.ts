@@ -43,6 +43,8 @@ const inputWires: Wires<Exclude<RouterInput, { readonly kind: "wake" | "request"
   description: ["survey"],
   "ask-flow-page": ["survey"],
   "flow-page": ["survey"],
+  "ask-settings": ["survey"],
+  settings: ["survey"],
   "announce-probe": ["survey"],
   check: checksOf,
   "unix-time": (input, machines) => [

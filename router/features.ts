@@ -27,6 +27,7 @@ import { HostDocker } from "../features/docker/host-docker.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
 import { lanFeature } from "../features/lan/feature.ts";
+import { MeshFileFeature } from "../features/mesh-file/feature.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
 import { addressReserveFeature } from "../features/networks/address-reserve.ts";
 import { Networks } from "../features/networks/host-networks.ts";
@@ -158,6 +159,14 @@ export function featuresOf(
     isNode: config.isNode,
   };
   const publish = publishFeature({ ...context, ...publishing, table, record, directory, ingress, networks });
+  const meshFile = new MeshFileFeature({
+    ...context,
+    networks,
+    exposure,
+    routes,
+    names: containers.names,
+    publications: publish.stored,
+  });
   const refused = cached(refusedFreshMs, () => context.clock.now(), readRefusedSenders);
   const refusals = async () => refusedSenders.refusals((await refused()) ?? []);
   const ownReport = async () => containerReport(table.all(), await refusals());
@@ -207,6 +216,7 @@ export function featuresOf(
     new HostMulticast({ ...context, networks }),
     refusedSenders,
     overview,
+    meshFile,
     {
       name: "containers' API",
       handlers: containersHandlers({ ...context, containers, exposure, record, dns: names }),
@@ -225,6 +235,7 @@ export function featuresOf(
     names,
     docker,
     flows,
+    meshFile,
     refusals,
     ownReport,
     published: () => publishedPorts(table.all(), publish.publications()),

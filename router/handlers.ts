@@ -106,7 +106,10 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const dialled = () => new Set(drive.status().mesh.targets);
   const map = meshMapOf(parts, status);
   drive.on("describe", () => void map.describe());
-  const { flows } = parts.features;
+  const { flows, meshFile } = parts.features;
+  meshFile.survey = (input) => drive.feed(input);
+  drive.on("settings-wanted", (output) => meshFile.surveyed(output));
+  drive.on("settings-received", (output) => meshFile.surveyed(output));
   flows.survey = (input) => drive.feed(input);
   drive.on("flow-page-wanted", (output) => flows.surveyed(output));
   drive.on("flow-page-received", (output) => flows.surveyed(output));

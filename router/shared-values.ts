@@ -5,6 +5,7 @@ import { nameApprovals } from "../features/dns/approval.ts";
 import { hostAddresses } from "../features/host-addresses/statements.ts";
 import { lanPorts } from "../features/lan/settings.ts";
 import { tunnelEnds } from "../features/lan/tunnel-ends.ts";
+import { acceptedKeys } from "../features/mesh-file/accepted-keys.ts";
 import { memberships } from "../features/multicast/memberships.ts";
 import { declarations } from "../features/networks/declaration.ts";
 import { networkLimits } from "../features/networks/limit-report.ts";
@@ -33,6 +34,7 @@ const kinds: readonly Kind[] = [
   useApprovals,
   grants,
   publishApprovals,
+  acceptedKeys,
 ];
 
 const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);

@@ -30,6 +30,16 @@ export const cliErrors = {
   MAP_NOT_BUILT: "unavailable",
   /** An end of `weave trace` is not a host, a container, a name or an address. */
   TRACE_END_UNKNOWN: "unknown",
+  /** A mesh file cannot be read, is not valid, or contradicts the mesh. Nothing has changed. Facts: file, line. */
+  MESH_FILE_INVALID: "usage",
+  /** The mesh has a password or is open, so it has no admin that could accept keys. */
+  MESH_FILE_REFUSED: "refused",
+  /** A setting differs again after `weave apply` has made it. */
+  MESH_FILE_CONTESTED: "refused",
+  /** A mesh file grants something to a name whose key no admin has accepted. The rest is applied. Facts: hosts. */
+  HOST_NOT_ACCEPTED: "refused",
+  /** Hosts did not tell `weave export` their settings. Facts: hosts. */
+  EXPORT_INCOMPLETE: "timeout",
   /** Only root can run the command. */
   NOT_ROOT: "forbidden",
 } satisfies ErrorKinds;

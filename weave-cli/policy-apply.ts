@@ -23,7 +23,7 @@ interface Manifest {
 
 const manifestNames = /\.(ya?ml|json)$/;
 /** YAML 1.1, where 0120 is 80 and `<<` merges. Dates, times of day and words such as `e2` stay text. */
-const asKubectl = {
+export const asKubectl = {
   version: "1.1",
   stringKeys: true,
   customTags: (tags: Tags) =>
@@ -152,7 +152,7 @@ function contentOf(file: string, document: Document): unknown {
   }
 }
 
-function survivesJson(value: unknown): boolean {
+export function survivesJson(value: unknown): boolean {
   try {
     return isDeepStrictEqual(value, JSON.parse(JSON.stringify(value)));
   } catch {

@@ -15,6 +15,8 @@ export namespace weave_survey {
         pageQuestion?: (weave_survey.PageQuestion.$Properties|null);
         pageAnswer?: (weave_survey.PageAnswer.$Properties|null);
         probe?: (weave_survey.Probe.$Properties|null);
+        settingsQuestion?: (weave_survey.Question.$Properties|null);
+        settingsAnswer?: (weave_survey.PageAnswer.$Properties|null);
         static encode(message: weave_survey.Message.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Message & weave_survey.Message.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -27,6 +29,8 @@ export namespace weave_survey {
             pageQuestion?: (weave_survey.PageQuestion.$Properties|null);
             pageAnswer?: (weave_survey.PageAnswer.$Properties|null);
             probe?: (weave_survey.Probe.$Properties|null);
+            settingsQuestion?: (weave_survey.Question.$Properties|null);
+            settingsAnswer?: (weave_survey.PageAnswer.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Message.$Properties;

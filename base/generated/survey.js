@@ -25,6 +25,8 @@ export const weave_survey = $root.weave_survey = (() => {
         Message.prototype.pageQuestion = null;
         Message.prototype.pageAnswer = null;
         Message.prototype.probe = null;
+        Message.prototype.settingsQuestion = null;
+        Message.prototype.settingsAnswer = null;
 
         Message.encode = function (message, writer, _depth) {
             if (!writer)
@@ -43,6 +45,10 @@ export const weave_survey = $root.weave_survey = (() => {
                 $root.weave_survey.PageAnswer.encode(message.pageAnswer, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.probe != null && $Object.hasOwnProperty.call(message, "probe"))
                 $root.weave_survey.Probe.encode(message.probe, writer.uint32(42).fork(), _depth + 1).ldelim();
+            if (message.settingsQuestion != null && $Object.hasOwnProperty.call(message, "settingsQuestion"))
+                $root.weave_survey.Question.encode(message.settingsQuestion, writer.uint32(50).fork(), _depth + 1).ldelim();
+            if (message.settingsAnswer != null && $Object.hasOwnProperty.call(message, "settingsAnswer"))
+                $root.weave_survey.PageAnswer.encode(message.settingsAnswer, writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -104,6 +110,18 @@ export const weave_survey = $root.weave_survey = (() => {
                         if (wireType !== 2)
                             break;
                         message.probe = $root.weave_survey.Probe.decode(reader, reader.size(), $undefined, _depth + 1, message.probe);
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        message.settingsQuestion = $root.weave_survey.Question.decode(reader, reader.size(), $undefined, _depth + 1, message.settingsQuestion);
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 2)
+                            break;
+                        message.settingsAnswer = $root.weave_survey.PageAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.settingsAnswer);
                         continue;
                     }
                 }

@@ -46,6 +46,7 @@ printf '%s\n' '# An upgrade restarts this unit only if the version of BoringSSL,
 ./weave completion bash >"$share/bash-completion/completions/weave"
 ./weave completion zsh >"$share/zsh/vendor-completions/_weave"
 ./weave completion fish >"$share/fish/vendor_completions.d/weave.fish"
+install -D -m 644 -t "$share/weave" weave-cli/mesh-file/mesh.schema.json
 install -D -m 644 -t "$tree/usr/lib/systemd/network" deploy/neighbours/00-weave.network
 install -D -m 644 -t "$tree/usr/lib/NetworkManager/conf.d" deploy/neighbours/weave.conf
 # Where Debian's users look for it.

@@ -16,7 +16,7 @@ import { exposedOwner, gatewayOwner, hostOwner, isHostExposed } from "./owners.t
 
 export interface BridgeAddressesDeps extends FeatureContext {
   readonly networks: Networks;
-  readonly ingress: Pick<Ingress, "apply" | "isNode" | "originsOf" | "setOrigins">;
+  readonly ingress: Pick<Ingress, "apply" | "isNode" | "originsOf" | "storedOriginsOf" | "setOrigins">;
 }
 
 export interface HeldAddress {

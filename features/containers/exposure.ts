@@ -166,6 +166,15 @@ export class Exposure {
     return this.#bridges.exposed().map(({ cidr, owner }) => [cidr, this.#deps.ingress.originsOf(owner.interface)]);
   }
 
+  /** The networks on which a plain `weave expose` would open nothing more, each with its origins from `--from`. */
+  exposedNetworks(): readonly { readonly number: number; readonly from: readonly string[] }[] {
+    const exposed = this.#bridges.exposed().filter((held) => held.network !== defaultNetwork || isOwn(held));
+    return Array.from(new Set(exposed.map(({ network }) => network)), (number) => ({
+      number,
+      from: this.#deps.ingress.storedOriginsOf(bridgeOf(number)),
+    }));
+  }
+
   /** The host's address for containers. `masquerade`: their traffic beyond the mesh gets the host's address. */
   async gateway(requested: AddressRequest, masquerade: boolean, name?: string): Promise<Gateways> {
     const network = this.#deps.networks.get(name ?? defaultNetworkName);

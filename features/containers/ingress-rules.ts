@@ -89,6 +89,9 @@ export function isOrigin(text: string): boolean {
   return isNetwork(text) || (interfaceNamePattern.test(text) && /[a-z]/i.test(text) && !text.startsWith(overlayBridge));
 }
 
+/** The most origins of one network. */
+export const originsMax = 64;
+
 export function isNetwork(text: string): boolean {
   return parseNetwork(text) !== undefined;
 }

@@ -32,6 +32,7 @@ import {
   isNetwork,
   isOrigin,
   markingTable,
+  originsMax,
 } from "./ingress-rules.ts";
 import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
 import { allowUTurns } from "./u-turn-port.ts";
@@ -47,7 +48,6 @@ type IngressDeps = FeatureContext & {
 export type Destinations = Pick<IngressGuard, "announced" | "twoWay" | "sites" | "approved" | "exitAddresses">;
 
 const keyPrefix = "expose/from/";
-const originsMax = 64;
 /** After the rules of gateway-routes.ts, which keep containers with `--route` in their subnets. */
 const bridgesPriority = 6792;
 const protection = "the ingress guard of the mesh";
@@ -179,9 +179,13 @@ export class Ingress {
 
   /** The interfaces and networks that may connect to the containers of a bridge. */
   originsOf(bridge: string): readonly string[] {
+    return [...new Set([...(bridge === overlayBridge ? this.#origins : []), ...this.storedOriginsOf(bridge)])];
+  }
+
+  /** The origins from `weave expose --from`, without those of the router's options. */
+  storedOriginsOf(bridge: string): readonly string[] {
     const stored = jsonIn(this.#deps.store.get(keyPrefix + bridge));
-    const named = Array.isArray(stored) ? stored.map(String).filter(isOrigin) : [];
-    return [...new Set([...(bridge === overlayBridge ? this.#origins : []), ...named])];
+    return Array.isArray(stored) ? stored.map(String).filter(isOrigin) : [];
   }
 
   /** Replaces the stored origins of a bridge; `apply` puts them in force. */

@@ -24,6 +24,8 @@ const Declaration = v.object({
   /** The host has containers or other ports on the network. */
   used: flag,
   ipv6: flag,
+  /** A user created the network with weave's own commands, so `weave apply --prune` may remove it. Absent: a runtime did. */
+  manual: v.fallback(v.optional(v.literal(true)), undefined),
 });
 
 export type HostDeclarations = Parsed<typeof HostDeclarations>;

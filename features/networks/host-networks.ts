@@ -49,7 +49,7 @@ export class Networks implements Feature {
     "GET /v1/networks": () => this.list(),
     "POST /v1/networks": async ({ name, subnet, ipv6 }, signal) => {
       const state = () => [this.find(name) !== undefined, this.hasIpv6(name)];
-      const { changed } = await changing(state, () => this.create(name, subnet, signal, ipv6));
+      const { changed } = await changing(state, () => this.create(name, subnet, signal, ipv6, true));
       return { ...(this.list().find((one) => one.name === name) as NetworkView), changed };
     },
     "DELETE /v1/networks/{name}": ({ name }) => this.remove(name).then((changed) => ({ changed })),
@@ -150,6 +150,11 @@ export class Networks implements Feature {
     return isNode || (name === defaultNetworkName ? ipv6 : this.#mesh().named(name)?.ipv6 === true);
   }
 
+  /** Whether Docker, podman or a CNI plugin created the network. */
+  isOfRuntime(name: string): boolean {
+    return this.#mesh().named(name)?.isManual === false;
+  }
+
   /** All networks of the mesh but the default one. */
   separate(): readonly Network[] {
     return this.#mesh().all;
@@ -185,9 +190,10 @@ export class Networks implements Feature {
 
   /**
    * Creates the network in the whole mesh, unless it exists. `ipv6` also turns IPv6 on in one that exists. Waits for the ring.
+   * `isManual`: the caller is a user, and not a runtime.
    * @throws NETWORK_INVALID, NETWORK_REFUSED
    */
-  async create(name: string, subnet?: Cidr, signal?: AbortSignal, ipv6 = false): Promise<Network> {
+  async create(name: string, subnet?: Cidr, signal?: AbortSignal, ipv6 = false, isManual = false): Promise<Network> {
     if (!isNetworkName(name)) {
       const text = `${JSON.stringify(name)} is not a valid name for a network. Use up to 128 letters, digits and _.- and start with a letter or digit`;
       throw apiError("NETWORK_INVALID", text, { network: name });
@@ -207,6 +213,7 @@ export class Networks implements Feature {
         name,
         subnet: network.subnet,
         used: false,
+        ...(isManual && this.find(name) === undefined && { manual: true as const }),
       };
       const others = networks.filter((one) => one !== own);
       if (others.length >= declarationsMax)

@@ -17,6 +17,8 @@ export interface MeshNetwork extends Network {
   readonly users: readonly PeerKey[];
   /** One of its declarations asks for IPv6. */
   readonly ipv6: boolean;
+  /** One of its declarations says that a user created it, and not a runtime. */
+  readonly isManual: boolean;
   /** The ids of the valid declarations. */
   readonly ids: readonly string[];
   /** A subnet that other hosts declare for it. */
@@ -88,7 +90,8 @@ export class MeshNetworks {
   revised(used: readonly Network[], newId: () => string): HostDeclarations {
     const inUse = used.map(({ name, subnet }) => {
       const id = this.#own.networks.find((one) => one.name === name)?.id ?? newId();
-      return { id, name, subnet, used: true, ipv6: this.named(name)?.ipv6 === true };
+      const { ipv6 = false, isManual = false } = this.named(name) ?? {};
+      return { id, name, subnet, used: true, ipv6, ...(isManual && { manual: true as const }) };
     });
     const idle = this.#own.networks
       .filter(({ id, name }) => !this.#removedIds.has(id) && !used.some((one) => one.name === name))
@@ -131,6 +134,7 @@ function merged(name: string, counted: readonly Counted[], self: PeerKey): MeshN
     subnet: ranked[0]?.subnet as Cidr,
     users: counted.flatMap(({ host, used }) => (used ? [host] : [])).toSorted(),
     ipv6: counted.some(({ ipv6 }) => ipv6),
+    isManual: counted.some(({ manual }) => manual),
     ids: counted.map(({ id }) => id).toSorted(),
     otherSubnet: ranked[1]?.subnet,
   };

@@ -226,7 +226,7 @@ export function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined
 }
 
 /** The shared values that hold the manifests, and the policies among them. @throws POLICY_INVALID */
-function sharedValuesOf(manifests: readonly unknown[]) {
+export function sharedValuesOf(manifests: readonly unknown[]) {
   const read = manifests.map((manifest, at) => {
     try {
       return readManifest(manifest);

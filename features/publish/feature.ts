@@ -7,14 +7,16 @@ import { rivalsWarning } from "./binding.ts";
 import { publishTable } from "./forwarding-rules.ts";
 import { GatewayHealth } from "./gateway-health.ts";
 import { publicationViews, publishHandlers } from "./handlers.ts";
-import { portsText } from "./ports.ts";
+import { type Publication, portsText } from "./ports.ts";
 import { Publisher } from "./publisher.ts";
 import { ReturnRoutes, type ReturnRoutesDeps } from "./return-routes.ts";
 
 /** `returnRoutes` is a feature of its own, because it begins earlier. */
-export function publishFeature(
-  deps: ReturnRoutesDeps,
-): Feature & { readonly returnRoutes: ReturnRoutes; readonly publications: () => readonly PublicationView[] } {
+export function publishFeature(deps: ReturnRoutesDeps): Feature & {
+  readonly returnRoutes: ReturnRoutes;
+  readonly publications: () => readonly PublicationView[];
+  readonly stored: () => readonly Publication[];
+} {
   const publisher = new Publisher(deps);
   const health = new GatewayHealth(deps, () => void reconcile());
   const returnRoutes = new ReturnRoutes(deps, () => publisher.granted(), health);
@@ -41,6 +43,7 @@ export function publishFeature(
   return {
     name: "Published",
     returnRoutes,
+    stored: () => publisher.all,
     publications: () => publicationViews(deps, publisher),
     handlers: publishHandlers(deps, publisher, async () => {
       await apply();

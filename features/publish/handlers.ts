@@ -129,7 +129,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const reason = refusalOf(deps, publisher, added);
       if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${portsText(added.hostPorts)}: ${reason}`);
       // A mistyped name would keep the port, for whichever member takes that name.
-      const isUnknown = () => !publishedAt(added.hostPorts) && !publisher.knows(added);
+      const isUnknown = () => !request.mayBeAbsent && !publishedAt(added.hostPorts) && !publisher.knows(added);
       await waitWhile(isUnknown);
       if (isUnknown()) {
         const text = `no container has the name ${added.name} on the network ${added.network}. Start it first; weave ps --all lists the names`;

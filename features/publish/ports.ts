@@ -66,11 +66,15 @@ export const covers = (whole: Service, part: Service) =>
 /** The option that names the service's network in a command, with a space before it. Empty for the default network. */
 export const networkOption = ({ network }: Service) => (network === defaultNetworkName ? "" : ` --network ${network}`);
 
+/** As `parsePorts` reads it: `25/tcp`, or `2222:22/tcp`. */
+export function mappingText({ hostPorts, ports }: Pick<Publication, "hostPorts" | "ports">): string {
+  return `${hostPorts.first === ports.first ? "" : `${hostPorts.first}:`}${portsText(ports)}`;
+}
+
 /** The command that adds the publication, without the options that choose its host. */
 export function addCommand(publication: Publication): string {
-  const { name, hostPorts, ports, masquerade } = publication;
-  const from = hostPorts.first === ports.first ? "" : `${hostPorts.first}:`;
-  return `weave publish add ${name} ${from}${portsText(ports)}${networkOption(publication)}${masquerade ? " --masquerade" : ""}`;
+  const { name, masquerade } = publication;
+  return `weave publish add ${name} ${mappingText(publication)}${networkOption(publication)}${masquerade ? " --masquerade" : ""}`;
 }
 
 export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): readonly Approval[] {
@@ -89,7 +93,8 @@ export function publishersIn(values: SharedValuesView): readonly PeerKey[] {
   });
 }
 
-function readPorts(text: string): Pick<Publication, "hostPorts" | "ports"> | undefined {
+/** Undefined: not valid. */
+export function readPorts(text: string): Pick<Publication, "hostPorts" | "ports"> | undefined {
   const [, from, to = from, inside, suffix] = /^(\d+)(?:-(\d+)|:(\d+))?(?:\/(tcp|udp))?$/.exec(text) ?? [];
   const [first, last, port] = [Number(from), Number(to), Number(inside ?? from)];
   if (![first, last, port].every((one) => one >= 1 && one <= portMax) || first > last) return undefined;

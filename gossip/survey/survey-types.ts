@@ -6,7 +6,7 @@ import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Description } from "./description.ts";
-import type { AnnouncedProbe, PageQuestion } from "./wire.ts";
+import type { AnnouncedProbe, PageQuestion, SettingsQuestion } from "./wire.ts";
 
 export interface SurveyDeps {
   readonly crypto: Crypto;
@@ -31,8 +31,26 @@ export type FlowOutput =
   | { readonly kind: "flow-page-received"; readonly host: PeerKey; readonly page: Uint8Array | undefined }
   | { readonly kind: "probe-announced"; readonly host: PeerKey; readonly probe: AnnouncedProbe };
 
+export type SettingsInput =
+  /** Asks a host for its own settings, in place of an earlier question. */
+  | { readonly kind: "ask-settings"; readonly host: PeerKey }
+  /** The answer to `settings-wanted`. */
+  | {
+      readonly kind: "settings";
+      readonly host: PeerKey;
+      readonly question: SettingsQuestion;
+      readonly settings: Uint8Array;
+    };
+
+export type SettingsOutput =
+  /** An admin asks for this host's settings. */
+  | { readonly kind: "settings-wanted"; readonly host: PeerKey; readonly question: SettingsQuestion }
+  /** The answer to `ask-settings`. */
+  | { readonly kind: "settings-received"; readonly host: PeerKey; readonly settings: Uint8Array };
+
 export type SurveyInput =
   | Wake
+  | SettingsInput
   | FlowInput
   /** A user looks at the mesh now, and probably for a while. `once`: a command needs one answer of each host. */
   | { readonly kind: "look"; readonly once?: boolean }
@@ -45,6 +63,7 @@ export type SurveyInput =
 
 export type SurveyOutput =
   | FlowOutput
+  | SettingsOutput
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
   /** Asks the router for this host's description. */
   | { readonly kind: "describe" };

@@ -7,7 +7,7 @@ import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import type { Description } from "./description.ts";
 import { Survey } from "./survey.ts";
-import type { FlowOutput, SurveyInput } from "./survey-types.ts";
+import type { FlowOutput, SettingsOutput, SurveyInput } from "./survey-types.ts";
 import { decodeMessage, encodeMessage } from "./wire.ts";
 
 const flow = {
@@ -31,7 +31,7 @@ class Mesh {
   /** The messages, with sender and receiver. */
   readonly sent: { readonly at: Millis; readonly from: PeerKey; readonly to: PeerKey; readonly payload: Uint8Array }[] =
     [];
-  readonly flowOutputs: FlowOutput[] = [];
+  readonly flowOutputs: (FlowOutput | SettingsOutput)[] = [];
   descriptions = 0;
   /** The current version of each host. */
   readonly versions = new Map<PeerKey, string>();
@@ -264,4 +264,17 @@ it("a flood of announced probes finds an end each second", () => {
   for (mesh.now = 0; mesh.now < 2_000; mesh.now++) mesh.feed(member, { kind: "announce-probe", host: admin, probe });
   expect(mesh.flowOutputs).toHaveLength(40);
   expect(mesh.flowOutputs[0]).toMatchObject({ host: member, probe });
+});
+
+it("a host's settings go only to an admin, and once for each question", () => {
+  const mesh = new Mesh(2);
+  const [admin, member] = mesh.hosts.map(({ key }) => key) as [PeerKey, PeerKey];
+  const settings = Uint8Array.of(1, 2, 3);
+  mesh.feed(member, { kind: "ask-settings", host: admin });
+  expect(mesh.flowOutputs).toEqual([]);
+  mesh.feed(admin, { kind: "ask-settings", host: member });
+  const [wanted] = mesh.flowOutputs.splice(0);
+  if (wanted?.kind !== "settings-wanted") return expect.fail("the host was not asked");
+  for (const _ of [1, 2]) mesh.feed(member, { ...wanted, kind: "settings", settings });
+  expect(mesh.flowOutputs).toEqual([{ kind: "settings-received", host: member, settings }]);
 });

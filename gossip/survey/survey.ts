@@ -13,6 +13,7 @@ import type { Identity } from "../../crypto/identity.ts";
 import { Answers } from "./answers.ts";
 import { FlowMessages, unicast } from "./flow-messages.ts";
 import { Questions } from "./questions.ts";
+import { SettingsMessages } from "./settings-messages.ts";
 import type { SurveyDeps, SurveyInput, SurveyOutput, SurveyStatus } from "./survey-types.ts";
 import { decodeMessage } from "./wire.ts";
 
@@ -21,6 +22,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   readonly #questions: Questions;
   readonly #answers: Answers;
   readonly #flows: FlowMessages;
+  readonly #settings: SettingsMessages;
   #refused = 0;
 
   constructor(deps: SurveyDeps, identity: Identity) {
@@ -28,6 +30,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
     this.#questions = new Questions(deps);
     this.#answers = new Answers(deps);
     this.#flows = new FlowMessages(deps);
+    this.#settings = new SettingsMessages(deps);
   }
 
   step(now: Millis, input: SurveyInput): readonly SurveyOutput[] {
@@ -41,6 +44,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         this.#questions.peers(others);
         this.#answers.peers(others);
         this.#flows.peers(others);
+        this.#settings.peers(others);
         return [];
       }
       case "unicast":
@@ -51,6 +55,10 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
         return this.#flows.ask(input.host, input.after);
       case "flow-page":
         return this.#flows.answer(input.host, input.question, input.page);
+      case "ask-settings":
+        return this.#settings.ask(input.host);
+      case "settings":
+        return this.#settings.answer(input.host, input.question, input.settings);
       case "announce-probe":
         return unicast(input.host, { ...input.probe, kind: "probe" });
     }
@@ -66,11 +74,29 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   }
 
   #receive(now: Millis, source: PeerKey, payload: Uint8Array): readonly SurveyOutput[] {
-    const message = decodeMessage(payload);
-    if (message?.kind === "question") return this.#answers.asked(now, source, message);
-    if (message?.kind === "answer" && this.#questions.answered(now, source, message)) return [];
-    const outputs = message && message.kind !== "answer" ? this.#flows.receive(now, source, message) : undefined;
+    const outputs = this.#outputsFor(now, source, payload);
     if (outputs === undefined) this.#refused++;
     return outputs ?? [];
+  }
+
+  /** Undefined: the payload is refused. */
+  #outputsFor(now: Millis, source: PeerKey, payload: Uint8Array): readonly SurveyOutput[] | undefined {
+    const message = decodeMessage(payload);
+    switch (message?.kind) {
+      case undefined:
+        return undefined;
+      case "question":
+        return this.#answers.asked(now, source, message);
+      case "answer":
+        return this.#questions.answered(now, source, message) ? [] : undefined;
+      case "settingsQuestion":
+        return this.#settings.asked(now, source, message);
+      case "settingsAnswer":
+        return this.#settings.answered(source, message);
+      case "pageQuestion":
+      case "pageAnswer":
+      case "probe":
+        return this.#flows.receive(now, source, message);
+    }
   }
 }

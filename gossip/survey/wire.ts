@@ -45,6 +45,8 @@ const messages = {
   question: caseOf("question", question),
   pageQuestion: caseOf("pageQuestion", { ...question, after: v.pipe(v.string(), v.maxLength(cursorLengthMax)) }),
   pageAnswer: caseOf("pageAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
+  settingsQuestion: caseOf("settingsQuestion", question),
+  settingsAnswer: caseOf("settingsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
   probe: caseOf("probe", {
     from: address,
     to: address,
@@ -58,13 +60,16 @@ export type PageQuestion = v.InferOutput<typeof messages.pageQuestion>;
 export type PageAnswer = v.InferOutput<typeof messages.pageAnswer>;
 export type AnnouncedProbe = Omit<v.InferOutput<typeof messages.probe>, "kind">;
 export type FlowMessage = PageQuestion | PageAnswer | v.InferOutput<typeof messages.probe>;
+export type SettingsQuestion = v.InferOutput<typeof messages.settingsQuestion>;
+export type SettingsAnswer = v.InferOutput<typeof messages.settingsAnswer>;
+type Message = Question | Answer | FlowMessage | SettingsQuestion | SettingsAnswer;
 
-export function encodeMessage(message: Question | Answer | FlowMessage): Uint8Array {
+export function encodeMessage(message: Message): Uint8Array {
   return encodeAs(wire.Message, { [message.kind]: message });
 }
 
 /** Undefined: malformed. */
-export function decodeMessage(bytes: Uint8Array): Question | Answer | FlowMessage | undefined {
+export function decodeMessage(bytes: Uint8Array): Message | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Message.decode(payload));
   const message = decoded.ok ? readCase(messages, decoded.value) : undefined;
   return message?.ok ? message.value : undefined;

@@ -137,6 +137,8 @@ export interface HostStatus extends NamedPeer {
   /** The invitation with which the host joined. */
   readonly invitation: PeerKey | undefined;
   readonly terms: Terms;
+  /** The admin that signed the newest networks of a confined host. */
+  readonly termsBy?: PeerKey | undefined;
   readonly wasRenamed?: boolean;
   /** For an ejected host: how long its addresses are quarantined. */
   readonly releaseSeconds?: number | undefined;

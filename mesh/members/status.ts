@@ -33,5 +33,7 @@ function hostStatus(crypto: Crypto, membership: Membership, peer: PeerKey): Host
   const { invitation, releaseSeconds } = record.value.kind === "host" ? record.value : {};
   const wasRenamed = membership.namingOf(peer).renames > 0;
   const by = state === "admin" ? undefined : record.author;
-  return { peer, id, name, state, at, by, invitation, terms, wasRenamed, releaseSeconds };
+  const statements = terms.networks ? membership.statementsAbout(peer).map(({ statement }) => statement) : [];
+  const termsBy = statements.toSorted((a, b) => b.value.revision - a.value.revision)[0]?.author;
+  return { peer, id, name, state, at, by, invitation, terms, termsBy, wasRenamed, releaseSeconds };
 }

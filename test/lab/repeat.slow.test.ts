@@ -59,6 +59,7 @@ const rows: readonly Row[] = [
   ["h1", "dns revoke scanner h2", ["dns revoke scaner h2", 4]],
   ["h1", "policy apply guard.yaml"],
   ["h1", "policy rm guard", ["policy rm gard", 4]],
+  ["h1", "apply mesh.yaml", ["apply guard.yaml", 2]],
   ["h1", "setup-cni --bin-dir cni --conf-dir cni"],
   ["h1", "setup-cni --bin-dir cni --conf-dir cni --remove"],
   ["h1", "host rename h2 office", ["host rename h9 h1", 4]],
@@ -73,7 +74,7 @@ const rows: readonly Row[] = [
 
 /** They only read, run for ever, or make a new secret each time. `found` has a test of its own below. */
 const declareNothing =
-  /^(status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|found|.* (ls|lookup|show|explain|suggest))$/;
+  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|found|.* (ls|lookup|show|explain|suggest))$/;
 
 function leavesOf(command: Command): readonly string[] {
   return command.commands.flatMap((one) =>
@@ -111,6 +112,7 @@ describe("two hosts", () => {
       spec,
     };
     writeFileSync(join(folder, "guard.yaml"), JSON.stringify(policy));
+    writeFileSync(join(folder, "mesh.yaml"), "networks: { spare: {} }");
     await lab.ok(
       "h2",
       "sh",

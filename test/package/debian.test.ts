@@ -51,6 +51,7 @@ describe("the Debian package", () => {
       "/usr/lib/systemd/system/weave.service",
       "/usr/share/man/man1/weave-attach.1.gz",
       "/usr/share/bash-completion/completions/weave",
+      "/usr/share/weave/mesh.schema.json",
     ])
       expect(stdout).toContain(`.${path}`);
     expect(stdout).not.toMatch(/\.ts$|\.test\.|\/vitest\//m);

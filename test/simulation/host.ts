@@ -388,6 +388,8 @@ export class Host {
       case "flow-page-wanted":
       case "flow-page-received":
       case "probe-announced":
+      case "settings-wanted":
+      case "settings-received":
         return;
       case "values-changed":
       case "owners-changed":

@@ -18,9 +18,10 @@ const tables: readonly Table[] = [
   { everyday: ["network"], load: () => import("./networks.ts") },
   { everyday: ["route"], load: () => import("./routes.ts") },
   { everyday: ["publish"], load: () => import("./publish.ts") },
-  { everyday: ["lan"], load: () => import("./lan.ts") },
+  { everyday: [], load: () => import("./lan.ts") },
   { everyday: ["dns"], load: () => import("./dns.ts") },
   { everyday: ["policy"], load: () => import("./policy.ts") },
+  { everyday: ["apply"], load: () => import("./mesh-file.ts") },
   { everyday: ["status", "doctor", "trace", "map", "logs"], load: () => import("./diagnosis.ts") },
   { everyday: [], load: () => import("./installation.ts") },
 ];

@@ -1,0 +1,54 @@
+/** Serves the settings that `weave apply`, `weave diff` and `weave export` read (decision 0181). */
+import { apiError } from "../../api/error.ts";
+import { utf8Encode } from "../../base/bytes.ts";
+import type { SettingsInput, SettingsOutput } from "../../gossip/survey/survey-types.ts";
+import { pageBytesMax } from "../../gossip/survey/wire.ts";
+import type { Feature } from "../feature.ts";
+import { acceptedKeys } from "./accepted-keys.ts";
+import { OtherSettings } from "./other-settings.ts";
+import { ownSettings, type SettingsDeps, settingsView } from "./present-settings.ts";
+
+export class MeshFileFeature implements Feature {
+  readonly name = "mesh file";
+  /** The router connects it to the survey. */
+  survey = (_input: SettingsInput): void => {};
+  readonly handlers: NonNullable<Feature["handlers"]> = {
+    "GET /v1/settings": async (_request, signal) => {
+      if (this.#deps.ipam().range === undefined) await this.#deps.awaitRing(signal);
+      return settingsView(this.#deps);
+    },
+    "GET /v1/settings/hosts": () => {
+      const { self, isAdmin } = this.#deps;
+      if (!isAdmin(self))
+        throw apiError("NOT_AN_ADMIN", "other hosts tell their settings only to an admin. Run the command on an admin");
+      return this.#others.fetch(this.#members().flatMap(({ peer }) => (peer === self ? [] : peer)));
+    },
+    "PUT /v1/settings/accepted": async ({ key, name }) => {
+      const member = this.#members().find((host) => host.peer === key && host.name === name);
+      if (member === undefined)
+        throw apiError("PEER_UNKNOWN", `no member has both the name ${name} and the key ${key}`, { peer: name });
+      return { changed: await acceptedKeys.on(this.#deps).change({ host: member.peer, id: name.toLowerCase() }, {}) };
+    },
+  };
+  readonly #deps: SettingsDeps;
+  readonly #others: OtherSettings;
+
+  constructor(deps: SettingsDeps) {
+    this.#deps = deps;
+    this.#others = new OtherSettings({ ...deps, ask: (host) => this.survey({ kind: "ask-settings", host }) });
+  }
+
+  surveyed(output: SettingsOutput): void {
+    if (output.kind === "settings-received") this.#others.received(output.host, output.settings);
+    else {
+      const whole = utf8Encode(JSON.stringify(ownSettings(this.#deps)));
+      // A part would pass for the whole. An empty answer is invalid, so `weave export` fails with this host's name.
+      const settings = whole.length <= pageBytesMax ? whole : new Uint8Array();
+      this.survey({ kind: "settings", host: output.host, question: output.question, settings });
+    }
+  }
+
+  #members() {
+    return this.#deps.members().hosts.filter(({ state }) => state !== "ejected");
+  }
+}

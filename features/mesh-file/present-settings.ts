@@ -1,0 +1,113 @@
+/** Reads the settings that a mesh file describes from the features that keep them. */
+import type { GrantView, HostSettings, SettingsView } from "../../api/mesh-file.ts";
+import { cidrContains, formatCidr, parseCidr, parseIpv4 } from "../../base/address.ts";
+import type { ContainerNames } from "../containers/container-names.ts";
+import type { Exposure } from "../containers/exposure.ts";
+import { exposedOwner, externOwner } from "../containers/owners.ts";
+import { approvedName, nameApprovals } from "../dns/approval.ts";
+import type { FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { policyValues } from "../policy/objects/shared-values.ts";
+import { mappingText, type Publication, publishApprovals } from "../publish/ports.ts";
+import { routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
+import { destinationText } from "../subnet-routes/destinations.ts";
+import type { MeshRoutes } from "../subnet-routes/mesh-routes.ts";
+import { acceptedKeys } from "./accepted-keys.ts";
+
+export interface SettingsDeps extends FeatureContext {
+  readonly networks: Pick<Networks, "list" | "find" | "isOfRuntime">;
+  readonly exposure: Pick<Exposure, "exposedNetworks">;
+  readonly names: Pick<ContainerNames, "of" | "domain">;
+  readonly routes: Pick<MeshRoutes, "announcements" | "accepted">;
+  publications(): readonly Publication[];
+}
+
+export function ownSettings(deps: SettingsDeps): HostSettings {
+  const { names, routes, networks } = deps;
+  const isOutside = (text: string) => {
+    const address = parseIpv4(text);
+    return address === undefined || !cidrContains(deps.settings().range, address);
+  };
+  return {
+    exposed: deps.exposure.exposedNetworks().flatMap(({ number, from }) => {
+      const network = networks.find(number)?.name;
+      const given = names.of(exposedOwner).filter(({ given }) => given?.network === number);
+      return network === undefined ? [] : { network, from, names: given.map(({ name }) => name) };
+    }),
+    routes: routes.announcements
+      .own()
+      .routes.flatMap(({ network, twoWay, services }) =>
+        services ? [] : { network: destinationText(network), twoWay },
+      ),
+    acceptedRoutes: routes.accepted.all().map(formatCidr),
+    names: names.of(externOwner).flatMap(({ name, given }) => {
+      const addresses = given?.addresses.filter(isOutside) ?? [];
+      return addresses.length === 0 ? [] : { name, addresses };
+    }),
+    published: deps.publications().map((publication) => {
+      const { name, network, masquerade, boundTo } = publication;
+      return { name, network, ports: mappingText(publication), masquerade, host: boundTo };
+    }),
+  };
+}
+
+/** O(values). */
+export function settingsView(deps: SettingsDeps): SettingsView {
+  const { self, values, networks } = deps;
+  const isAdmin = deps.isAdmin(self);
+  const stored = [...values.all()].flatMap(([name, value]) =>
+    value === undefined ? [] : { name, value, by: values.authorOf?.(name) ?? null },
+  );
+  return {
+    self,
+    range: formatCidr(deps.settings().range),
+    domain: deps.names.domain,
+    own: ownSettings(deps),
+    networks: networks.list().map(({ name, subnet, ipv6, hosts }) => ({
+      name,
+      subnet,
+      ipv6,
+      users: hosts ?? [],
+      ofRuntime: networks.isOfRuntime(name),
+    })),
+    policies: (isAdmin ? stored : []).flatMap(({ name, value, by }) => {
+      const kind = policyValues.find((kind) => kind.keyOf(name));
+      return kind === undefined ? [] : { id: name, content: kind.read(value) ?? null, by };
+    }),
+    grants: stored.flatMap(({ name, value, by }) => {
+      const grant = grantIn(name, value, deps.names.domain);
+      return grant !== undefined && (isAdmin || grant.host === self) ? { ...grant, by } : [];
+    }),
+    confinements: deps.members().hosts.map(({ peer, termsBy }) => ({ host: peer, by: termsBy ?? null })),
+    accepted: stored.flatMap(({ name, value }) => {
+      const key = acceptedKeys.keyOf(name);
+      return key && acceptedKeys.read(value) ? { key: key.host, name: key.id } : [];
+    }),
+  };
+}
+
+const destinationIn = (id: string) => {
+  const network = parseCidr(id);
+  return network && destinationText(network);
+};
+
+/** `idOf` returns undefined for a name that no reader of the approval accepts. */
+const grantKinds = [
+  { kind: "route", values: routeApprovals, idOf: destinationIn },
+  { kind: "route-use", values: useApprovals, idOf: destinationIn },
+  { kind: "name", values: nameApprovals, idOf: approvedName },
+  { kind: "publish", values: publishApprovals, idOf: (id: string) => id },
+] as const;
+
+function grantIn(name: string, value: Uint8Array, domain: string): Omit<GrantView, "by"> | undefined {
+  for (const { kind, values, idOf } of grantKinds) {
+    const key = values.keyOf(name);
+    const id = key && values.read(value) && idOf(key.id);
+    if (key && id) return { kind, host: key.host, id, names: kind === "route" ? routeNamesIn(value, domain) : [] };
+  }
+  return undefined;
+}
+
+function routeNamesIn(value: Uint8Array, domain: string): GrantView["names"] {
+  return (routeApprovals.read(value)?.names ?? []).map(({ name, address }) => ({ name: `${name}.${domain}`, address }));
+}

@@ -1,0 +1,67 @@
+/**
+ * Carries a host's own settings to an admin, for `weave export`. `features/mesh-file` makes and reads their content.
+ *
+ * Only an admin gets an answer, which is sealed like a description (`answers.ts`). This host has one open question to each other host.
+ */
+import { bytesEqual } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { Millis } from "../../base/time.ts";
+import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
+import { boxKeyBytes, encodeMessage, nonceBytes, type SettingsAnswer, type SettingsQuestion } from "./wire.ts";
+
+const windowMs: Millis = 1_000;
+/** Questions of one admin. A command asks once or twice. */
+const perWindowMax = 50;
+
+export class SettingsMessages {
+  readonly #deps: SurveyDeps;
+  readonly #open = new Map<PeerKey, { readonly nonce: Uint8Array; readonly secret: Uint8Array }>();
+  /** The number of each admin's questions since `#windowAt`. */
+  readonly #heard = new Map<PeerKey, number>();
+  #windowAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: SurveyDeps) {
+    this.#deps = deps;
+  }
+
+  peers(present: ReadonlySet<PeerKey>): void {
+    for (const key of this.#open.keys()) if (!present.has(key)) this.#open.delete(key);
+  }
+
+  ask(to: PeerKey): readonly SurveyOutput[] {
+    const { crypto, random } = this.#deps;
+    const [nonce, secret] = [random.bytes(nonceBytes), random.bytes(boxKeyBytes)];
+    this.#open.set(to, { nonce, secret });
+    const payload = encodeMessage({ kind: "settingsQuestion", nonce, key: crypto.x25519PublicKey(secret) });
+    return [{ kind: "unicast", to, payload }];
+  }
+
+  answer(to: PeerKey, { nonce, key }: SettingsQuestion, settings: Uint8Array): readonly SurveyOutput[] {
+    const { crypto, random } = this.#deps;
+    const secret = random.bytes(boxKeyBytes);
+    const page = crypto.box(settings, nonce, key, secret);
+    const payload = encodeMessage({ kind: "settingsAnswer", nonce, key: crypto.x25519PublicKey(secret), page });
+    return [{ kind: "unicast", to, payload }];
+  }
+
+  /** Undefined: the host is not an admin, or exceeds its limit. */
+  asked(now: Millis, host: PeerKey, question: SettingsQuestion): readonly SurveyOutput[] | undefined {
+    if (!this.#deps.isAdmin(host)) return undefined;
+    if (now >= this.#windowAt + windowMs) {
+      this.#windowAt = now;
+      this.#heard.clear();
+    }
+    const count = (this.#heard.get(host) ?? 0) + 1;
+    this.#heard.set(host, count);
+    return count <= perWindowMax ? [{ kind: "settings-wanted", host, question }] : undefined;
+  }
+
+  /** Undefined: the answer was not asked for, or is not valid. */
+  answered(host: PeerKey, { nonce, key, page }: SettingsAnswer): readonly SurveyOutput[] | undefined {
+    const question = this.#open.get(host);
+    if (question === undefined || !bytesEqual(question.nonce, nonce)) return undefined;
+    this.#open.delete(host);
+    const settings = this.#deps.crypto.openBox(page, nonce, key, question.secret);
+    return settings && [{ kind: "settings-received", host, settings }];
+  }
+}

@@ -1,0 +1,147 @@
+/** Finds the errors of a mesh file that concern several fields, or the present mesh. Each check runs before the first change. Pure. */
+import { routeNamesMax } from "../../api/announced-routes.ts";
+import { type Cidr, cidrContains, parseCidr, parseIpv4 } from "../../base/address.ts";
+import { WeaveError } from "../../base/error.ts";
+import { checkedName } from "../../features/containers/dns-name.ts";
+import { defaultNetworkName, numberOf, prefixLengthMax } from "../../features/networks/network.ts";
+import { overlap as portsOverlap, portsText } from "../../features/publish/ports.ts";
+import { routesPerHostMax } from "../../features/subnet-routes/announcement.ts";
+import { overlap } from "../../features/subnet-routes/destinations.ts";
+import { hostIn, identityOf, isOnAdmin, type Mesh, overlapsRange, sameName, wholeName } from "./mesh.ts";
+import type { Path, ReadFile } from "./read.ts";
+import type { Host } from "./schema.ts";
+import { unwantedNetworks } from "./shared-steps.ts";
+
+const cidrOf = (text: string) => parseCidr(text) as Cidr;
+const isPartOf = (whole: Cidr, part: Cidr) =>
+  cidrContains(whole, part.address) && part.prefixLength > whole.prefixLength;
+
+/** `prune`: the networks that the file lacks will be removed. @throws MESH_FILE_INVALID */
+export function checkFile(file: ReadFile, mesh: Mesh, prune: boolean): void {
+  checkNetworks(file, mesh, prune);
+  const hosts = Object.entries(file.hosts);
+  for (const [at, [name, host]] of hosts.entries()) {
+    const twin = hosts.find(([other, { key }]) => sameName(other, name) || (key !== undefined && key === host.key));
+    if (twin !== hosts[at]) throw file.errorAt(["hosts", name], `has the same name or key as ${twin?.[0]}`);
+    checkHostNetworks(file, mesh, name, host);
+    checkRoutes(file, mesh, name, host);
+    checkNames(file, mesh, name, host);
+    checkPorts(file, name, host);
+  }
+}
+
+function checkNetworks(file: ReadFile, mesh: Mesh, prune: boolean): void {
+  const removed = new Set(prune ? unwantedNetworks(file, mesh) : []);
+  const staying = mesh.networks.filter((network) => network.name !== defaultNetworkName && !removed.has(network));
+  // Only an admin creates networks, and other hosts may not know yet which ones it has removed.
+  const known: { name: string; subnet: string | undefined }[] = isOnAdmin(mesh) ? [...staying] : [];
+  for (const [name, { subnet }] of Object.entries(file.networks)) {
+    const path = ["networks", name];
+    if (name === defaultNetworkName) throw file.errorAt(path, "the default network always exists. Leave it out");
+    const twin = known.find((other) => other.name !== name && numberOf(other.name) === numberOf(name));
+    if (twin) throw file.errorAt(path, `would have the same number as ${twin.name}. Choose another name`);
+    const refuse = (reason: string) => file.errorAt([...path, "subnet"], reason);
+    if (subnet !== undefined) {
+      if (!isPartOf(cidrOf(mesh.range), cidrOf(subnet)) || cidrOf(subnet).prefixLength > prefixLengthMax)
+        throw refuse(`must be a part of the mesh's range ${mesh.range}, /${prefixLengthMax} or larger`);
+      const present = known.find((other) => other.name === name);
+      if (present !== undefined && present.subnet !== subnet)
+        throw refuse(`the network exists with the subnet ${present.subnet}. Use that, or run weave network rm ${name}`);
+      const other = known.find(
+        (other) => other !== present && other.subnet && overlap(cidrOf(other.subnet), cidrOf(subnet)),
+      );
+      if (other) throw refuse(`overlaps ${other.subnet} of the network ${other.name}`);
+    }
+    known.push({ name, subnet });
+  }
+}
+
+function checkHostNetworks(file: ReadFile, mesh: Mesh, name: string, host: Host): void {
+  const { confinement } = host;
+  const granted = Array.isArray(confinement) ? confinement : undefined;
+  const uses: readonly (readonly [Path, string])[] = [
+    ...(granted ?? []).map((network, at) => [["confinement", at], network] as const),
+    ...Object.keys(host.expose).map((network) => [["expose", network], network] as const),
+    ...host.publish.map(({ network }, at) => [["publish", at, "network"], network] as const),
+    ...Object.keys(host.routes).map((network) => [["routes", network], defaultNetworkName] as const),
+  ];
+  for (const [path, network] of uses) {
+    const refuse = (reason: string) => file.errorAt(["hosts", name, ...path], reason);
+    const exists = Object.hasOwn(file.networks, network) || mesh.networks.some((known) => known.name === network);
+    // A confined host does not see all networks.
+    if (!exists && isOnAdmin(mesh)) throw refuse(`there is no network ${network}. Add it to networks`);
+    if (granted?.includes(network) === false) throw refuse(`needs the network ${network}, which the confinement lacks`);
+  }
+  if (granted !== undefined && isOnAdmin(mesh) && identityOf(file, mesh, name).member?.state === "admin")
+    throw file.errorAt(
+      ["hosts", name, "confinement"],
+      `cannot confine ${name}: it is an admin. Run weave recover --new on another host first`,
+    );
+}
+
+function checkRoutes(file: ReadFile, mesh: Mesh, name: string, { routes }: Host): void {
+  if (Object.keys(routes).length > routesPerHostMax)
+    throw file.errorAt(["hosts", name, "routes"], `a host has at most ${routesPerHostMax} routes`);
+  for (const [destination, { names }] of Object.entries(routes)) {
+    const path = ["hosts", name, "routes", destination];
+    if (overlapsRange(destination, mesh) && !isPartOf(cidrOf(mesh.range), cidrOf(destination)))
+      throw file.errorAt(path, `contains the mesh's range ${mesh.range}. Use smaller networks`);
+    if (Object.values(names).flat().length > routeNamesMax)
+      throw file.errorAt([...path, "names"], `a route has at most ${routeNamesMax} named addresses`);
+    for (const [given, addresses] of Object.entries(names)) {
+      const place = [...path, "names", given];
+      if (destination === "default") throw file.errorAt(place, "only a route to a LAN has names");
+      assertName(file, place, () => checkedName(given, mesh.domain));
+      const outside = addresses.find((address) => !hasAddress(destination, address));
+      if (outside !== undefined) throw file.errorAt(place, `${outside} is not an address of ${destination}`);
+    }
+  }
+}
+
+function checkNames(file: ReadFile, mesh: Mesh, name: string, host: Host): void {
+  const seen = new Set<string>();
+  for (const [given, addresses] of Object.entries(host.names)) {
+    const path = ["hosts", name, "names", given];
+    const whole = assertName(file, path, () =>
+      addresses.length > 0 ? checkedName(given, mesh.domain) : wholeName(given, mesh),
+    );
+    if (seen.has(whole)) throw file.errorAt(path, `${whole} is given twice`);
+    seen.add(whole);
+    const inside = addresses.find((address) => hasAddress(mesh.range, address));
+    if (inside !== undefined)
+      throw file.errorAt(path, `${inside} is in the mesh's range. Name a container with the label weave.name`);
+  }
+  for (const [network, { names }] of Object.entries(host.expose))
+    for (const [at, given] of names.entries()) {
+      const path = ["hosts", name, "expose", network, "names", at];
+      const whole = assertName(file, path, () => checkedName(given, mesh.domain));
+      if (whole.startsWith("*") && !seen.has(whole))
+        throw file.errorAt(path, `a wildcard needs an approval. Add "${given}": [] to the host's names`);
+    }
+}
+
+function checkPorts(file: ReadFile, name: string, { publish }: Host): void {
+  for (const [at, port] of publish.entries()) {
+    const path = ["hosts", name, "publish", at];
+    if (port.mayMove === (port.host !== undefined))
+      throw file.errorAt(path, "needs either host, with which the port stays, or mayMove: true");
+    if (port.host !== undefined && hostIn(file, port.host) === undefined)
+      throw file.errorAt([...path, "host"], `the file has no host ${port.host}. Add "${port.host}: {}" to hosts`);
+    const first = publish.find((other) => portsOverlap(other.ports.hostPorts, port.ports.hostPorts));
+    if (first !== undefined && first !== port)
+      throw file.errorAt([...path, "ports"], `overlaps ${portsText(first.ports.hostPorts)} of ${first.container}`);
+  }
+}
+
+function hasAddress(network: string, text: string): boolean {
+  const address = parseIpv4(text);
+  return address !== undefined && cidrContains(cidrOf(network), address);
+}
+
+function assertName(file: ReadFile, path: Path, read: () => string): string {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof WeaveError ? file.errorAt(path, error.message) : error;
+  }
+}

@@ -1,0 +1,89 @@
+/** `weave apply`, `weave diff` and `weave export`. */
+import { readFileSync } from "node:fs";
+import { text as textOf } from "node:stream/consumers";
+import { WeaveClient } from "../../api/client.ts";
+import { escapeControls } from "../../base/printable.ts";
+import { cliError } from "../error.ts";
+import { note, type OutputOptions, print, printLines } from "../output.ts";
+import { type ApplyOptions, applyFile, diffFile, exportMesh } from "./operations.ts";
+import type { Plan, UnacceptedHost } from "./plan.ts";
+import { type ReadFile, readMeshFile } from "./read.ts";
+import type { Step } from "./step.ts";
+
+type Options = ApplyOptions & OutputOptions;
+
+const signs = { add: "+", change: "~", remove: "-" } as const;
+
+export async function apply(path: string, options: Options): Promise<void> {
+  const [file, client] = [await load(path), new WeaveClient()];
+  const plan = await applyFile(client, file, options, (step) => {
+    if (!options.json) printLines(escapeControls(stepText(step)));
+  });
+  const { published } = await client.call("GET /v1/published");
+  const problems = published.flatMap(({ hostPorts, problem }) =>
+    problem ? `the published port ${hostPorts} ${problem}` : [],
+  );
+  report(
+    { ...plan, warnings: [...plan.warnings, ...problems] },
+    options,
+    plan.steps.length > 0 ? [] : ["Nothing to change on this host."],
+  );
+  if (plan.unaccepted.length === 0) return;
+  const hosts = plan.unaccepted.map(({ name }) => name).join(", ");
+  throw cliError("HOST_NOT_ACCEPTED", `applied the file, except for the grants to ${hosts}. Accept the keys first`, {
+    hosts,
+  });
+}
+
+export async function diff(path: string, options: Options): Promise<void> {
+  const plan = await diffFile(new WeaveClient(), await load(path), options);
+  report(plan, options, plan.steps.map(stepText));
+  if (plan.steps.length + plan.unaccepted.length > 0) process.exitCode = 1;
+}
+
+export async function exportFile({ json = false }: OutputOptions): Promise<void> {
+  const { file, text, leftOut } = await exportMesh(new WeaveClient());
+  for (const line of leftOut) note(escapeControls(`weave: warning: left out: ${line}`));
+  print({ json }, file, () => text);
+}
+
+async function load(path: string): Promise<ReadFile> {
+  if (path === "-") return readMeshFile("standard input", await textOf(process.stdin));
+  let text: string;
+  try {
+    text = readFileSync(path, "utf8");
+  } catch (error) {
+    throw cliError("MESH_FILE_INVALID", `cannot read ${path}: ${(error as Error).message}`, { file: path });
+  }
+  return readMeshFile(path, text);
+}
+
+/** `lines`: the beginning of the text. */
+function report({ steps, waiting, unaccepted, warnings }: Plan, options: Options, lines: readonly string[]): void {
+  const changes = steps.map(({ action, host, setting, replaces }) => ({
+    action,
+    host: host ?? null,
+    setting,
+    replaces: replaces ?? null,
+  }));
+  const waits = waiting.length === 0 ? [] : ["Waiting:", ...waiting.map(({ text }) => `  ${text}`)];
+  const text = [...lines, ...unaccepted.flatMap(unacceptedText), ...waits]
+    .map((line) => escapeControls(line))
+    .join("\n");
+  print(options, { changed: steps.length > 0, changes, waiting, unaccepted, warnings }, () => text);
+  if (!options.json) for (const warning of warnings) note(escapeControls(`weave: warning: ${warning}`));
+}
+
+function stepText({ action, host, setting, replaces }: Step): string {
+  const owner = replaces === undefined ? "" : `; replaces the setting of the admin ${replaces}`;
+  return `${signs[action]} ${host === undefined ? "" : `${host}: `}${setting}${owner}`;
+}
+
+function unacceptedText({ name, key, withheld }: UnacceptedHost): readonly string[] {
+  return [
+    `! ${name}: nobody has accepted the key of this host, so it does not get:`,
+    ...withheld.map((setting) => `    ${setting}`),
+    `  If weave host ls shows that it is your machine, run weave apply with --accept ${name}, or add to the host in the file:`,
+    `    key: ${key}`,
+  ];
+}

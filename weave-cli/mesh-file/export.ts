@@ -1,0 +1,253 @@
+/**
+ * Writes the present settings as a mesh file. A host's answer is only a claim, and the file would approve whatever it lists. So a
+ * setting that needs an approval is written only if an admin has given one (decision 0182). Pure.
+ */
+import { Document, isMap, isPair, isScalar, visit } from "yaml";
+import type { MemberView } from "../../api/members.ts";
+import type { GrantView, HostSettings } from "../../api/mesh-file.ts";
+import { WeaveError } from "../../base/error.ts";
+import { isFields } from "../../base/fields.ts";
+import { defaultNetworkName } from "../../features/networks/network.ts";
+import { idOf, readPorts } from "../../features/publish/ports.ts";
+import { cliError } from "../error.ts";
+import { commentOf } from "../manifest-text.ts";
+import { checkFile } from "./check.ts";
+import { grantText, includes, isInEffect } from "./grant-steps.ts";
+import { activeMembers, type Mesh, memberWith, overlapsRange, sameName, shortName } from "./mesh.ts";
+import { readMeshFile } from "./read.ts";
+import { isBlankNamespace } from "./shared-steps.ts";
+
+export interface Exported {
+  /** The content of the file. */
+  readonly file: object;
+  readonly text: string;
+  /** A sentence for each setting that the file lacks. */
+  readonly leftOut: readonly string[];
+}
+
+const heading = "# yaml-language-server: $schema=/usr/share/weave/mesh.schema.json";
+/** A collection whose JSON is shorter is written on one line. */
+const inlineLengthMax = 90;
+/** Each item of these fields has a line of its own, so that a change in git shows one item. */
+const blockKeys: ReadonlySet<unknown> = new Set(["expose", "routes", "publish"]);
+
+/** @throws EXPORT_INCOMPLETE, PEER_AMBIGUOUS */
+export function exportOf(mesh: Mesh): Exported {
+  const members = activeMembers(mesh).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const settingsOf = ({ key }: MemberView) => (key === mesh.self ? mesh.own : mesh.others.get(key));
+  const silent = members.flatMap((member) => (settingsOf(member) ? [] : member.name)).join(", ");
+  if (silent !== "") {
+    const text = `cannot export the mesh: no valid answer from ${silent}. Start each of these hosts, or remove it with weave host rm`;
+    throw cliError("EXPORT_INCOMPLETE", text, { hosts: silent });
+  }
+  const twin = members.find((member) => members.some((other) => other !== member && sameName(other.name, member.name)));
+  if (twin)
+    throw new WeaveError("PEER_AMBIGUOUS", `several hosts are called ${twin.name}. Run weave host rename`, {
+      peer: twin.name,
+    });
+
+  const entries = members.map((member) => new HostExport(mesh, member, settingsOf(member) as HostSettings));
+  const targets = new Set(entries.flatMap((entry) => entry.targets));
+  // Nodes and ephemeral hosts come and go, and would make each export differ.
+  const isListed = ({ member, fields }: HostExport) =>
+    (member.cluster === null && member.ephemeralSeconds === null) ||
+    targets.has(member.name) ||
+    Object.keys(fields).length > 0;
+  const listed = entries.filter(isListed);
+  const named = new Set(listed.flatMap((entry) => entry.networks));
+  const networks = mesh.networks.filter(
+    ({ name, ofRuntime }) => name !== defaultNetworkName && (!ofRuntime || named.has(name)),
+  );
+  const file = withoutEmpty({
+    networks: Object.fromEntries(networks.map(({ name, subnet, ipv6 }) => [name, withoutEmpty({ subnet, ipv6 })])),
+    hosts: Object.fromEntries(listed.map(({ member, fields }) => [member.name, { key: member.key, ...fields }])),
+    policies: mesh.policies
+      .filter((policy) => !isBlankNamespace(policy))
+      .toSorted((a, b) => (a.id < b.id ? -1 : 1))
+      .map(manifestOf),
+  });
+  const leftOut = entries.flatMap((entry) => entry.leftOut);
+  const text = [heading, ...leftOut.map((line) => commentOf(`Left out: ${line}`)), yamlOf(file)].join("\n");
+  assertValid(text, mesh);
+  return { file, text, leftOut };
+}
+
+/** A host may have answered with values that no router would store. @throws EXPORT_INCOMPLETE */
+function assertValid(text: string, mesh: Mesh): void {
+  try {
+    checkFile(readMeshFile("the export", text), mesh, false);
+  } catch (error) {
+    if (!(error instanceof WeaveError)) throw error;
+    throw cliError("EXPORT_INCOMPLETE", `cannot export the mesh, because a setting is not valid: ${error.message}`);
+  }
+}
+
+/** One host's entry in the file. */
+class HostExport {
+  readonly member: MemberView;
+  /** Without the key. */
+  readonly fields: object;
+  readonly leftOut: string[] = [];
+  /** The names of the networks and hosts that the entry refers to. */
+  readonly networks: string[] = [];
+  readonly targets: string[] = [];
+  readonly #mesh: Mesh;
+  readonly #grants: readonly GrantView[];
+  readonly #usedGrants = new Set<GrantView>();
+
+  constructor(mesh: Mesh, member: MemberView, claimed: HostSettings) {
+    this.member = member;
+    this.#mesh = mesh;
+    this.#grants = mesh.grants.filter((grant) => grant.host === member.key && isInEffect(grant, mesh));
+    const confinement = member.networks?.map(({ name }) => name);
+    this.networks.push(...(confinement ?? []));
+    const fields = withoutEmpty({
+      expose: this.#exposure(claimed),
+      routes: this.#routes(claimed),
+      usesRoutes: this.#take("route-use").map(({ id }) => id),
+      acceptsRoutes: claimed.acceptedRoutes.toSorted(),
+      names: this.#names(claimed),
+      publish: claimed.published.flatMap((port) => this.#port(port) ?? []),
+    });
+    // An empty confinement is the strictest one, and must stay.
+    this.fields = { ...(confinement && { confinement }), ...fields };
+    for (const grant of this.#grants.filter((grant) => !this.#usedGrants.has(grant)))
+      this.#leaveOut(grantText(grant, mesh), "the host has no such setting");
+  }
+
+  #exposure({ exposed }: HostSettings): object {
+    const entries = exposed.flatMap(({ network, from, names: claimed }) => {
+      if (!this.#mayUse(network, `exposure on ${network}`)) return [];
+      const names = claimed.filter((name) => !name.startsWith("*") || this.#isApproved("name", name, `name ${name}`));
+      return [[network, withoutEmpty({ from, names: names.map((name) => shortName(name, this.#mesh)) })] as const];
+    });
+    return sortedFields(entries);
+  }
+
+  #routes({ routes }: HostSettings): object {
+    const subnets = this.#grants.filter(({ kind, id }) => kind === "route" && overlapsRange(id, this.#mesh));
+    const entries = [...routes, ...subnets.map(({ id }) => ({ network: id, twoWay: false }))].flatMap(
+      ({ network, twoWay }) => {
+        const setting = `route ${network}`;
+        if (!this.#mayUse(defaultNetworkName, setting) || !this.#isApproved("route", network, setting)) return [];
+        const names = this.#grants.find(({ kind, id }) => kind === "route" && id === network)?.names ?? [];
+        return [[network, withoutEmpty({ twoWay, names: this.#addressesByName(names) })] as const];
+      },
+    );
+    return sortedFields(entries);
+  }
+
+  #names({ names, exposed }: HostSettings): object {
+    const isAdmin = this.member.state === "admin";
+    const approved = names.filter(({ name }) => isAdmin || this.#isApproved("name", name, `name ${name}`));
+    const wildcards = exposed.flatMap((exposure) => exposure.names).filter((name) => isAdmin && name.startsWith("*"));
+    const reserved = [...this.#take("name").map(({ id }) => id), ...wildcards];
+    const addresses = approved.flatMap(({ name, addresses }) => addresses.map((address) => ({ name, address })));
+    return {
+      ...sortedFields(reserved.map((name) => [shortName(name, this.#mesh), []])),
+      ...this.#addressesByName(addresses),
+    };
+  }
+
+  #port({ name, network, ports, masquerade, host }: HostSettings["published"][number]): object | undefined {
+    const setting = `published port ${ports} to ${name}`;
+    const [target, parsed] = [memberWith(this.#mesh, host), readPorts(ports)];
+    if (parsed === undefined) return this.#leaveOut(setting, "the ports are not valid");
+    if (host !== null && target === undefined) return this.#leaveOut(setting, "its container's host is unknown");
+    // The name of a removed host may belong to another one now, which the file would accept by its key.
+    if (target?.state === "ejected") return this.#leaveOut(setting, `its container's host ${target.name} was removed`);
+    if (!this.#mayUse(network, setting)) return undefined;
+    const id = idOf({ network, name, ports: parsed.ports });
+    if (masquerade || host === this.member.key) this.#take("publish", id);
+    else if (!this.#isApproved("publish", id, setting)) return undefined;
+    if (target) this.targets.push(target.name);
+    return withoutEmpty({
+      ports: ports.replace(/\/tcp$/, ""),
+      container: name,
+      host: target?.name,
+      mayMove: host === null,
+      network: network === defaultNetworkName ? undefined : network,
+      masquerade,
+    });
+  }
+
+  #addressesByName(names: GrantView["names"]): object {
+    const groups = Map.groupBy(names, ({ name }) => shortName(name, this.#mesh));
+    return sortedFields(
+      Array.from(groups, ([name, all]) => [
+        name,
+        all.length === 1 ? all[0]?.address : all.map(({ address }) => address).toSorted(),
+      ]),
+    );
+  }
+
+  /** Returns the host's approvals of this kind, or those that permit `id`, and notes that the file has them. */
+  #take(kind: GrantView["kind"], id?: string): readonly GrantView[] {
+    const found = this.#grants.filter((grant) => includes(grant, { kind, id: id ?? grant.id }));
+    for (const grant of found) if (id === undefined || grant.id === id) this.#usedGrants.add(grant);
+    return found.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  }
+
+  /** An admin could approve its settings itself. */
+  #isApproved(kind: GrantView["kind"], id: string, setting: string): boolean {
+    if (this.#take(kind, id).length > 0 || (kind === "name" && this.member.state === "admin")) return true;
+    this.#leaveOut(setting, "no admin has approved it");
+    return false;
+  }
+
+  #mayUse(network: string, setting: string): boolean {
+    const isNamed = ({ name }: { readonly name: string }) => name === network;
+    const mayUse = this.#mesh.networks.some(isNamed) && this.member.networks?.some(isNamed) !== false;
+    if (mayUse) this.networks.push(network);
+    else this.#leaveOut(setting, `the host may not use the network ${network}`);
+    return mayUse;
+  }
+
+  #leaveOut(setting: string, reason: string): undefined {
+    this.leftOut.push(`${this.member.name}: ${setting}, because ${reason}`);
+  }
+}
+
+function manifestOf({ id, content }: Mesh["policies"][number]): object {
+  const [kind, name, second] = id.split("/");
+  if (kind === "policy")
+    return {
+      apiVersion: "networking.k8s.io/v1",
+      kind: "NetworkPolicy",
+      metadata: { name: second, namespace: name },
+      spec: content,
+    };
+  if (kind === "cluster-policy")
+    return {
+      apiVersion: "policy.networking.k8s.io/v1alpha2",
+      kind: "ClusterNetworkPolicy",
+      metadata: { name },
+      spec: content,
+    };
+  const { "kubernetes.io/metadata.name": _name, ...labels } = isFields(content) ? content : {};
+  return { apiVersion: "v1", kind: "Namespace", metadata: { name, labels } };
+}
+
+function sortedFields(entries: readonly (readonly [string, unknown])[]): object {
+  return Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** Leaves out the fields that have their default: absent, false or empty. */
+function withoutEmpty(fields: Readonly<Record<string, unknown>>): object {
+  const isEmpty = (value: unknown) => !value || (typeof value === "object" && Object.keys(value).length === 0);
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value)));
+}
+
+/** Quotes each text that YAML 1.1 would take for something else, such as `no` or `2222:22`. */
+function yamlOf(file: object): string {
+  const document = new Document(file, { version: "1.1", aliasDuplicateObjects: false });
+  visit(document, {
+    Collection: (_key, node, path) => {
+      const parent = path.at(-1);
+      const isList = isPair(parent) && isScalar(parent.key) && blockKeys.has(parent.key.value);
+      const isSection = path.length <= 3 || isList || (isMap(node) && path.length === 5 && node.has("key"));
+      node.flow = !isSection && JSON.stringify(node).length < inlineLengthMax;
+    },
+  });
+  return document.toString({ lineWidth: 0, directives: false }).trimEnd();
+}

@@ -1,0 +1,219 @@
+/** Plans a host's own part of a mesh file: its exposure, routes, names and published ports. Pure. */
+import type { MemberView } from "../../api/members.ts";
+import type { HostSettings } from "../../api/mesh-file.ts";
+import { usableNetworks } from "../../api/network-limit.ts";
+import { cidrContains, parseCidr } from "../../base/address.ts";
+import { exposedOwner } from "../../features/containers/owners.ts";
+import { defaultNetworkName } from "../../features/networks/network.ts";
+import { mappingText, overlap, portsText, readPorts } from "../../features/publish/ports.ts";
+import { identityOf, memberWith, overlapsRange, sameName, serviceOf, shortName, wholeName } from "./mesh.ts";
+import type { Path } from "./read.ts";
+import type { Host, Port } from "./schema.ts";
+import { type Call, call, lacking, type Planning, type Step, type Wait } from "./step.ts";
+
+export interface HostPlanning extends Planning {
+  /** As the file spells it. */
+  readonly name: string;
+  readonly host: Host;
+  readonly member: MemberView;
+}
+
+type Planned = readonly (Step | Wait)[];
+type Published = HostSettings["published"][number];
+
+/** `present`: the settings that the host has now. */
+export function hostSteps(planning: HostPlanning, present: HostSettings): Planned {
+  return [exposureSteps, routeSteps, acceptanceSteps, nameSteps, portSteps].flatMap((steps) =>
+    steps(planning, present),
+  );
+}
+
+/** Returns the functions that make the steps of one host. */
+export function stepsFor({ name }: HostPlanning) {
+  const make = (phase: Step["phase"], action: Step["action"]) => (path: Path, setting: string, request: Call) =>
+    ({ phase, action, host: name, setting, path: ["hosts", name, ...path], call: request }) satisfies Step;
+  return {
+    add: make("open", "add"),
+    widen: make("open", "change"),
+    narrow: make("close", "change"),
+    remove: make("close", "remove"),
+  };
+}
+
+/** Undefined: the host can use the network, or the admin's steps of this run see to that. */
+function waitForNetwork(
+  { file, mesh, name, member }: HostPlanning,
+  network: string,
+  setting: string,
+): Wait | undefined {
+  const isCreated = memberWith(mesh, mesh.self)?.state === "admin" && Object.hasOwn(file.networks, network);
+  const exists = isCreated || mesh.networks.some((known) => known.name === network);
+  if (exists && usableNetworks(member)?.includes(network) !== false) return undefined;
+  return { waitsFor: null, text: `${name}: ${setting} waits until ${name} may use the network ${network}` };
+}
+
+/** Undefined: the host may publish the name. */
+function waitForApproval({ mesh, name, member }: HostPlanning, whole: string): Wait | undefined {
+  const isApproved = mesh.grants.some(({ kind, host, id }) => kind === "name" && host === member.key && id === whole);
+  if (isApproved || member.state === "admin") return undefined;
+  const text = `${name}: the name ${shortName(whole, mesh)} waits for an admin's approval. Then run weave apply on ${name} again`;
+  return { waitsFor: null, text };
+}
+
+function exposureSteps(planning: HostPlanning, { exposed }: HostSettings): Planned {
+  const { host, mesh, prune } = planning;
+  const { add, remove } = stepsFor(planning);
+  const unwanted = exposed.filter(({ network }) => prune && !Object.hasOwn(host.expose, network));
+  const hidden = unwanted.map(({ network }) =>
+    remove(["expose"], `exposure on ${network}`, call("POST /v1/hide", { network })),
+  );
+  const wanted = Object.entries(host.expose).flatMap(([network, { from, names: given }]): Planned => {
+    const [path, setting] = [["expose", network], `exposure on ${network}`];
+    const present = exposed.find((exposure) => exposure.network === network);
+    const wait = waitForNetwork(planning, network, setting);
+    if (wait) return [wait];
+    const names = given.map((text) => wholeName(text, mesh));
+    const [closed, opened] = [lacking(present?.from ?? [], from), lacking(from, present?.from ?? [])];
+    const expose = (origins: readonly string[]) => call("POST /v1/expose", { network, from: origins });
+    const steps: (Step | Wait)[] = [];
+    if (closed.length > 0)
+      steps.push(remove(path, `${setting} from ${closed.join(", ")}`, expose(lacking(from, opened))));
+    if (present === undefined || opened.length > 0)
+      steps.push(
+        add(path, opened.length > 0 ? `${setting} from ${opened.join(", ")}` : setting, expose(lacking(from, []))),
+      );
+    for (const name of lacking(present?.names ?? [], names)) {
+      const request = call("DELETE /v1/names", { container: exposedOwner, name });
+      steps.push(remove(path, `name ${shortName(name, mesh)} on ${network}`, request));
+    }
+    for (const name of lacking(names, present?.names ?? [])) {
+      const step = add(path, `name ${shortName(name, mesh)} on ${network}`, call("POST /v1/expose", { network, name }));
+      steps.push((name.startsWith("*") ? waitForApproval(planning, name) : undefined) ?? step);
+    }
+    return steps;
+  });
+  return [...hidden, ...wanted];
+}
+
+function routeSteps(planning: HostPlanning, { routes }: HostSettings): Planned {
+  const { host, mesh, prune } = planning;
+  const { add, widen, narrow, remove } = stepsFor(planning);
+  const removed = routes
+    .filter(({ network }) => prune && !Object.hasOwn(host.routes, network))
+    .map(({ network }) => remove(["routes"], `route ${network}`, call("DELETE /v1/routes", { network })));
+  const wanted = Object.entries(host.routes).flatMap(([network, { twoWay }]): Planned => {
+    const present = routes.find((route) => route.network === network);
+    if (overlapsRange(network, mesh) || present?.twoWay === twoWay) return [];
+    const setting = `route ${network}${twoWay ? ", two-way" : present ? ", no longer two-way" : ""}`;
+    const make = present === undefined ? add : twoWay ? widen : narrow;
+    const step = make(["routes", network], setting, call("PUT /v1/routes", { network, twoWay }));
+    return [waitForNetwork(planning, defaultNetworkName, setting) ?? step];
+  });
+  return [...removed, ...wanted];
+}
+
+function acceptanceSteps(planning: HostPlanning, { acceptedRoutes }: HostSettings): Planned {
+  const { add, remove } = stepsFor(planning);
+  const wanted = planning.host.acceptsRoutes;
+  const isWithin = (part: string, whole: string) => {
+    const [inner, outer] = [parseCidr(part), parseCidr(whole)];
+    return inner && outer && inner.prefixLength > outer.prefixLength && cidrContains(outer, inner.address);
+  };
+  // The router takes back all acceptances within a network at once, and none within one that stays.
+  const removed = (planning.prune ? lacking(acceptedRoutes, wanted) : []).filter(
+    (network) => ![...acceptedRoutes, ...wanted].some((other) => isWithin(network, other)),
+  );
+  const staying = acceptedRoutes.filter((network) => !removed.some((other) => isWithin(network, other)));
+  const path = ["acceptsRoutes"];
+  return [
+    ...removed.map((network) =>
+      remove(path, `acceptance of routes within ${network}`, call("DELETE /v1/routes/accepted", { network })),
+    ),
+    ...lacking(wanted, staying).map((network) =>
+      add(path, `acceptance of routes within ${network}`, call("PUT /v1/routes/accepted", { network })),
+    ),
+  ];
+}
+
+function nameSteps(planning: HostPlanning, { names }: HostSettings): Planned {
+  const { host, mesh, prune } = planning;
+  const { add, remove } = stepsFor(planning);
+  const wanted = new Map(Object.entries(host.names).map(([text, addresses]) => [wholeName(text, mesh), addresses]));
+  const settingOf = (name: string, addresses: readonly string[]) =>
+    `name ${shortName(name, mesh)} for ${addresses.join(", ")}`;
+  const removed = names.flatMap(({ name, addresses: present }) => {
+    const addresses = lacking(present, wanted.get(name) ?? (prune ? [] : present));
+    if (addresses.length === 0) return [];
+    return remove(["names"], settingOf(name, addresses), call("DELETE /v1/names", { name, addresses }));
+  });
+  const added = [...wanted].flatMap(([name, given]) => {
+    const present = names.flatMap((known) => (known.name === name ? known.addresses : []));
+    const addresses = lacking(given, present);
+    if (addresses.length === 0) return [];
+    const setting = settingOf(name, addresses);
+    const step = add(["names", shortName(name, mesh)], setting, call("POST /v1/names", { name, addresses }));
+    return waitForNetwork(planning, defaultNetworkName, setting) ?? waitForApproval(planning, name) ?? step;
+  });
+  return [...removed, ...added];
+}
+
+function portText({ name, network, ports, masquerade }: Omit<Published, "host">, host: string | undefined): string {
+  const details = [network !== defaultNetworkName && `network ${network}`, masquerade && "masqueraded"];
+  return [`published port ${ports} to ${name} on ${host ?? "any host"}`, ...details.filter(Boolean)].join(", ");
+}
+
+function portSteps(planning: HostPlanning, { published }: HostSettings): Planned {
+  const { host, mesh, prune } = planning;
+  const { add, remove } = stepsFor(planning);
+  const hostPortsOf = ({ ports }: Published) => readPorts(ports)?.hostPorts;
+  const overlapping = ({ ports }: Port) =>
+    published.filter((present) => {
+      const hostPorts = hostPortsOf(present);
+      return hostPorts !== undefined && overlap(hostPorts, ports.hostPorts);
+    });
+  const kept = new Set<Published>();
+  const replaced = new Set<Published>();
+  const wanted = host.publish.flatMap((port, at): Planned => {
+    const { network, name } = serviceOf(port, mesh);
+    const request = { name, network, ports: mappingText(port.ports), masquerade: port.masquerade };
+    const setting = portText(request, port.host);
+    const target = targetOf(planning, port, setting);
+    const same = overlapping(port).find(
+      (present) =>
+        portText(present, undefined) === portText(request, undefined) &&
+        // While the name has no accepted key, the port stays with the host that had the name.
+        (present.host === target.key ||
+          (target.wait && sameName(memberWith(mesh, present.host)?.name ?? "", port.host ?? ""))),
+    );
+    if (same !== undefined) kept.add(same);
+    if (same !== undefined && same.host === target.key) return [];
+    const wait = waitForNetwork(planning, network, setting) ?? target.wait;
+    if (wait) return [wait];
+    for (const present of overlapping(port)) replaced.add(present);
+    const binding = typeof target.key === "string" ? { host: target.key } : { mayMove: true };
+    return [add(["publish", at], setting, call("PUT /v1/published", { ...request, ...binding, mayBeAbsent: true }))];
+  });
+  const removed = published.flatMap((present) => {
+    const hostPorts = hostPortsOf(present);
+    if (hostPorts === undefined || kept.has(present) || !(prune || replaced.has(present))) return [];
+    const setting = portText(
+      present,
+      present.host === null ? undefined : (memberWith(mesh, present.host)?.name ?? present.host),
+    );
+    return remove(["publish"], setting, call("DELETE /v1/published", { ports: portsText(hostPorts) }));
+  });
+  return [...removed, ...wanted];
+}
+
+/** The key of the host that gets the port's visitors; null: any host. With `wait`, no port may be bound to that key yet. */
+function targetOf(planning: HostPlanning, { host }: Port, setting: string): { key?: string | null; wait?: Wait } {
+  const { file, mesh, name, member } = planning;
+  if (host === undefined) return { key: null };
+  if (sameName(host, name)) return { key: member.key };
+  const identity = identityOf(file, mesh, host);
+  if (identity.member === undefined)
+    return { wait: { waitsFor: host, text: `${name}: ${setting} waits until ${identity.reason}` } };
+  if (identity.isAccepted) return { key: identity.member.key };
+  const text = `${name}: ${setting} waits until an admin accepts ${host}: weave apply --accept ${host}. Then run weave apply on ${name} again`;
+  return { key: identity.member.key, wait: { waitsFor: null, text } };
+}

@@ -1,0 +1,189 @@
+/** The pure parts. `test/lab/mesh-file-properties.nightly.test.ts` runs random files against real routers. */
+import { readFileSync } from "node:fs";
+import { Ajv } from "ajv";
+import { describe, expect, test } from "vitest";
+import { parse } from "yaml";
+import type { MemberView } from "../../api/members.ts";
+import type { HostSettings } from "../../api/mesh-file.ts";
+import { checkFile } from "./check.ts";
+import { exportOf } from "./export.ts";
+import { jsonSchemaText } from "./generate-schema.ts";
+import type { Mesh } from "./mesh.ts";
+import { planOf } from "./plan.ts";
+import { readMeshFile } from "./read.ts";
+
+const [home, vps, gone] = ["a", "b", "c"].map((digit) => digit.repeat(64)) as [string, string, string];
+const nothing: HostSettings = { exposed: [], routes: [], acceptedRoutes: [], names: [], published: [] };
+const member = (key: string, name: string, state: MemberView["state"], networks?: readonly string[]): MemberView => ({
+  key,
+  name,
+  state,
+  id: name,
+  by: null,
+  at: 0,
+  reachable: true,
+  invitation: null,
+  ephemeralSeconds: null,
+  cluster: null,
+  limit: null,
+  networks: networks?.map((name) => ({ name, subnet: null })) ?? null,
+});
+const network = (name: string, subnet: string, ofRuntime = false) => ({
+  name,
+  subnet,
+  ipv6: false,
+  users: [],
+  ofRuntime,
+});
+const mesh: Mesh = {
+  self: home,
+  range: "10.32.0.0/13",
+  domain: "weave.internal",
+  own: nothing,
+  networks: [
+    network("weave", "10.32.0.0/13"),
+    network("shared", "10.36.1.0/24"),
+    network("shop_back", "10.36.2.0/24", true),
+  ],
+  policies: [],
+  grants: [],
+  confinements: [],
+  accepted: [],
+  others: new Map(),
+  members: [member(home, "home", "admin"), member(vps, "vps", "member", ["weave"]), member(gone, "vps", "ejected")],
+};
+
+function plan(text: string, changes: Partial<Mesh> = {}, prune = false, accept: readonly string[] = []) {
+  const planning = { file: readMeshFile("f", text), mesh: { ...mesh, ...changes }, prune };
+  checkFile(planning.file, planning.mesh, prune);
+  const planned = planOf(planning, accept);
+  return { ...planned, lines: planned.steps.map(({ action, setting }) => `${action} ${setting}`) };
+}
+
+const guide = readFileSync(new URL("../../docs/guides/mesh-file.md", import.meta.url), "utf8");
+const example = /```yaml\n(.*?)```/s.exec(guide)?.[1] ?? "";
+
+describe("the JSON Schema", () => {
+  const text = readFileSync(new URL("mesh.schema.json", import.meta.url), "utf8");
+  test("is current", () => expect(text, "run node weave-cli/mesh-file/generate-schema.ts").toBe(jsonSchemaText()));
+
+  test("accepts the guide's file, as weave does, and no mistyped field", () => {
+    const isValid = new Ajv({ strict: false }).compile(JSON.parse(text));
+    expect(isValid(parse(example))).toBe(true);
+    expect(plan(example).lines).toContain("add policy shop/db");
+    expect(isValid(parse(example.replace("container:", "contaner:")))).toBe(false);
+  });
+});
+
+const policy = (spec: string) =>
+  `policies:\n- apiVersion: networking.k8s.io/v1\n  kind: NetworkPolicy\n  metadata: { name: db }\n  spec:\n    ${spec}`;
+
+test.each([
+  ["", "f:1: the file is empty"],
+  ["hosts: {}\n---\nhosts: {}", "f:2: a mesh file has one YAML document"],
+  ["hosts:\n  vps: {}\n  vps: {}", "f:3: Map keys must be unique"],
+  ["hosts:\n  vps: {}\n  VPS: {}", "f:3: hosts.VPS: has the same name or key as vps"],
+  ["\nhosts: [vps]", "f:2: hosts: must be a mapping, not a list"],
+  ["\nhosts: { constructor: {} }", "f:2: hosts: must be a mapping without the key constructor"],
+  ["hosts:\n  vps:\n    confinment: [weave]", 'f:3: hosts.vps.confinment: unknown field "confinment"'],
+  ["hosts:\n  vps:\n    confinement:", "f:3: hosts.vps.confinement: must be a list of networks, or none, not null"],
+  ["hosts:\n  home:\n    confinement: [weave]", "f:3: hosts.home.confinement: cannot confine home: it is an admin"],
+  [
+    "hosts:\n  vps:\n    confinement: [weave]\n    expose:\n      shared: {}",
+    "f:5: hosts.vps.expose.shared: needs the network shared",
+  ],
+  [
+    "hosts:\n  vps:\n    routes:\n      192.168.5.1/24: {}",
+    'f:4: hosts.vps.routes["192.168.5.1/24"]: must be default, or a network',
+  ],
+  ["hosts:\n  vps:\n    routes:\n      192.168.5.0/24:\n        names: { a: 192.168.6.1 }", "f:5: "],
+  [
+    "hosts:\n  vps:\n    publish:\n    - { ports: 80, mayMove: true }",
+    "f:4: hosts.vps.publish[0].container: is missing",
+  ],
+  [
+    "hosts:\n  vps:\n    publish:\n    - { ports: 80, container: a, host: hom }",
+    "f:4: hosts.vps.publish[0].host: the file has no host hom",
+  ],
+  [
+    "hosts:\n  vps:\n    publish:\n    - { ports: 80, container: a, host: vps }\n    - { ports: 79-81, container: b, host: vps }",
+    "f:5: hosts.vps.publish[1].ports: overlaps 80/tcp",
+  ],
+  [
+    "networks:\n  shared:\n    subnet: 10.36.3.0/24",
+    "f:3: networks.shared.subnet: the network exists with the subnet 10.36.1.0/24",
+  ],
+  ["networks:\n  other:\n    subnet: 10.36.2.0/25", "f:3: networks.other.subnet: overlaps 10.36.2.0/24"],
+  [policy("podSelector: {}\n    ingress:\n    - from:"), "f:8: db: spec.ingress[0].from"],
+  [
+    policy("podSelector: {}\n    ingress:\n    - ports: [{ port: .inf }]"),
+    "f:8: policies[0].spec.ingress[0].ports[0].port: has a value that JSON cannot hold",
+  ],
+])("an error names its line: %j", (text, message) => expect(() => plan(text)).toThrow(message));
+
+describe("a grant", () => {
+  const file = (key = "") => `hosts: { vps: { ${key && `key: ${key},`} confinement: none, routes: { default: {} } } }`;
+  const granted = ["change confinement none (was [weave])", "add approval of the route default"];
+
+  test.each([
+    ["no key", file(), []],
+    ["the key of the removed host", file(gone), []],
+    ["an acceptance of the removed host", file(), [{ key: gone, name: "vps" }]],
+    ["an acceptance under another name", file(), [{ key: vps, name: "friend" }]],
+  ])("is withheld with %s", (_, text, accepted) => {
+    expect(plan(text, { accepted })).toMatchObject({ steps: [], unaccepted: [{ name: "vps", key: vps }] });
+  });
+
+  test("is given with the key in the file, an acceptance, or the flag", () => {
+    expect(plan(file(vps)).lines).toEqual(granted);
+    expect(plan(file(gone), { accepted: [{ key: vps, name: "vps" }] }).lines).toEqual(granted);
+    for (const flag of ["vps", vps])
+      expect(plan(file(), {}, false, [flag]).lines).toEqual([`add acceptance of the key ${vps}`, ...granted]);
+    expect(() => plan(file(), {}, false, [gone])).toThrow("cannot accept");
+  });
+
+  test("of visitors waits for the key of the container's host, and a policy's host causes a warning", () => {
+    const text = `hosts: { vps: {}, home: { publish: [{ ports: 80, container: web, host: vps, masquerade: true }] } }\n${policy("podSelector: { matchLabels: { weave.host: vps } }")}`;
+    expect(plan(text)).toMatchObject({
+      lines: ["add policy default/db"],
+      warnings: [expect.stringContaining("ANYWAY")],
+    });
+    expect(plan(text, { accepted: [{ key: vps, name: "vps" }] })).toMatchObject({ steps: { length: 2 }, warnings: [] });
+  });
+});
+
+test("--prune leaves a confinement, a runtime's network, and a host that the file does not name", () => {
+  const grants = [{ kind: "route", host: vps, id: "default", names: [], by: home }] as const;
+  expect(plan("hosts: {}", { grants }, true).lines).toEqual(["remove network shared"]);
+  expect(plan("hosts: { vps: {} }", { grants }, true).lines).toEqual([
+    "remove approval of the route default",
+    "remove network shared",
+  ]);
+  expect(plan("hosts: { vps: {} }", { grants }).lines).toEqual([]);
+});
+
+test("a host's answer puts no grant into an export", () => {
+  const port = { name: "db", network: "weave", ports: "5432/tcp", masquerade: false, host: home };
+  const claimed: HostSettings = {
+    exposed: [
+      { network: "weave", from: [], names: ["*.apps.weave.internal"] },
+      { network: "shop_back", from: [], names: [] },
+    ],
+    routes: [
+      { network: "default", twoWay: false },
+      { network: "x\nhosts: { vps: { confinement: none } }", twoWay: false },
+    ],
+    acceptedRoutes: [],
+    names: [{ name: "bank.weave.internal", addresses: ["192.0.2.7"] }],
+    published: [
+      port,
+      { ...port, ports: "1/tcp", host: null },
+      { ...port, ports: "2/tcp", host: vps },
+      { ...port, ports: "3/tcp", masquerade: true },
+    ],
+  };
+  const others = new Map([[vps, claimed]]);
+  const { text, leftOut } = exportOf({ ...mesh, others });
+  expect(leftOut).toHaveLength(7);
+  expect(plan(text, { others })).toMatchObject({ steps: [], unaccepted: [] });
+});

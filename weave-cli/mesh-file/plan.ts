@@ -1,0 +1,172 @@
+/** Compares a mesh file with the mesh: the steps that this host runs, in their order, and what waits for other hosts. Pure. */
+import { unacceptedGrant } from "../../api/network-limit.ts";
+import { isFields } from "../../base/fields.ts";
+import { hostLabel } from "../../features/policy/objects/owner-labels.ts";
+import { cliError } from "../error.ts";
+import { grantSteps } from "./grant-steps.ts";
+import { type HostPlanning, hostSteps } from "./host-steps.ts";
+import { activeMembers, hostIn, identityOf, isOnAdmin, type Mesh, memberWith, sameName } from "./mesh.ts";
+import { networkSteps, policySteps } from "./shared-steps.ts";
+import { call, isStep, type Planning, phases, type Step, type Wait } from "./step.ts";
+
+export interface UnacceptedHost {
+  readonly name: string;
+  readonly key: string;
+  /** The grants that it does not get. */
+  readonly withheld: readonly string[];
+}
+
+export interface Plan {
+  readonly steps: readonly Step[];
+  readonly waiting: readonly Wait[];
+  readonly unaccepted: readonly UnacceptedHost[];
+  readonly warnings: readonly string[];
+}
+
+/** `accept`: the names or keys from `--accept`. @throws HOST_NOT_ACCEPTED if one of them is not a member that the file names */
+export function planOf(given: Planning, accept: readonly string[]): Plan {
+  const acceptances = acceptanceSteps(given, accept);
+  const accepted = [...given.mesh.accepted, ...acceptances.map(({ accepted }) => accepted)];
+  const planning = { ...given, mesh: { ...given.mesh, accepted } };
+  const { items, unaccepted } = isOnAdmin(given.mesh)
+    ? adminsPart(planning)
+    : { items: missingGrants(planning), unaccepted: [] };
+  const all = [...acceptances.map(({ step }) => step), ...items, ...ownPart(planning)];
+  return {
+    steps: all.filter(isStep).toSorted((a, b) => phases.indexOf(a.phase) - phases.indexOf(b.phase)),
+    waiting: all.flatMap((item) => (isStep(item) ? [] : item)),
+    unaccepted,
+    warnings: warningsOf(planning),
+  };
+}
+
+function acceptanceSteps({ file, mesh }: Planning, accept: readonly string[]) {
+  const named = [...Object.keys(file.hosts), ...hostsInPolicies(file.policies.map(({ content }) => content))];
+  return [...new Set(accept)].flatMap((text) => {
+    const refuse = (reason: string) =>
+      cliError("HOST_NOT_ACCEPTED", `cannot accept ${text}: ${reason}`, { hosts: text });
+    if (!isOnAdmin(mesh)) throw refuse("this host is not an admin. Use --accept on an admin");
+    const name = activeMembers(mesh).find(({ key }) => key === text)?.name ?? text;
+    if (!named.some((other) => sameName(other, name))) throw refuse(`the file does not name a host ${name}`);
+    const identity = identityOf(file, mesh, name);
+    if (identity.member === undefined) throw refuse(`wait until ${identity.reason}`);
+    if (name !== text && identity.member.key !== text) throw refuse(`the file has another key for ${name}`);
+    if (identity.isAccepted) return [];
+    const accepted = { key: identity.member.key, name: identity.member.name };
+    const step: Step = {
+      phase: "close",
+      action: "add",
+      host: name,
+      setting: `acceptance of the key ${accepted.key}`,
+      path: ["hosts", name],
+      call: call("PUT /v1/settings/accepted", accepted),
+    };
+    return { accepted, step };
+  });
+}
+
+/** This host's root has chosen the file, so the host's name is enough for its own part. */
+function ownPlanning(planning: Planning): HostPlanning | undefined {
+  const member = memberWith(planning.mesh, planning.mesh.self);
+  const entry = member && hostIn(planning.file, member.name);
+  return member && entry && { ...planning, member, name: entry[0], host: entry[1] };
+}
+
+function ownPart(planning: Planning): readonly (Step | Wait)[] {
+  const own = ownPlanning(planning);
+  return own === undefined ? [] : [...hostSteps(own, planning.mesh.own), ...waitForLimit(own)];
+}
+
+/** On a host that is not an admin. */
+function missingGrants(planning: Planning): readonly Wait[] {
+  const own = ownPlanning(planning);
+  if (own === undefined) return [];
+  const admins = planning.mesh.members.flatMap(({ name, state }) => (state === "admin" ? name : [])).join(" or ");
+  return grantSteps(own).map((item) =>
+    isStep(item)
+      ? { waitsFor: null, text: `${stepText(item)} waits for weave apply on ${admins || "an admin"}` }
+      : item,
+  );
+}
+
+function adminsPart(planning: Planning) {
+  const { file, mesh } = planning;
+  const items: (Step | Wait)[] = [...networkSteps(planning), ...policySteps(planning)];
+  const unaccepted: UnacceptedHost[] = [];
+  for (const [name, host] of Object.entries(file.hosts)) {
+    const identity = identityOf(file, mesh, name);
+    if (identity.member === undefined) {
+      items.push({ waitsFor: name, text: `${name}: its part waits until ${identity.reason}` });
+      continue;
+    }
+    const forHost = { ...planning, name, host, member: identity.member };
+    const grants = grantSteps(forHost);
+    const withheld = grants.filter(isStep).filter(({ phase }) => !identity.isAccepted && phase === "open");
+    if (withheld.length > 0)
+      unaccepted.push({ name, key: identity.member.key, withheld: withheld.map(({ setting }) => setting) });
+    // A step that only takes access away is safe for any key.
+    items.push(...grants.filter((item) => !isStep(item) || !withheld.includes(item)));
+    if (identity.member.key !== mesh.self) items.push(...waitForHost(forHost), ...waitForLimit(forHost));
+  }
+  return { items, unaccepted };
+}
+
+function waitForHost(planning: HostPlanning): readonly Wait[] {
+  const { mesh, name, member } = planning;
+  const present = mesh.others.get(member.key);
+  if (present === undefined) return [];
+  if (present === null) return [{ waitsFor: name, text: `${name}: it does not answer, so its own part is unknown` }];
+  const command = `weave apply${planning.prune ? " --prune" : ""}`;
+  return hostSteps(planning, present).map((item) =>
+    isStep(item) ? { waitsFor: name, text: `${stepText(item)} waits for ${command} on ${name}` } : item,
+  );
+}
+
+/** A file never raises the limit of a host that joined for some networks: its root may have got the file from the admin (decision 0160). */
+function waitForLimit({ name, host, member }: HostPlanning): readonly Wait[] {
+  const grant = host.confinement === undefined ? undefined : unacceptedGrant(member);
+  if (grant === undefined) return [];
+  return [{ waitsFor: name, text: `${name}: the use of ${grant.networks} waits for its root to run ${grant.command}` }];
+}
+
+function warningsOf(planning: Planning): readonly string[] {
+  const { file, mesh } = planning;
+  if (!isOnAdmin(mesh))
+    return ownPlanning(planning)
+      ? []
+      : [`the file has no host ${memberWith(mesh, mesh.self)?.name}, so nothing in it is for this host`];
+  const outdated = Object.entries(file.hosts).flatMap(([name, { key }]) => {
+    const identity = identityOf(file, mesh, name);
+    if (key === undefined || identity.member === undefined || identity.member.key === key || !identity.isAccepted)
+      return [];
+    return `${file.placeOf(["hosts", name, "key"])}: ${name} has a new key. Write it there: ${identity.member.key}`;
+  });
+  return [...outdated, ...policyWarnings(planning, mesh)];
+}
+
+/** Routers match `weave.host` by the name. To withhold the policy would leave its containers without protection. */
+function policyWarnings({ file }: Planning, mesh: Mesh): readonly string[] {
+  return file.policies.flatMap(({ content }, at) =>
+    hostsInPolicies(content).flatMap((name) => {
+      const identity = identityOf(file, mesh, name);
+      const start = `${file.placeOf(["policies", at])}: the policy names the host ${name}`;
+      if (identity.member !== undefined)
+        return identity.isAccepted
+          ? []
+          : `${start}, whose key nobody has accepted. The policy applies to that host ANYWAY. If it is not your machine, run weave host rm ${identity.member.id}. If it is, use --accept ${name}`;
+      return `${start}, and applies to ANY host that has or takes this name`;
+    }),
+  );
+}
+
+/** The values of the label `weave.host` in all selectors. */
+function hostsInPolicies(value: unknown): readonly string[] {
+  if (typeof value !== "object" || value === null) return [];
+  const own = isFields(value) ? [value[hostLabel], value["key"] === hostLabel && value["values"]].flat() : [];
+  const names = own.filter((name) => typeof name === "string");
+  return [...new Set([...names, ...Object.values(value).flatMap(hostsInPolicies)])];
+}
+
+function stepText({ host, action, setting }: Step): string {
+  return `${host}: ${action === "remove" ? "the removal of the " : ""}${setting}`;
+}

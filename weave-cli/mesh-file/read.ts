@@ -1,0 +1,96 @@
+/** Reads the text of a mesh file, as strictly as `weave policy apply` reads manifests. Pure. */
+import * as v from "valibot";
+import { parseAllDocuments } from "yaml";
+import type { WeaveError } from "../../base/error.ts";
+import { jsonIn, mustBe, shown } from "../../base/fields.ts";
+import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
+import { cliError } from "../error.ts";
+import { lineOf } from "../manifest-line.ts";
+import { asKubectl, survivesJson } from "../policy-apply.ts";
+import { MeshFile } from "./schema.ts";
+
+/** The keys and indexes that lead to a field. */
+export type Path = readonly (string | number)[];
+
+export interface FilePolicy {
+  /** As in `SettingsView.policies`. */
+  readonly id: string;
+  readonly content: unknown;
+  readonly manifest: unknown;
+}
+
+export interface ReadFile extends Omit<MeshFile, "policies"> {
+  readonly policies: readonly FilePolicy[];
+  /** Returns `FILE:LINE`. */
+  placeOf(path: Path): string;
+  /** Returns MESH_FILE_INVALID with the line of the field. */
+  errorAt(path: Path, reason: string): WeaveError;
+}
+
+/** `name`: the file's name in messages. `check.ts` has the checks that concern several fields. @throws MESH_FILE_INVALID */
+export function readMeshFile(name: string, text: string): ReadFile {
+  const invalid = (line: number, reason: string) =>
+    cliError("MESH_FILE_INVALID", `${name}:${line}: ${reason}`, { file: name, line });
+  const lineAt = (offset: number) => text.slice(0, offset).split("\n").length;
+  const [document, second] = parseAllDocuments(text, { ...asKubectl, prettyErrors: false });
+  // An empty file is often the output of a failed command, and would make --prune remove all policies.
+  if (document === undefined) throw invalid(1, "the file is empty. weave export prints the present settings");
+  if (second !== undefined)
+    throw invalid(lineAt(second.range[0]), "a mesh file has one YAML document. List the policies under policies");
+  const [error] = [...document.errors, ...document.warnings];
+  if (error !== undefined) throw invalid(lineAt(error.pos[0]), error.message);
+
+  const lineFor = (path: Path, rest = "") =>
+    lineOf(text, document.contents, `${path.map((step) => `["${step}"]`).join("")}.${rest}`);
+  const errorAt = (path: Path, reason: string) =>
+    invalid(lineFor(path), path.length === 0 ? reason : `${fieldText(path)}: ${reason}`);
+  let value: unknown;
+  try {
+    value = document.toJS();
+  } catch (cause) {
+    throw invalid(1, (cause as Error).message);
+  }
+  // On its way to the router, `.inf` would become null and a set `{}`. In a policy both admit everything.
+  if (!survivesJson(value))
+    throw errorAt(
+      pathOutsideJson(value),
+      "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor",
+    );
+  const result = v.safeParse(MeshFile, value, { abortEarly: true });
+  if (!result.success) {
+    const [issue] = result.issues;
+    throw errorAt(issue.path?.map(({ key }) => key as string | number) ?? [], reasonOf(issue));
+  }
+  const manifests = result.output.policies;
+  try {
+    const policies = sharedValuesOf(manifests).values.map(([id, bytes], at) => ({
+      id,
+      content: jsonIn(bytes),
+      manifest: manifests[at],
+    }));
+    return { ...result.output, policies, errorAt, placeOf: (path) => `${name}:${lineFor(path)}` };
+  } catch (cause) {
+    const { code, message, facts } = cause as WeaveError;
+    if (code !== "POLICY_INVALID") throw cause;
+    throw invalid(lineFor(["policies", String(facts["manifest"] ?? "")], String(facts["field"] ?? "")), message);
+  }
+}
+
+function reasonOf({ type, path, expected, message, input }: v.BaseIssue<unknown>): string {
+  if (type !== "strict_object" || path?.at(-1)?.origin !== "key") return mustBe(message, input);
+  return expected === "never" ? `unknown field ${shown(input)}` : "is missing";
+}
+
+function fieldText(path: Path): string {
+  const stepText = (step: Path[number]) =>
+    typeof step === "string" && /^[\w-]+$/.test(step) ? `.${step}` : `[${shown(step)}]`;
+  return path.map(stepText).join("").replace(/^\./, "");
+}
+
+/** `above`: the values around this one, to which an alias may lead back. */
+function pathOutsideJson(value: unknown, above: readonly unknown[] = []): Path {
+  if (typeof value !== "object" || value === null || above.includes(value)) return [];
+  const [key, inner] = Object.entries(value).find(([, field]) => !survivesJson(field)) ?? [];
+  if (key === undefined) return [];
+  return [Array.isArray(value) ? Number(key) : key, ...pathOutsideJson(inner, [...above, value])];
+}

@@ -1,0 +1,156 @@
+/** The fields of a mesh file. The message of a schema completes the sentence "FIELD must be ...". Pure. */
+import * as v from "valibot";
+import { routeNamesMax } from "../../api/announced-routes.ts";
+import { about } from "../../api/schema.ts";
+import { parseCidr, parseIpv4 } from "../../base/address.ts";
+import { isFields } from "../../base/fields.ts";
+import { parseIp } from "../../base/ip.ts";
+import { nameOf } from "../../features/containers/dns-name.ts";
+import { isOrigin, originsMax } from "../../features/containers/ingress-rules.ts";
+import { defaultNetworkName, isNetworkName } from "../../features/networks/network.ts";
+import { readPorts } from "../../features/publish/ports.ts";
+import { whyNotRoutable } from "../../features/subnet-routes/destinations.ts";
+import { isHostName } from "../../mesh/members/host-name.ts";
+
+/** Valibot takes a list for an object, and drops these keys in silence. */
+const droppedKeys = ["__proto__", "prototype", "constructor"];
+
+function mapping<const Schema extends v.GenericSchema>(schema: Schema) {
+  return v.lazy((input) => {
+    if (Array.isArray(input)) return v.never("a mapping");
+    const dropped = isFields(input) && droppedKeys.find((key) => Object.hasOwn(input, key));
+    return dropped ? v.never(`a mapping without the key ${dropped}`) : schema;
+  });
+}
+
+const fields = <const Entries extends v.ObjectEntries>(entries: Entries) =>
+  mapping(v.strictObject(entries, "a mapping, such as {}"));
+
+const mapOf = <const Value extends v.GenericSchema>(key: v.GenericSchema<string>, value: Value, description: string) =>
+  v.optional(about(mapping(v.record(key, value, "a mapping")), description), {});
+
+const itemsMax = 1_000;
+const list = <const Item extends v.GenericSchema>(item: Item, lengthMax = itemsMax) =>
+  v.pipe(v.array(item, "a list"), v.maxLength(lengthMax, `a list of at most ${lengthMax} items`));
+
+const text = (isValid: (text: string) => boolean, wanted: string) => v.pipe(v.string(wanted), v.check(isValid, wanted));
+const flag = (description: string) => v.optional(about(v.boolean("true or false"), description), false);
+
+function isRoutable(text: string): boolean {
+  const network = parseCidr(text);
+  return network !== undefined && network.prefixLength > 0 && whyNotRoutable(network) === undefined;
+}
+
+const hostName = text(isHostName, "a host's name of 1 to 63 letters, digits and - _ .");
+const networkName = text(isNetworkName, "a network's name of up to 128 letters, digits and _ . -");
+const dnsName = text((name) => nameOf(name) !== undefined, "a DNS name, such as printer or *.apps");
+const routable = "a network without host bits, /8 or smaller and not reserved, such as 192.168.5.0/24";
+const destination = text((given) => given === "default" || isRoutable(given), `default, or ${routable}`);
+
+/** One address, or a list of them. */
+function addresses(isValid: (text: string) => boolean, wanted: string) {
+  const address = text(isValid, wanted);
+  return v.pipe(
+    v.union([address, list(address, routeNamesMax)], `${wanted}, or a list of them`),
+    v.transform((given) => [...new Set([given].flat().map((item) => parseIp(item) ?? item))]),
+  );
+}
+
+const Network = fields({
+  subnet: v.optional(
+    about(
+      text((given) => parseCidr(given) !== undefined, "a subnet without host bits, such as 10.36.1.0/24"),
+      "A part of the mesh's range. Absent: a free part.",
+    ),
+  ),
+  ipv6: flag("Its containers get IPv6 addresses too. This cannot be turned off again."),
+});
+
+const Exposure = fields({
+  from: v.optional(
+    about(
+      list(text(isOrigin, "an interface outside the mesh such as wg0, or a network without host bits"), originsMax),
+      "Interfaces and networks whose machines may connect to containers through the host.",
+    ),
+    [],
+  ),
+  names: v.optional(about(list(dnsName), "DNS names of the address, beside the host's name."), []),
+});
+
+const Route = fields({
+  twoWay: flag("Do not masquerade, and let the network connect to containers."),
+  names: mapOf(
+    dnsName,
+    addresses((given) => parseIpv4(given) !== undefined, "an IPv4 address"),
+    "DNS names of machines in the network, each with its address.",
+  ),
+});
+
+const portsWanted = "ports from 1 to 65534, such as 25, 8080:80, 53/udp or 27015-27020/udp";
+export type Port = v.InferOutput<typeof Port>;
+const Port = fields({
+  ports: about(
+    v.pipe(
+      v.union([v.string(), v.number()], portsWanted),
+      v.rawTransform(
+        ({ dataset, addIssue, NEVER }) =>
+          readPorts(String(dataset.value)) ?? addIssue({ message: portsWanted }) ?? NEVER,
+      ),
+    ),
+    "Such as 25, 8080:80 (the host's port first), 53/udp or 27015-27020/udp.",
+  ),
+  container: about(
+    text((name) => /^\w[\w.-]*$/.test(name) && parseIpv4(name) === undefined, "the name of one container"),
+    "The container's name.",
+  ),
+  host: v.optional(about(hostName, "The container's host, with which the port stays.")),
+  mayMove: flag("In place of host: the port follows the container's name to any member."),
+  network: v.optional(about(networkName, "The container's network."), defaultNetworkName),
+  masquerade: flag("The container sees the publishing host in place of the client."),
+});
+
+const keyWanted = "a key of 64 hexadecimal digits, as weave diff prints it";
+export type Host = v.InferOutput<typeof Host>;
+const Host = fields({
+  key: v.optional(
+    about(
+      v.pipe(v.string(keyWanted), v.regex(/^[0-9a-f]{64}$/, keyWanted)),
+      "The host's public key. Without it the host gets its grants only after weave apply --accept HOST.",
+    ),
+  ),
+  confinement: v.optional(
+    about(
+      v.union([v.literal("none"), list(networkName)], "a list of networks, or none"),
+      "The only networks that the host may use. `none` ends a confinement. Absent: no change, also with --prune.",
+    ),
+  ),
+  expose: mapOf(networkName, Exposure, "The networks from which the host accepts connections, such as weave."),
+  routes: mapOf(destination, Route, "The networks to which the host is a gateway, or default."),
+  usesRoutes: v.optional(about(list(destination), "The addresses behind routes that a confined host may use."), []),
+  acceptsRoutes: v.optional(
+    about(
+      list(text(isRoutable, routable)),
+      "The host's programs use the routes within these networks, also public ones.",
+    ),
+    [],
+  ),
+  names: mapOf(
+    dnsName,
+    addresses((given) => parseIp(given) !== undefined, "an IP address"),
+    "DNS names that belong to the host, with addresses outside the mesh. An empty list reserves the name for its containers.",
+  ),
+  publish: v.optional(about(list(Port), "The ports that the host forwards to containers."), []),
+});
+
+export type MeshFile = v.InferOutput<typeof MeshFile>;
+export const MeshFile = fields({
+  networks: mapOf(networkName, Network, "The separate networks. The network weave always exists."),
+  hosts: mapOf(hostName, Host, "The settings of each host, by its name."),
+  policies: v.optional(
+    about(
+      v.array(v.unknown(), "a list"),
+      "NetworkPolicy, ClusterNetworkPolicy and Namespace objects, as for weave policy apply.",
+    ),
+    [],
+  ),
+});

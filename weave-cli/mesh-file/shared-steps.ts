@@ -1,0 +1,101 @@
+/** Plans the part of a mesh file that belongs to no host: networks and policies. Only an admin runs these steps. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import type { SettingsView } from "../../api/mesh-file.ts";
+import { isFields } from "../../base/fields.ts";
+import { abridged } from "../../base/lists.ts";
+import { defaultNetworkName } from "../../features/networks/network.ts";
+import { activeMembers, type Mesh } from "./mesh.ts";
+import type { ReadFile } from "./read.ts";
+import { type Call, call, otherAdmin, type Planning, type Step, type Wait } from "./step.ts";
+
+const hostsNamedMax = 5;
+
+/** The networks that `--prune` removes. A network stays if a host's entry names it. */
+export function unwantedNetworks(file: ReadFile, mesh: Mesh): SettingsView["networks"] {
+  const named = Object.values(file.hosts).flatMap(({ confinement, expose, publish }) => [
+    ...(Array.isArray(confinement) ? confinement : []),
+    ...Object.keys(expose),
+    ...publish.map(({ network }) => network),
+  ]);
+  const wanted = new Set([defaultNetworkName, ...Object.keys(file.networks), ...named]);
+  return mesh.networks.filter(({ name, ofRuntime }) => !ofRuntime && !wanted.has(name));
+}
+
+export function networkSteps({ file, mesh, prune }: Planning): readonly (Step | Wait)[] {
+  const removed = (prune ? unwantedNetworks(file, mesh) : []).map(({ name, users }): Step | Wait => {
+    const confined = activeMembers(mesh).filter(({ networks }) => networks?.some((granted) => granted.name === name));
+    const holders = [...new Set([...users, ...confined.map((member) => member.name)])];
+    const request = call("DELETE /v1/networks/{name}", { name });
+    if (holders.length === 0)
+      return {
+        phase: "remove-network",
+        action: "remove",
+        setting: `network ${name}`,
+        path: ["networks"],
+        call: request,
+      };
+    const text = `the removal of the network ${name} waits until no host uses it or is confined to it: ${abridged(holders, hostsNamedMax)}`;
+    return { waitsFor: holders[0] ?? null, text };
+  });
+  // A free subnet that the router chooses could be one that the file gives to another network.
+  const wanted = Object.entries(file.networks).toSorted(([, a], [, b]) => Number(!a.subnet) - Number(!b.subnet));
+  const added = wanted.flatMap(([name, { subnet, ipv6 }]): readonly Step[] => {
+    const present = mesh.networks.find((network) => network.name === name);
+    if (present !== undefined && (present.ipv6 || !ipv6)) return [];
+    const setting = [`network ${name}`, subnet, ipv6 && "IPv6"].filter(Boolean).join(", ");
+    const request = call("POST /v1/networks", { name, subnet, ipv6 });
+    return [
+      { phase: "add-network", action: present ? "change" : "add", setting, path: ["networks", name], call: request },
+    ];
+  });
+  return [...removed, ...added];
+}
+
+/** A namespace without labels of its own is the same as one that nobody applied. */
+export function isBlankNamespace({ id, content }: { readonly id: string; readonly content: unknown }): boolean {
+  return id.startsWith("namespace/") && isFields(content) && Object.keys(content).length <= 1;
+}
+
+/** `policy/shop/db` becomes `policy shop/db`. */
+const policyText = (id: string) => id.replace("/", " ").replace(/^cluster-policy/, "cluster policy");
+
+export function policySteps({ file, mesh, prune }: Planning): readonly Step[] {
+  // All steps have the same request, which runs once: the router then puts the policies in force together.
+  const changed = file.policies.flatMap((policy, at) => {
+    const present = mesh.policies.find(({ id }) => id === policy.id);
+    const isSame =
+      present === undefined ? isBlankNamespace(policy) : isDeepStrictEqual(present.content, policy.content);
+    return isSame ? [] : { ...policy, present, at };
+  });
+  const request = call("POST /v1/policy/objects", { manifests: changed.map(({ manifest }) => manifest) });
+  const added = changed.map(
+    ({ id, present, at }): Step => ({
+      phase: "add-policy",
+      action: present === undefined || isBlankNamespace(present) ? "add" : "change",
+      setting: policyText(id),
+      replaces: otherAdmin(mesh, present?.by),
+      path: ["policies", at],
+      call: request,
+    }),
+  );
+  const removed = mesh.policies
+    .filter((present) => prune && !isBlankNamespace(present) && !file.policies.some(({ id }) => id === present.id))
+    .map(
+      ({ id, by }): Step => ({
+        phase: "remove-policy",
+        action: "remove",
+        setting: policyText(id),
+        replaces: otherAdmin(mesh, by),
+        path: ["policies"],
+        call: removalOf(id),
+      }),
+    );
+  return [...added, ...removed];
+}
+
+function removalOf(id: string): Call {
+  const [kind, name = "", second = ""] = id.split("/");
+  if (kind === "policy") return call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace: name, name: second });
+  if (kind === "cluster-policy") return call("DELETE /v1/policy/cluster-policies/{name}", { name });
+  return call("POST /v1/policy/objects", { manifests: [{ apiVersion: "v1", kind: "Namespace", metadata: { name } }] });
+}
